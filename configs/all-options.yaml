@@ -165,11 +165,15 @@ components:
     # used before, so that zxids and fencing tokens of locks keep growing. (number, from 1 to
     # 2000000000)
     min_epoch: 1
+    # Holds the feature level during an upgrade: with 3, release 0.3.0 can still open the data and
+    # join. It does not lower a level that has been reached. Without this option, the level rises
+    # as soon as all members are upgraded. (number, from 3 to 4)
+    # max_level: 3
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
-    # Although members must otherwise agree, it is enough to set this option on one member. (true
-    # or false; members must agree)
+    # Although members must otherwise agree, it is enough to set this option on one member. No
+    # downgrade is possible once the feature level has been 4. (true or false; members must agree)
     allow_downgrade: false
 
   # Ordered TCP links to the other members, with optional authentication.
@@ -305,11 +309,15 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
+#    # Holds the feature level during an upgrade: with 3, release 0.3.0 can still open the data and
+#    # join. It does not lower a level that has been reached. Without this option, the level rises
+#    # as soon as all members are upgraded. (number, from 3 to 4)
+#    # max_level: 3
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
-#    # Although members must otherwise agree, it is enough to set this option on one member. (true
-#    # or false; members must agree)
+#    # Although members must otherwise agree, it is enough to set this option on one member. No
+#    # downgrade is possible once the feature level has been 4. (true or false; members must agree)
 #    allow_downgrade: false
 
   # Answers DNS queries (SRV, A and AAAA) for the services of recipe.discovery.
@@ -592,6 +600,10 @@ components:
     # If the list is empty, every client may use /status and /commands and list sessions, unless
     # access control is on. (list of texts; reloadable)
     admins: []
+    # Users of this machine, by name or id, whose loopback connections may use administrative
+    # privileges, such as taking a backup. Root and the server's user always may. Do not list the
+    # user of a proxy. (list of texts; reloadable)
+    local_admins: []
     # Serve /status, /commands, the pages of recipes and the API's administrative routes. This
     # option does not affect /health, /metrics or the rest of the API. (true or false)
     admin_routes: true

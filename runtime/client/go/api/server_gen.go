@@ -99,7 +99,7 @@ func (c Server) ListEndedSessions(ctx context.Context) (EndedSessions, error) {
 	return Send[EndedSessions](ctx, c.Caller, Call{Method: "GET", Target: "/v1/sessions/ended"}, nil)
 }
 
-// CloseOtherSession: Ends another client's session. Administrative.
+// CloseOtherSession: Ends a session. Administrative, unless Troupe-Session names that session.
 func (c Server) CloseOtherSession(ctx context.Context, p CloseOtherSessionParams) error {
 	return Do(ctx, c.Caller, Call{Method: "DELETE", Target: "/v1/sessions/{id}"}, p)
 }

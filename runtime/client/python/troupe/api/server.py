@@ -129,7 +129,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def close_other_session(self, *, id: str) -> _api.Request[None]:
-        """Ends another client's session. Administrative.
+        """Ends a session. Administrative, unless Troupe-Session names that session.
 
         id: A session's id, in decimal or in hexadecimal with 0x.
         """

@@ -102,7 +102,7 @@ public final class Server {
         EndedSessions.class);
   }
 
-  /** Ends another client's session. Administrative. */
+  /** Ends a session. Administrative, unless Troupe-Session names that session. */
   public void closeOtherSession(CloseOtherSessionParams params) {
     new Route("DELETE", "/v1/sessions/{id}", false, false).send(caller, params, Empty.class);
   }
