@@ -45,8 +45,9 @@ void check_all_orders(int max_disruptions) {
       scenario.detached = detached;
       const auto result = test::explore(scenario);
       std::cout << name << (detached ? ", by token: " : ", with leases: ") << result.states
-                << " states" << '\n' << std::flush;
-      CHECK(result.violation == "");
+                << " states\n";
+      INFO(result.violation);
+      CHECK(result.violation.empty());
       CHECK(result.call_states.contains(call_state::discarding));
       CHECK(result.call_states.contains(call_state::withdrawing) != scenario.compatible);
     }
