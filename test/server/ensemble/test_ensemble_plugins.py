@@ -96,7 +96,8 @@ class Plugins(unittest.TestCase):
         for mount, event in (("/handler", "recipe_hangs"), ("/decision", "decision_hangs")):
             code, why, ended = self.lock_and_restart(mount + "/a")
             self.assertNotEqual(code, 0)
-            self.assertRegex(why, "QUARANTINED")
+            # A client of the member that has ended cannot know what its first attempt did.
+            self.assertRegex(why, "QUARANTINED|may have taken effect.* refused with quarantined")
             self.assertEqual(len(ended), 1)
             for number in ended:
                 self.assertRegex(self.ensemble.log_path(number).read_text(),
