@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A node with a million children: made, listed, and changed, while others are served."""
 
+import select
 import struct
 import sys
 import threading
@@ -15,6 +16,7 @@ NAME = "child-%07d"
 LATER = "later-%07d"
 NAME_BYTES = len(NAME % 0)
 CHILDREN_CHANGED = 4
+PING = struct.pack(">iii", 8, -2, 11)
 
 
 class Many(hostile.HostileCase):
@@ -142,8 +144,17 @@ class Crowd(Many):
     CLIENTS = 40
     server_options = {"options": {"clients.max_held_bytes": f"{LIMIT_MIB}MiB"}}
 
+    def listed_with_pings(self, link, parent):
+        """Keeps the sessions of `link` and the witness alive while the server makes other lists."""
+        link.sendall(hostile.request_frame(1, wire.get_children(parent)))
+        while True:
+            if not select.select([link], [], [], 5)[0]:
+                link.sendall(PING)
+                self.served()
+            elif not (reply := hostile.receive_frame(link)).startswith(PING[4:8]):
+                return reply
+
     def test_crowd(self):
-        # Neither the witness nor the reader sends pings while the server makes all the lists.
         self.witness = self.wire(timeout_ms=40000)
         parent = self.path + "/many"
         self.witness.ok(wire.create(parent, b""))
@@ -161,7 +172,8 @@ class Crowd(Many):
         # Lists are made one after another; when one that is asked for now is here, the others are.
         reader = hostile.greeted(self.address, timeout_ms=40000)
         reader.settimeout(120)
-        self.assertEqual(len(self.listed(reader, parent)), 20 + COUNT * (4 + NAME_BYTES))
+        self.assertEqual(len(self.listed_with_pings(reader, parent)),
+                         20 + COUNT * (4 + NAME_BYTES))
         reader.close()
         most = max(most, self.rss_mib())
         self.served_anew()
