@@ -1,4 +1,4 @@
-/// What both broadcasts do about the feature level when they start.
+/// The handling of the feature level at the start of either broadcast.
 #pragma once
 
 #include <troupe/roles/storage.hpp>

@@ -8,7 +8,7 @@
 
 namespace troupe::broadcast {
 
-/// What a member announces to its leader.
+/// The feature levels that a member announces to its leader.
 struct level_offer {
   feature_level program = program_level;
   feature_level max_level = feature_level::none;  ///< `none` if the option is not set.

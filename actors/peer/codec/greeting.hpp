@@ -31,7 +31,7 @@ struct hello {
   bool has_secret = false;
   std::uint64_t instance = 0;  ///< of the process: random, another one after every start
   std::string nonce;           ///< `nonce_bytes` random bytes
-  /// Of the program. Level 1 lacks the following fields, and levels below 3 get no report frames.
+  /// The program's level. Level 1 lacks the following fields; levels below 3 get no report frames.
   feature_level level = feature_level::v0_1;
   history_info history = {};
   bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.

@@ -14,7 +14,7 @@
 namespace troupe::tree {
 namespace {
 
-/// What one walk over all znodes finds.
+/// The results of one walk over all znodes.
 struct znode_census {
   std::uint64_t bytes = 0;
   std::uint64_t ephemerals = 0;

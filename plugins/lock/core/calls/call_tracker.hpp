@@ -38,7 +38,7 @@ public:
   struct answer {
     call_number call = 0;  ///< The number of the attempt.
     outcome result;
-    std::uint64_t lease = 0;  ///< Of a grant.
+    std::uint64_t lease = 0;  ///< Zero unless the result is a grant.
   };
   /// Requests a call of `wake` after `length`.
   struct pause {

@@ -11,7 +11,7 @@ import collections
 import dataclasses
 import math
 
-PERMITS = 3  # Of each semaphore.
+PERMITS = 3  # The size of each semaphore.
 CLEANUP_S = 10.0  # Libraries withdraw a cancelled or released claim in the background.
 LOCK_KINDS = ("exclusive", "read", "write", "leader", "permits")
 
@@ -24,14 +24,14 @@ class Call:
     client: str
     kind: str  # One of LOCK_KINDS, "take" or "add".
     target: str  # The lock's path, or the name of the queue or counter.
-    count: int = 1  # Of permits.
+    count: int = 1  # The number of permits.
     began: float = math.inf
     granted: float = math.inf
     releasing: float = math.inf
     ended: float = math.inf
     result: str | None = None  # The token, the message's id or the counter's new value.
-    other_results: list = dataclasses.field(default_factory=list)  # Of duplicate attempts.
-    replayed_result: str | None = None  # Of a copy that was sent after the end.
+    other_results: list = dataclasses.field(default_factory=list)  # From duplicate attempts.
+    replayed_result: str | None = None  # The result of a copy sent after the call's end.
     is_cancelled: bool = False
     error: str | None = None
     notes: list = dataclasses.field(default_factory=list)  # (time, text), for people.

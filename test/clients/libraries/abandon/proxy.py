@@ -13,7 +13,7 @@ import threading
 TARGET = re.compile(rb"(exclusive|read-write|election|semaphore|queue|counter)-\d")
 CALL = re.compile(rb"call-\d+")
 CONTENT_LENGTH = re.compile(rb"(?i)\r\ncontent-length: *(\d+)")
-ABANDONED_SHARE = 0.4  # Of the attempts.
+ABANDONED_SHARE = 0.4  # The share of attempts that the proxy abandons.
 
 
 def dial(port):
