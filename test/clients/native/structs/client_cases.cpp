@@ -17,7 +17,9 @@
 #include <troupe/recipes/topic.hpp>
 #include <troupe/recipes/trigger.hpp>
 
-#if defined(KJ_NORETURN) || defined(CAPNP_VERSION) || defined(CAF_CRITICAL)
+// clang-tidy checks this file together with others, whose headers it would see.
+#if !defined(__clang_analyzer__) &&                                                                \
+    (defined(KJ_NORETURN) || defined(CAPNP_VERSION) || defined(CAF_CRITICAL))
 #error "the headers of the request structs must not include KJ, Cap'n Proto or CAF"
 #endif
 
