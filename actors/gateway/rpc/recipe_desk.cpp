@@ -360,10 +360,9 @@ void recipe_desk::finish(calls::iterator found, role::recipe::answered&& with,
     with.why = "the call may have taken effect before a change of the leader or of its recipe, "
                "and its repetition was refused: " +
                with.why;
+    // The client of a cancelled call must take back what the first attempt may have acquired.
+    if (one.told) one.told->lost();
   }
-  // The client of a cancelled call must take back what the first attempt may have acquired. A new
-  // leader also gives this error if the cancellation arrives before the recipe has run the call.
-  if (one.told && one.in_doubt && with.error == error_code::operation_timeout) one.told->lost();
   traffic_.add(around_.now(), {0, 0, with.results.size()}, one.mount);
   const auto gone = calls_.extract(found);
   if (gone.mapped().sink)

@@ -304,6 +304,19 @@ TEST_CASE("recipe calls: what was cancelled when the lead was lost may have been
   CHECK(m.answers.empty());
 }
 
+TEST_CASE("recipe calls: a cancellation is lost only if the new leader's recipe has not seen it") {
+  const auto error = GENERATE(error_code::operation_timeout, error_code::throttled);
+  member m{1};
+  m.desk.link_up(server_id{2}, 5);
+  m.desk.link_up(server_id{3}, 6);
+  m.desk.leader_is(server_id{2}, false);
+  const auto call = m.call("a");
+  m.desk.leader_is(server_id{3}, false);
+  m.desk.cancel(call, std::make_shared<member::release>(m));
+  m.answer(3, m.newest(), error);
+  CHECK(m.lost == (error == error_code::throttled ? 1 : 0));
+}
+
 TEST_CASE("recipe calls: what is dropped is given back by who gave it, or lost") {
   member m{1};
   m.drop(4);  // nobody leads
