@@ -59,8 +59,9 @@ struct CallOptions {
   timeoutMs @1 :Int64;
   # How long the call may wait. Zero: not at all. Negative: without limit.
   takesBack @2 :Bool;
-  # The client cancelled the call while it had no connection, and repeats it only to drop the
-  # results. For statistics.
+  # The client has abandoned an earlier attempt, which may still arrive. A recipe that refuses this
+  # attempt can record the refusal for that one. Unless `detached` is set, the client drops the
+  # results.
   detached @3 :Bool;
   # The caller receives no capabilities, and so never releases any. Set in every JSON call.
 }

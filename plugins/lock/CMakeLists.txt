@@ -54,9 +54,10 @@ troupe_add_plugin(
           core/ranks.cpp
           core/refusal.cpp
           core/release.cpp
-          core/release_records.cpp
+          core/request_records.cpp
           core/revocations.cpp
           core/semaphore.cpp
+          core/sharing.cpp
           core/subtrees.cpp
           core/survey.cpp
           core/token_floor.cpp
@@ -92,6 +93,7 @@ troupe_add_plugin(
         test/release_test.cpp
         test/revocations_test.cpp
         test/semaphore_test.cpp
+        test/sharing_test.cpp
         test/simulation_test.cpp
         test/subtrees_test.cpp
         test/survey_test.cpp

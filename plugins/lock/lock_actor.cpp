@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "core/guard.hpp"
+#include "core/request_records.hpp"
 #include "token_key.hpp"
 
 namespace locks {
@@ -167,33 +168,37 @@ void lock_actor::on_forget(std::uint64_t call) {
   losses_.drop(call);
 }
 
+template <class Request>
+void lock_actor::begin_wait(std::uint64_t call, waiting_call what, timed<Request> read) {
+  if (read.timeout_ms > 0) {
+    const troupe::milliseconds limit{std::min(read.timeout_ms, longest_wait_ms)};
+    what.limit = after(limit, [this, call] {
+      tracker_.time_out(call);
+      carry_out();
+    });
+  }
+  what.takes_back = read.takes_back && !read.ask.detached;
+  if (read.takes_back)
+    what.retried = request_name{read.ask.who.session, claim_id(read.ask.who, read.ask.request)};
+  waiting_[call] = std::move(what);
+  tracker_.acquire(call, std::move(read.ask));
+  carry_out();
+}
+
 void lock_actor::acquire(const recipe_call& call) {
   auto read = read_acquire(call);
   std::vector<troupe::required_grant> grants;
   for (const auto& lock : read.ask.locks)
     grants.push_back({lock.path, troupe::grant_write});
   if (!require_grants(call.number, std::move(grants))) return;
-  begin_wait(call.number, {method::acquire, {}, nullptr, read.takes_back}, read.timeout_ms);
-  tracker_.acquire(call.number, std::move(read.ask));
-  carry_out();
+  begin_wait(call.number, {method::acquire, {}, nullptr}, std::move(read));
 }
 
 void lock_actor::acquire_permits(const recipe_call& call) {
   auto read = read_acquire_permits(call);
   if (!require_grants(call.number, {{read.ask.path, troupe::grant_write}})) return;
-  begin_wait(call.number, {method::acquire_permits, read.ask.path, nullptr}, read.timeout_ms);
-  tracker_.acquire(call.number, std::move(read.ask));
-  carry_out();
-}
-
-void lock_actor::begin_wait(std::uint64_t call, waiting_call what, std::int64_t timeout_ms) {
-  if (timeout_ms > 0) {
-    what.limit = after(troupe::milliseconds{std::min(timeout_ms, longest_wait_ms)}, [this, call] {
-      tracker_.time_out(call);
-      carry_out();
-    });
-  }
-  waiting_[call] = std::move(what);
+  waiting_call what{method::acquire_permits, read.ask.path, nullptr};
+  begin_wait(call.number, std::move(what), std::move(read));
 }
 
 void lock_actor::carry_out() {
@@ -273,6 +278,8 @@ void lock_actor::answer_call(const call_tracker::answer& one) {
       return refuse(one.call, error_code::not_leader, why->why);
     if (why->kind == refusal_kind::no_auth) return refuse(one.call, error_code::no_auth, why->why);
     if (why->mount_is_full) return refuse(one.call, error_code::not_read_only, why->why);
+    if (call.retried && may_pass(*why))
+      return refuse_finally(one.call, call.of, *call.retried, *why);
     return answer(one.call, write_refused(call.of, *why));
   }
   granted_.add();
@@ -286,6 +293,22 @@ void lock_actor::answer_call(const call_tracker::answer& one) {
         std::count_if(locks.begin(), locks.end(), [](const taken& lock) { return !lock.made; })));
   auto encoded = write_granted(call.of, locks, one.lease);
   answer(one.call, std::move(encoded.bytes), std::move(encoded.capabilities));
+}
+
+/// The record's decision precedes that of any attempt which arrives from now on. If it fails, the
+/// caller gets an error that leaves the outcome of its earlier attempts open.
+void lock_actor::refuse_finally(std::uint64_t call, method called, const request_name& request,
+                                const refusal& error) {
+  transact(
+      "withdraw",
+      [request, error](troupe::decision_tree& tree) {
+        record_refusal(tree, request.session, request.claim_id, error);
+        return true;
+      },
+      [this, call, called, error](const troupe::sdk::decided<bool>& reply) {
+        if (reply.value == nullptr) return refuse(call, reply.error, reply.why);
+        answer(call, write_refused(called, error));
+      });
 }
 
 void lock_actor::add_facts(std::vector<std::pair<std::string, std::string>>& facts) {

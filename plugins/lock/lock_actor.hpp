@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -41,11 +42,17 @@ protected:
   void add_facts(std::vector<std::pair<std::string, std::string>>& facts) override;
 
 private:
+  struct request_name {
+    troupe::session_id session;
+    std::string claim_id;
+  };
   struct waiting_call {
     method of = method::acquire;
     std::string path;  ///< of permits
     troupe::sdk::timer limit;
     bool takes_back = false;  ///< it will drop what it gets
+    /// Set if the client has abandoned an earlier attempt, which a refusal must end too.
+    std::optional<request_name> retried = {};
   };
   struct observing_call {
     troupe::identities rights;
@@ -54,9 +61,12 @@ private:
   // The handlers of calls that may wait.
   void acquire(const troupe::sdk::recipe_call& call);
   void acquire_permits(const troupe::sdk::recipe_call& call);
-  void begin_wait(std::uint64_t call, waiting_call what, std::int64_t timeout_ms);
+  template <class Request>
+  void begin_wait(std::uint64_t call, waiting_call what, timed<Request> read);
   void carry_out();
   void answer_call(const call_tracker::answer& one);
+  void refuse_finally(std::uint64_t call, method called, const request_name& request,
+                      const refusal& error);
   void submit_decision(call_tracker::decision decision);
   void look_for_plain_waits();
 

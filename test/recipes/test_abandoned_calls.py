@@ -1,8 +1,12 @@
 #!/usr/bin/python3
-"""Overlapping and delayed attempts of one call, from raw HTTP clients of one server."""
+"""Overlapping and delayed attempts of one call, from HTTP clients of one server."""
+
+import contextlib
+import re
 
 from support.api import ApiCase
 from support.case import main
+from support.python_package import CuttingProxy, troupe
 from support.servers import wait_until
 
 
@@ -43,6 +47,47 @@ class AbandonedCalls(ApiCase):
         self.queue("put", data="a")
         self.assertEqual(self.api.finish(first).ok().json["messages"], [])
         self.assertEqual(self.queue("stats")["ready"], 1)
+
+    def test_a_delayed_acquire_gets_the_refusal_of_a_marked_retry(self):
+        path = f"/troupe/locks/{self.name}"
+        for method, request in (("acquire", {"locks": [{"path": path}]}),
+                                ("acquire_permits", {"path": f"{path}-s", "count": 1,
+                                                     "permits": 1})):
+            for wait_ms, code in ((0, "busy"), (20, "timed_out")):
+                with self.subTest(method=method, wait_ms=wait_ms):
+                    rival = self.api.session()
+                    rival.call("locks", method, **request).ok()
+                    first = self.session.with_key(f"late-{wait_ms}")
+                    retry = first.with_headers({"Troupe-Retry": "1"})
+                    refusal = retry.call("locks", method, wait_ms=wait_ms, **request).outcome
+                    self.assertEqual(refusal[1], code)
+                    rival.delete("/sessions").ok()
+                    for attempt in (first, retry):
+                        self.assertEqual(attempt.call("locks", method, **request).outcome, refusal)
+
+    def test_the_key_of_a_refused_first_attempt_can_be_used_again(self):
+        path = f"/troupe/locks/{self.name}"
+        rival = self.api.session()
+        rival.acquire(path).ok()
+        self.assertEqual(self.session.with_key("again").acquire(path).outcome[1], "busy")
+        rival.delete("/sessions").ok()
+        self.session.with_key("again").acquire(path).ok()
+
+    def test_a_delayed_attempt_of_python_leaves_no_lock_after_a_timeout(self):
+        path = f"/troupe/locks/{self.name}"
+        self.session.acquire(path).ok()
+        proxy = self.enterContext(contextlib.closing(CuttingProxy(self.api.port)))
+        client = self.enterContext(troupe.connect(proxy.url, session_timeout=40))
+        proxy.drops[b"/locks/acquire"], proxy.requests = 1, []
+        with self.assertRaises(troupe.LockTimeout), client.lock(path, timeout=0):
+            pass
+        self.session.delete("/sessions").ok()
+        head, body = re.search(r"/locks/acquire HTTP/1.1\r\n(.*?)\r\n\r\n(\{.*?)POST ",
+                               b"".join(proxy.requests).decode(), re.DOTALL).groups()
+        headers = dict(line.split(": ", 1) for line in head.split("\r\n"))
+        self.assertNotIn("Troupe-Retry", headers)
+        delayed = self.api.finish(self.api.start("POST", "/recipes/locks/acquire", body, headers))
+        self.assertEqual(delayed.outcome[1], "busy")
 
     def test_a_delayed_enter_does_not_return_after_its_withdrawal(self):
         self.sync("enter", parties=2)  # The keyed call finds the member registered.

@@ -61,6 +61,7 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
         self.cuts = 0
         self.drops = {}  # By some bytes of a request: how many of its responses to drop entirely.
         self.dropped = []  # The status of each dropped response.
+        self.requests = None  # If it is a list, it gets every chunk that a client sends.
         self.outages = {}  # By some bytes of a request's head: how many pass before all get 503.
         self.answering = threading.Event()  # While it is clear, responses wait in the proxy.
         self.answering.set()
@@ -98,6 +99,8 @@ class _Forwarder(socketserver.BaseRequestHandler):
         is_refused = False
         with contextlib.suppress(OSError):
             while chunk := self.request.recv(65536):
+                if self.server.requests is not None:
+                    self.server.requests.append(chunk)
                 for marker, count in (drops := self.server.drops).items():
                     if count > 0 and marker in chunk:
                         drops[marker] -= 1

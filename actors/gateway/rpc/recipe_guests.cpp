@@ -13,6 +13,13 @@ role::recipe::answered refused(error_code error, std::string why) {
   return {0, error, std::move(why), {}, {}};
 }
 
+/// The path tells clients that the recipe has not looked for the record of an earlier attempt.
+role::recipe::answered missing_recipe(const std::string& mount, std::string why) {
+  auto answer = refused(error_code::no_node, std::move(why));
+  answer.about.path = mount;
+  return answer;
+}
+
 }  // namespace
 
 void recipe_desk::received(server_id from, recipe_message&& message) {
@@ -22,13 +29,13 @@ void recipe_desk::received(server_id from, recipe_message&& message) {
 std::optional<role::recipe::answered> recipe_desk::refusal(const std::string& mount,
                                                            recipe_capability target) const {
   if (const auto reason = failed_.explain(mount))
-    return refused(error_code::no_node, "on the leader, " + *reason);
+    return missing_recipe(mount, "on the leader, " + *reason);
   const auto found = mounts_.find(mount);
   if (found == mounts_.end())
-    return refused(error_code::no_node,
-                   "no recipe is mounted at " + mount +
-                       " on the leader; if the recipe is new, add it to the deployment file of "
-                       "every member, and run `troupe reload` on each");
+    return missing_recipe(mount, "no recipe is mounted at " + mount +
+                                     " on the leader; if the recipe is new, add it to the "
+                                     "deployment file of every member, and run `troupe reload` on "
+                                     "each");
   if (target.number != 0 && target.generation != found->second.generation)
     return refused(error_code::operation_timeout,
                    "this capability is invalid after a restart of its recipe or a leader change; "

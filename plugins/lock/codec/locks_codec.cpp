@@ -206,6 +206,7 @@ timed<permits_ask> read_acquire_permits(const recipe_call& call) {
     read.ask.data = text(params.getWho().getData());
     read.ask.request = params.getCall().getRequestId();
     read.timeout_ms = params.getCall().getTimeoutMs();
+    read.takes_back = params.getCall().getTakesBack();
     read.ask.wait = read.timeout_ms != 0;
     read.ask.detached = params.getCall().getDetached();
     return read;

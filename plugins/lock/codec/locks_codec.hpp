@@ -40,7 +40,7 @@ template <class Ask>
 struct timed {
   Ask ask;
   std::int64_t timeout_ms = 0;  ///< negative: for ever; zero: not at all
-  bool takes_back = false;      ///< the caller will drop what it gets
+  bool takes_back = false;      ///< `CallOptions.takesBack`
 };
 timed<acquire_ask> read_acquire(const troupe::sdk::recipe_call& call);
 timed<permits_ask> read_acquire_permits(const troupe::sdk::recipe_call& call);

@@ -6,7 +6,8 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/folders.hpp"
-#include "core/release_records.hpp"
+#include "core/request_records.hpp"
+#include "core/sharing.hpp"
 #include "core/token_floor.hpp"
 
 namespace locks {
@@ -192,6 +193,14 @@ answer_or_refusal<std::vector<taken>> remaining_claims(const acquire_ask& ask,
   return remaining;
 }
 
+/// For a claim that exists already, and that another request of the party may have made.
+void note_sharing(troupe::decision_tree& tree, const acquire_ask& ask, bool is_of_other_request,
+                  taken& lock) {
+  const auto node = below(lock.path, lock.name);
+  if (ask.detached && is_of_other_request) mark_shared(tree, node);
+  lock.shared = lock.held && ask.locks.size() > 1 && is_shared(*tree.node(node));
+}
+
 /// A node on the way to claims.
 void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::node_kind kind) {
   troupe::create_op op;
@@ -308,6 +317,8 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
                                               const acquire_ask& ask) {
   if (!tree.is_open(ask.who.session))
     return refusal{refusal_kind::session_lost, "the caller's session has ended: open a new one"};
+  const auto id = claim_id(ask.who, ask.request);
+  if (auto earlier = recorded_refusal(tree, ask.who.session, id)) return *std::move(earlier);
   std::vector<plan> plans;
   bool free = true;
   site_check sites{tree, rules, ask.rights};
@@ -319,7 +330,6 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
     free = free && (next->make ? next->free : next->now.held);
     plans.push_back(std::move(*next));
   }
-  const auto id = claim_id(ask.who, ask.request);
   auto ids = present_ids(rules, plans);
   const auto shared = shared_claims(tree, ask.who.session, id);
   if (has_released_claim(tree, ask, id, ids, shared)) return remaining_claims(ask, id, ids, plans);
@@ -335,6 +345,7 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
     record_shared_claims(tree, ask.who.session, id, ids);
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (plans[i].make) carry_out(tree, rules, ask, ask.locks[i], plans[i]);
+    if (!plans[i].make) note_sharing(tree, ask, ids[i] != id, plans[i].now);
     if (!plans[i].now.held) preempt(tree, rules.how, ask.locks[i].path, ask.locks[i].as);
     all.push_back(std::move(plans[i].now));
   }

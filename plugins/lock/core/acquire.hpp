@@ -55,6 +55,7 @@ struct taken {
   /// There are claims to be made anew, or somebody is to be elected: see `lock_state`.
   bool stale = false;
   std::vector<holder> holders;  ///< unless held: who has it now
+  bool shared = false;          ///< See `is_shared`. Set only in a call for several locks.
 };
 
 /// Sorts the locks of an ask by path, so that everybody takes them in the same order, and refuses

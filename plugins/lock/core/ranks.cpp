@@ -5,6 +5,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/release.hpp"
+#include "core/sharing.hpp"
 
 namespace locks {
 
@@ -128,7 +129,7 @@ lock_state elect(troupe::decision_tree& tree, dialect how, const std::string& pa
   remove(tree, below(path, heir->name));
   auto name =
       claim_prefix(how, heir->parsed.kind, heir->parsed.id) + troupe::sequence_suffix(place);
-  make_claim(tree, below(path, name), false, owner, before->data.view());
+  recreate_claim(tree, below(path, name), *before);
   note(tree, path, place, from.at(heir->name).priority);
   state.vacant = false;
   state.elected = heir->name;

@@ -6,7 +6,8 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
-#include "core/release_records.hpp"
+#include "core/request_records.hpp"
+#include "core/sharing.hpp"
 
 namespace locks {
 
@@ -270,9 +271,12 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   if (auto wrong = cannot_part(path, queue.value())) return *std::move(wrong);
   if (auto wrong = cannot_pass(tree, path, queue.value())) return *std::move(wrong);
   remove_holder(tree, rules, path, now.value());
+  const bool was_shared =
+      !done.replaced.empty() && is_shared(*tree.node(below(path, done.replaced)));
   if (!done.replaced.empty()) remove(tree, below(path, done.replaced));
   auto wanted = claim_prefix(rules.how, place.kind, id) + troupe::sequence_suffix(place.sequence);
   make_claim(tree, below(path, wanted), false, ask.to.session, ask.data);
+  if (was_shared) mark_shared(tree, below(path, wanted));
   done.given = {path, std::move(wanted), tree.next_zxid(), true, true, false, {}};
   TROUPE_AUDIT(done.given.token > ask.from.token, "a transfer does not raise the fencing token");
   const auto after = claims::read(tree, rules.how, path);

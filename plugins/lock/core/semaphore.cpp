@@ -8,7 +8,7 @@
 
 #include "core/access.hpp"
 #include "core/folders.hpp"
-#include "core/release_records.hpp"
+#include "core/request_records.hpp"
 
 namespace locks {
 
@@ -170,6 +170,8 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
                                                  const mount_rules& rules, const permits_ask& ask) {
   if (!tree.is_open(ask.who.session))
     return refusal{refusal_kind::session_lost, "the caller's session has ended: open a new one"};
+  if (auto earlier = recorded_refusal(tree, ask.who.session, claim_id(ask.who, ask.request)))
+    return *std::move(earlier);
   const auto all = read_leases(tree, rules, ask, true);
   if (all && !all.value().own.empty())
     return permits_taken{true, all.value().token, all.value().own, {}, 0, {}};

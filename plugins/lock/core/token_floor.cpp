@@ -7,6 +7,7 @@
 #include <troupe/base/check.hpp>
 
 #include "core/acquire.hpp"
+#include "core/sharing.hpp"
 
 namespace locks {
 
@@ -46,7 +47,7 @@ void make_anew(troupe::decision_tree& tree, const std::string& node) {
     throw troupe::decision_refused(
         error, node + " cannot be recreated: " + std::string{to_string(error)} +
                    "; delete its child znodes, or report a bug if it has none");
-  make_claim(tree, node, false, before->stat.ephemeral_owner, before->data.view());
+  recreate_claim(tree, node, *before);
 }
 
 template <class T>

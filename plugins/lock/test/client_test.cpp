@@ -216,6 +216,23 @@ TEST_CASE("cancelling a repeated call frees the lock that its first attempt got"
   }
 }
 
+TEST_CASE("the refusal of a repeated call is recorded for its first attempt", "[simulation]") {
+  client_world w{4};
+  const auto lease = w.granted(w.acquire("rival"));
+  const auto records = [&] { return w.metric(1, "troupe_tree_retry_bytes"); };
+  REQUIRE(w.wait(w.acquire("one", 0ms)).why.what == lock_fault::busy);
+  w.ensemble.run_for(2s);
+  CHECK(records() == 0);
+  auto& network = w.ensemble.world().network();
+  network.cut("client", "member1");
+  auto repeated = w.acquire("one", 0ms);
+  w.ensemble.run_for(8s);  // The client gives up its connection, but not its session.
+  network.heal("client", "member1");
+  REQUIRE(w.wait(std::move(repeated)).why.what == lock_fault::busy);
+  w.ensemble.run_for(2s);
+  CHECK(records() > 0);
+}
+
 TEST_CASE("no calls wait at a server that leads no more", "[simulation]") {
   client_world w{5, 3};
   const auto first = w.granted(w.acquire("one"));

@@ -134,10 +134,11 @@ kj::Promise<recipe_calls::response> recipe_calls::send(attempt& one) {
   one.again |= one.sent_in != 0 && one.sent_in != generation_;
   one.sent_in = generation_;
   auto& mount = reach(one.call->mount());
-  if (mount.known) return one.call->send(*mount.known, now(), one.wait, one.takes_back);
+  const bool takes_back = one.takes_back || (one.again && one.call->is_detached());
+  if (mount.known) return one.call->send(*mount.known, now(), one.wait, takes_back);
   // All who wait go on right after it is known, so no later call comes before them.
   return mount.asked.addBranch().then([this, call = one.call, wait = one.wait,
-                                       back = one.takes_back](capnp::Capability::Client&& to) {
+                                       back = takes_back](capnp::Capability::Client&& to) {
     if (host_ == nullptr) kj::throwFatalException(over());
     return call->send(kj::mv(to), now(), wait, back);
   });

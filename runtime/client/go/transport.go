@@ -32,6 +32,7 @@ type request struct {
 	limit      time.Duration // For all attempts, beside the wait. 0 stands for the client's timeout.
 	idempotent bool          // It may be repeated without a key, and its outcome does not matter.
 	silence    time.Duration // If set, the response is a stream that may pause for this long.
+	isRetry    bool          // An earlier attempt may still arrive.
 }
 
 type response struct {
@@ -66,6 +67,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 		member, heard := t.members.pick(r.Wait > 0 && (key != "" || !isWrite))
 		timeout := shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
 		begun := time.Now()
+		r.isRetry = inDoubt
 		answer, copies, err := t.attempt(ctx, heard, member, r, key, timeout)
 		if err == nil {
 			return answer, nil
@@ -144,6 +146,9 @@ func (t *transport) attempt(parent, heard context.Context, member int, r request
 		if value != "" {
 			out.Header.Set(name, value)
 		}
+	}
+	if r.isRetry {
+		out.Header.Set("Troupe-Retry", "1")
 	}
 	in, err := t.http.RoundTrip(out)
 	if copies = connections.Load(); err != nil {

@@ -50,6 +50,31 @@ func TestRepetitionByNetHTTPKeepsWriteInDoubt(t *testing.T) {
 	}
 }
 
+func TestOnlyRetryAfterUnconfirmedAttemptIsMarked(t *testing.T) {
+	ctx, direct := connect(t)
+	relay := relayTo(direct)
+	statuses := []int{http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+	marks := make(chan string, 10)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/put") {
+			attempt := len(marks)
+			marks <- r.Header.Get("Troupe-Retry")
+			if attempt < len(statuses) {
+				w.WriteHeader(statuses[attempt])
+				return
+			}
+		}
+		relay.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	c := must(Connect(ctx, Options{Servers: proxy.URL, SessionTimeout: 40 * time.Second, Timeout: time.Minute}))
+	defer c.Close()
+	must(c.Queue("marked").Put(ctx, []byte("a")))
+	if got := fmt.Sprintf("%q", []string{<-marks, <-marks, <-marks}); got != `["" "" "1"]` {
+		t.Errorf("the attempts have the Troupe-Retry headers %s", got)
+	}
+}
+
 // loseFirstResponse returns a client whose first call of a queue's method takes effect without a
 // response. It runs meanwhile before that call is repeated. The retries go to the handler later.
 func loseFirstResponse(ctx context.Context, t *testing.T, direct *Client, method string,

@@ -90,8 +90,13 @@ public:
     headers.push_back(header_parameter(
         "Idempotency-Key",
         "A unique text for each call. Within tree.retry_window, a retry with the same key does not "
-        "repeat the call's effect, if the recipe keeps retry records. The lock recipe keeps none.",
+        "repeat the call's effect, if the recipe keeps retry records.",
         false));
+    headers.push_back(header_parameter("Troupe-Retry",
+                                       "Set it to 1 if an earlier attempt with this key got no "
+                                       "response. If the lock recipe refuses "
+                                       "this attempt, it then refuses the earlier one too.",
+                                       false));
 
     document operation;
     operation["operationId"] = component_ + "_" + method.name;

@@ -328,11 +328,12 @@ private:
 };
 
 void set_options(DynamicStruct::Builder params, const options_shape& shape,
-                 std::uint64_t request_id, std::int64_t wait_ms) {
+                 std::uint64_t request_id, std::int64_t wait_ms, bool is_retry) {
   auto options = params.init(shape.parameter).as<DynamicStruct>();
   options.set(shape.request_id, request_id);
   options.set(shape.timeout_ms, wait_ms);
   if (shape.detached) options.set(*shape.detached, true);
+  if (is_retry && shape.takes_back) options.set(*shape.takes_back, true);
 }
 
 }  // namespace
@@ -355,7 +356,7 @@ std::string suggestion(std::string_view wrong, const std::vector<std::string>& k
 }
 
 result<encoded_params, json_error> encode_params(const method_shape& method, std::string_view text,
-                                                 std::uint64_t request_id) {
+                                                 std::uint64_t request_id, bool is_retry) {
   try {
     const parsed_params parsed{text};
     auto params = members_of(parsed.root());
@@ -365,7 +366,7 @@ result<encoded_params, json_error> encode_params(const method_shape& method, std
     capnp::MallocMessageBuilder message{kj::arrayPtr(scratch.data(), scratch.size())};
     auto root = message.initRoot<DynamicStruct>(method.params.schema);
     filler.fill(root, method.params, params, method.has_wait);
-    if (method.options) set_options(root, *method.options, request_id, wait_ms);
+    if (method.options) set_options(root, *method.options, request_id, wait_ms, is_retry);
     const auto words = capnp::messageToFlatArray(message);
     const auto bytes = words.asChars();
     if (bytes.size() > max_json_message_bytes)

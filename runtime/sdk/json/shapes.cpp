@@ -76,6 +76,7 @@ options_shape options_shape_of(schema_field parameter) {
   options_shape made{parameter, schema.getFieldByName("requestId"),
                      schema.getFieldByName("timeoutMs")};
   KJ_IF_MAYBE (detached, schema.findFieldByName("detached")) made.detached = *detached;
+  KJ_IF_MAYBE (takes_back, schema.findFieldByName("takesBack")) made.takes_back = *takes_back;
   return made;
 }
 

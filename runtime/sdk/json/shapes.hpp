@@ -52,8 +52,8 @@ struct object_shape {
 /// A parameter of type `CallOptions`, and its fields.
 struct options_shape {
   schema_field parameter, request_id, timeout_ms;
-  /// A plugin may be built with its own copy of an older recipe.capnp, which lacks this field.
-  std::optional<schema_field> detached = {};
+  /// A plugin may be built with its own copy of an older recipe.capnp, which lacks these fields.
+  std::optional<schema_field> detached = {}, takes_back = {};
 };
 
 struct method_shape {

@@ -192,6 +192,11 @@ class AccessControl(unittest.TestCase):
         self.assertEqual(self.put.error(), "outcome_unknown")
         self.assertEqual(self.client.send("put", queue="doubt", data="").error(), code)
 
+    def test_a_retry_is_marked(self):
+        self.proxy.requests = []
+        wait_until(lambda: b"troupe-retry: 1" in b"".join(self.proxy.requests).lower(),
+                   "a retry with the header")
+
     def test_a_retry_without_the_grant_stays_in_doubt(self):
         self.access.troupe("role", "revoke", "app", "write", "/")
         self.check_refused_retry("no_auth")

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 from support import servers
+from support.api import Api
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
 from support.ensemble import Ensemble
@@ -84,6 +85,9 @@ class FailedRecipe(CommandCase):
                                f"127.0.0.1:{ensemble.native_ports[follower]}"],
                               capture_output=True, text=True, timeout=DEADLINE_S, check=False)
         self.assertRegex(done.stderr, "on the leader, " + MISSING)
+        # After `no_node`, a client would conclude that an earlier attempt had no effect.
+        api = Api(ensemble.members[follower].http_port)
+        self.assertEqual(api.call("locks", "list").outcome, (404, "unknown_recipe"))
 
 
 if __name__ == "__main__":

@@ -37,6 +37,7 @@ constexpr std::pair<std::string_view, std::optional<std::string> api_headers::*>
     {"Authorization", &api_headers::authorization},
     {"Troupe-Session", &api_headers::session},
     {"Idempotency-Key", &api_headers::idempotency_key},
+    {"Troupe-Retry", &api_headers::retry},
     {"If-Match", &api_headers::if_match},
     {"If-None-Match", &api_headers::if_none_match},
     {"Content-Range", &api_headers::content_range},
@@ -199,8 +200,13 @@ private:
 
   const role::api::reply& successful_reply() const {
     if (!call_->reply) throw error_of(error_code::operation_timeout, plan_.path);
-    if (call_->reply->error != error_code::ok) throw error_of(*call_->reply, plan_.path);
-    return *call_->reply;
+    const auto& reply = *call_->reply;
+    if (reply.error == error_code::ok) return reply;
+    auto error = error_of(reply, plan_.path);
+    const bool leader_lacks_recipe = reply.error == error_code::no_node && !plan_.mount.empty() &&
+                                     reply.about.path == plan_.mount;
+    if (leader_lacks_recipe) error.code = "unknown_recipe";
+    throw api_error{std::move(error)};
   }
 
   kj::Promise<void> finish() {

@@ -30,7 +30,8 @@ struct api_limits {
 /// The values of the headers that the API reads.
 struct api_headers {
   std::optional<std::string> host, origin, content_type, authorization, session, idempotency_key,
-      if_match, if_none_match, last_event_id, accept, requested_with, user_agent, content_range;
+      if_match, if_none_match, last_event_id, accept, requested_with, user_agent, content_range,
+      retry;
 };
 
 /// The identities of a request, from `access_control::identify`.
@@ -96,6 +97,7 @@ struct api_plan {
   /// Replaces `render` if the response also describes the clients of the ZooKeeper port.
   std::function<api_response(const role::api::session_report&, const zookeeper_clients&)>
       render_sessions = {};
+  std::string mount = {};  ///< Of a recipe call.
 };
 
 }  // namespace troupe::http

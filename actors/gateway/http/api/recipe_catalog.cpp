@@ -104,7 +104,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
     throw session_required(method.name + " with an Idempotency-Key");
   const auto request_id = std::max<std::uint64_t>(
       1, has_key ? request_id_for_key(request, found->first + '/' + method.name) : random);
-  const auto params = schema.encode(method, request.body, request_id);
+  const auto params =
+      schema.encode(method, request.body, request_id, has_key && request.headers.retry.has_value());
   if (!params) throw mapping_error(params.error());
   if (params->wait_ms < 0 || params->wait_ms > api_limits::wait.count()) {
     const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
@@ -115,22 +116,24 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const auto scope = !has_key                  ? retry_scope::member
                      : request.headers.session ? retry_scope::session
                                                : retry_scope::caller;
-  return {role::api::call{recipe.mount, method.interface_id, method.ordinal, params->message,
-                          method.has_options || recipe.uses_retry_store ? request_id : 0,
-                          temporary_session,
-                          recipe.uses_retry_store ? std::optional{scope} : std::nullopt},
-          [owner = found->second, &schema, &method](const role::api::reply& reply) {
-            api_response response;
-            response.source = std::get<blob>(reply.value);
-            response.encode = [owner, &schema, &method](const blob& message) {
-              const auto results = schema.decode(method, message);
-              if (!results) throw mapping_error(results.error());
-              return *results + "\n";
-            };
-            return response;
-          },
-          {},
-          milliseconds{params->wait_ms}};
+  api_plan plan{role::api::call{recipe.mount, method.interface_id, method.ordinal, params->message,
+                                method.has_options || recipe.uses_retry_store ? request_id : 0,
+                                temporary_session,
+                                recipe.uses_retry_store ? std::optional{scope} : std::nullopt},
+                [owner = found->second, &schema, &method](const role::api::reply& reply) {
+                  api_response response;
+                  response.source = std::get<blob>(reply.value);
+                  response.encode = [owner, &schema, &method](const blob& message) {
+                    const auto results = schema.decode(method, message);
+                    if (!results) throw mapping_error(results.error());
+                    return *results + "\n";
+                  };
+                  return response;
+                },
+                {},
+                milliseconds{params->wait_ms}};
+  plan.mount = recipe.mount;
+  return plan;
 }
 
 api_response recipe_catalog::console_page(const api_request& request) const {

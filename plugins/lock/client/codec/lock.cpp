@@ -224,7 +224,12 @@ struct locks::state {
                         const codec::recipe_calls::attempt& by, capnp::AnyPointer::Reader results) {
     constexpr bool permits = std::is_same_v<Results, api::Locks::AcquirePermitsResults>;
     const auto outcome = results.getAs<Results>().getOutcome();
-    if (outcome.isRefused()) return {problem_of(outcome.getRefused()), {}};
+    if (outcome.isRefused()) {
+      // An earlier attempt may still arrive, and must not acquire.
+      constexpr auto lost_connection = ~std::uint64_t{0};
+      if (by.again) calls.given_up(by.call, lost_connection);
+      return {problem_of(outcome.getRefused()), {}};
+    }
     return {{},
             lease{kj::heap<lease::state>(at, calls.grant(by, results), told_by, permits,
                                          locks_of(outcome.getGranted()))}};

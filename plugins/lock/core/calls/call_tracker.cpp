@@ -6,7 +6,7 @@
 #include <troupe/base/check.hpp>
 
 #include "core/invariants.hpp"
-#include "core/release_records.hpp"
+#include "core/request_records.hpp"
 
 namespace locks {
 

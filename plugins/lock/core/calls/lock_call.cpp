@@ -145,7 +145,8 @@ call_decision lock_call::claiming_decision() const {
 
 /// A claim that already holds may have been granted, also by an earlier leader. The call may remove
 /// it only if another claim of the same request still waits, which proves that there was no grant,
-/// or if the caller uses leases, which it must renew at each new leader.
+/// or if the caller uses leases, which it must renew at each new leader. Neither proves anything
+/// about another call that shares the claim.
 bool lock_call::set_claims(dialect how, std::vector<taken> found) {
   TROUPE_CHECK(locks() && found.size() == locks()->locks.size(),
                "a grant is not what its call asked for");
@@ -164,8 +165,9 @@ bool lock_call::set_claims(dialect how, std::vector<taken> found) {
     complete = complete && !own.lock.name.empty();
     if (own.lock.name.empty()) continue;
     own.node = below(own.lock.path, own.lock.name);
-    own.removable = own.removable || own.lock.made || ungranted.contains(id_of(own.lock)) ||
-                    (!is_detached() && id_of(own.lock) == claim_id(caller(), request_id()));
+    const bool is_unused = ungranted.contains(id_of(own.lock)) ||
+                           (!is_detached() && id_of(own.lock) == claim_id(caller(), request_id()));
+    own.removable = own.removable || own.lock.made || (is_unused && !own.lock.shared);
   }
   return complete;
 }

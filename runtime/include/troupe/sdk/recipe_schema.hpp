@@ -82,8 +82,11 @@ public:
   /// Turns a JSON object into the method's parameters. Empty text stands for `{}`.
   /// @param method one of `methods()`.
   /// @param request_id identifies the call within its session, so that a retry is safe. Not zero.
-  [[nodiscard]] result<encoded_params, json_error>
-  encode(const json_method& method, std::string_view json, std::uint64_t request_id) const;
+  /// @param is_retry an earlier attempt got no response, and may still arrive.
+  [[nodiscard]] result<encoded_params, json_error> encode(const json_method& method,
+                                                          std::string_view json,
+                                                          std::uint64_t request_id,
+                                                          bool is_retry = false) const;
   /// Turns the results of a call into a JSON object. Capabilities are left out.
   [[nodiscard]] result<std::string, json_error> decode(const json_method& method,
                                                        const blob& results) const;

@@ -23,6 +23,7 @@ from .port import Connection, Event, Head, Member, Port
 #: The errors of an attempt, which `Attempts.failed` judges.
 FAILURES = (OSError, http.client.HTTPException, Error)
 JSON_CONTENT = {"Content-Type": "application/json"}
+RETRY = {"Troupe-Retry": "1"}
 FIRST_BACKOFF_S = 0.01
 MAX_BACKOFF_S = 0.25
 MEMBERS_PER_TIMEOUT = 3  # A request has time to try this many silent members.
@@ -77,6 +78,12 @@ class Attempts:
         if self._origin.is_inherited:
             raise Closed("the request belongs to the parent process")
         return max(min(self._share, self._deadline - time.monotonic()), MAX_BACKOFF_S)
+
+    def request(self) -> Request:
+        """Returns the next attempt, marked if an earlier one may still arrive."""
+        if not self._in_doubt:
+            return self._request
+        return dataclasses.replace(self._request, headers=self._request.headers | RETRY)
 
     async def failed(self, exchange: "Exchange", error: Exception) -> None:
         """Returns when the next attempt is due, or raises the request's final error."""
@@ -141,7 +148,7 @@ class Transport:
             attempts = Attempts(self, request, timeout or self.timeout, event,
                                 max(arrival, self._served_at or arrival))
             while True:
-                exchange = Exchange(self, request, event)
+                exchange = Exchange(self, attempts.request(), event)
                 try:
                     return await self._attempt(exchange, attempts.timeout())
                 except FAILURES as error:

@@ -52,6 +52,7 @@ public:
   [[nodiscard]] bool can_be_taken_back() const noexcept {
     return method_.options && method_.is_held;
   }
+  [[nodiscard]] bool is_detached() const noexcept { return method_.is_wrapper; }
   /// Without one a call that changes something cannot be asked again.
   [[nodiscard]] bool lacks_request_id() const {
     return method_.options && options_.asReader().getRequestId() == 0;
@@ -63,7 +64,7 @@ public:
 
   /// The call, perhaps again.
   /// @param wait how long at most, if that is not what is left of its own time.
-  /// @param takes_back what it gives will be dropped.
+  /// @param takes_back the value of `CallOptions.takesBack`.
   kj::Promise<recipe_answer> send(capnp::Capability::Client to, monotonic_time now,
                                   std::optional<milliseconds> wait, bool takes_back);
   [[nodiscard]] const std::string& mount() const noexcept { return mount_; }

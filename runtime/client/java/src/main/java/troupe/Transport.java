@@ -98,6 +98,7 @@ final class Transport {
     var retries = new Retries(request, cancel, limit);
     var waitEnd = Deadline.after(request.waitTime());
     for (Request next = request; ; next = request.waitingOnly(waitEnd.remaining())) {
+      if (retries.isInDoubt) next = next.with("Troupe-Retry", "1");
       var exchange = new Exchange(next, BodyHandlers.ofByteArray(), cancel);
       try {
         return exchange.await(

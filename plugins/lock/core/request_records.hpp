@@ -1,9 +1,10 @@
-/// Records of released claims, so that a delayed copy of their request does not acquire again.
+/// Records of released and refused requests, so that a delayed copy of one does not acquire.
 ///
 /// The records are in the tree's retry store. Every leader therefore has them, for `retry_window`
 /// plus the session's timeout. A decision can add only one record.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,14 @@ void record_shared_claims(troupe::decision_tree& tree, troupe::session_id sessio
                           std::string_view own, const std::vector<std::string>& ids);
 [[nodiscard]] std::vector<std::string>
 shared_claims(troupe::decision_tree& tree, troupe::session_id session, std::string_view own);
+
+/// Whether a later attempt of the request could be granted after this refusal.
+[[nodiscard]] bool may_pass(const refusal& error) noexcept;
+/// Makes `error` the result of every later attempt of the request whose claim id is `own`.
+void record_refusal(troupe::decision_tree& tree, troupe::session_id session, std::string_view own,
+                    const refusal& error);
+[[nodiscard]] std::optional<refusal>
+recorded_refusal(troupe::decision_tree& tree, troupe::session_id session, std::string_view own);
 
 /// The error for a request that is repeated after its release.
 [[nodiscard]] refusal released_request();
