@@ -311,7 +311,7 @@ void tree_actor::reap() {
   found.unasked = true;
   for (auto& decided : tree_.reap(clock_.wall(), reap_limit_))
     found.proposals.push_back(propose(std::move(decided)));
-  if (!found.proposals.empty()) sequencer_.send(std::move(found));
+  if (!found.proposals.empty()) send_prepared(std::move(found));
   schedule_reap();
 }
 

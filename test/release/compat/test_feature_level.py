@@ -8,7 +8,7 @@ import signal
 import subprocess
 import unittest
 
-from support import servers
+from support import servers, wire
 from support.accidents import TRIMMED_LOG
 from support.api import Api
 from support.case import main
@@ -114,6 +114,19 @@ class Rise(LevelCase):
             self.assertEqual(is_marked(server.data_dir), marked)
             self.assertEqual(server.stop(), 0)
         self.assertEqual(server.log().count("downgrade_impossible"), 1)
+
+    def test_the_removal_of_an_empty_container_marks_a_single_server(self):
+        server = self.single({"broadcast.max_level": "3"})
+        server.start()
+        link = self.connect(server.address)
+        for request in (wire.create_container("/box"), wire.create("/box/a"),
+                        wire.delete("/box/a"), wire.close_session()):
+            link.ok(request)
+        self.assertEqual(server.stop(), 0)
+        server.set_option("broadcast.max_level", "4")
+        server.set_option("tree.reap_interval", "10ms")
+        server.start()
+        servers.wait_until(lambda: is_marked(server.data_dir), "the directory's mark")
 
 
 @unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs these cases")
