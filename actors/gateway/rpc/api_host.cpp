@@ -268,7 +268,8 @@ void api_host::granted(request_key key, granted_session&& session) {
   desk_.release(session.number);
   auto* const request = find(key);
   if (!request) return;
-  admin_.note_http_client(session.session, request->caller, request->request.client_name);
+  admin_.note_http_client(session.session, session.timeout, request->caller,
+                          request->request.client_name);
   const auto& action = request->request.action;
   const bool opens = std::holds_alternative<role::api::open_session>(action);
   const bool cancelled = !request->request.from;

@@ -289,7 +289,7 @@ std::vector<client_info> session_admin::clients_in(session_range sessions) const
   auto clients = desk_.clients_in(sessions, api_link);
   for (auto entry = http_clients_.lower_bound(sessions.first);
        entry != http_clients_.end() && sessions.contains(entry->first); ++entry) {
-    const auto& [caller, name, last_request] = entry->second;
+    const auto& [caller, name, last_request, timeout] = entry->second;
     const auto idle = std::chrono::duration_cast<milliseconds>(clock_.now() - last_request);
     clients.push_back({.session = entry->first,
                        .protocol = "http",
@@ -301,14 +301,18 @@ std::vector<client_info> session_admin::clients_in(session_range sessions) const
   return clients;
 }
 
-void session_admin::note_http_client(session_id session, identities caller,
+void session_admin::note_http_client(session_id session, milliseconds timeout, identities caller,
                                      const std::string& name) {
-  http_clients_.insert_or_assign(session, http_client{std::move(caller), name, clock_.now()});
+  http_clients_.insert_or_assign(session,
+                                 http_client{std::move(caller), name, clock_.now(), timeout});
 }
 
+/// A session that outlives its timeout here is used on another member, perhaps by another user.
 void session_admin::close_sessions_after(const gateways::access_change& change) {
-  for (const auto& [session, client] : http_clients_)
-    desk_.close_if_user_removed(change, session, client.caller);
+  for (const auto& [session, client] : http_clients_) {
+    if (clock_.now() - client.last_request <= client.timeout)
+      desk_.close_if_user_removed(change, session, client.caller);
+  }
 }
 
 void session_admin::ended(const role::tree::session_ended& event) {

@@ -58,7 +58,8 @@ public:
     awaiting_members_.clear();
   }
   /// Remembers the client until the session ends.
-  void note_http_client(session_id session, identities caller, const std::string& name);
+  void note_http_client(session_id session, milliseconds timeout, identities caller,
+                        const std::string& name);
   /// Closes the sessions of HTTP clients whose user `change` has removed.
   void close_sessions_after(const gateways::access_change& change);
   /// A snapshot has replaced the tree, so sessions may have ended without notice.
@@ -77,6 +78,7 @@ private:
     identities caller;
     std::string name;
     monotonic_time last_request;
+    milliseconds timeout;  ///< Of the session.
   };
 
   void deny(const task& request, std::string_view action) const;

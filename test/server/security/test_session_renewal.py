@@ -99,6 +99,23 @@ class Members(SessionCase):
         self.assertEqual(admin.claims("/troupe/locks/eve"), [])
         bystander.ok(wire.get_data("/tom"))
 
+    def test_a_session_that_another_user_continues_outlives_its_first_user(self):
+        first, second = self.team("first"), self.team("second")
+        other = self.follower % 3 + 1
+        admin = self.access.api(member=self.follower)
+        opened = self.access.api(first, self.follower).post("/sessions", {"timeout_ms": 4000}).json
+        moved = self.access.api(second, other).with_headers({"Troupe-Session": opened["token"]})
+        # A session that is opened later, with the same timeout, shows when that time is over.
+        clock = admin.post("/sessions", {"timeout_ms": 4000}).ok().json["id"]
+        wait_until(lambda: moved.post("/sessions/keepalive").ok() and clock in
+                   [one["id"] for one in admin.get("/sessions/ended").json["sessions"]],
+                   "the session's timeout")
+        admin.delete("/users/first").ok()
+        # The member decides about its sessions before it applies a later write.
+        for _ in range(2):
+            admin.put("/tree/later").ok()
+        moved.post("/sessions/keepalive").ok()
+
 
 class OneServer(SessionCase):
 
