@@ -96,10 +96,9 @@ caf::behavior recipe_actor::make_behavior() {
         if (halted_ && find(m.from, m.number)) return;
         if (const auto call = find(m.from, m.number))
           guarded(handler_kind::hook, "on_cancel", [&] { on_cancel(*call); });
-        // Only the handlers can undo what an attempt at an earlier leader has acquired. After this
-        // error, the gateway repeats the call and its cancellation.
+        // The error says that no handler has looked for what an earlier attempt has acquired.
         else if (take_early(m.from, m.number))
-          tell(m.from, {m.number, error_code::not_leader, "the recipe is starting; retry", {}, {}});
+          tell(m.from, {m.number, error_code::throttled, "the recipe is starting; retry", {}, {}});
       },
       [this](const role::recipe::forget& m) {
         const auto call = find(m.from, m.number);
