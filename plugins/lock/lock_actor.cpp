@@ -177,7 +177,7 @@ void lock_actor::begin_wait(std::uint64_t call, waiting_call what, timed<Request
       carry_out();
     });
   }
-  what.takes_back = read.takes_back && !read.ask.detached;
+  what.takes_back = read.ask.takes_back;
   if (read.takes_back)
     what.retried = request_name{read.ask.who.session, claim_id(read.ask.who, read.ask.request)};
   waiting_[call] = std::move(what);

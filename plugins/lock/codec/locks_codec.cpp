@@ -191,6 +191,7 @@ timed<acquire_ask> read_acquire(const recipe_call& call) {
     read.ask.rights = call.who;
     read.ask.wait = read.timeout_ms != 0;
     read.ask.detached = params.getCall().getDetached();
+    read.ask.takes_back = read.takes_back && !read.ask.detached;
     return read;
   });
 }
@@ -209,6 +210,7 @@ timed<permits_ask> read_acquire_permits(const recipe_call& call) {
     read.takes_back = params.getCall().getTakesBack();
     read.ask.wait = read.timeout_ms != 0;
     read.ask.detached = params.getCall().getDetached();
+    read.ask.takes_back = read.takes_back && !read.ask.detached;
     return read;
   });
 }

@@ -179,12 +179,14 @@ bool has_released_claim(troupe::decision_tree& tree, const acquire_ask& ask, con
 }
 
 /// A client that cannot renew a lease regards all its locks as lost, so it gets the remaining
-/// claims to remove them. A detached caller releases each lock by itself.
+/// claims to remove them. A detached caller releases each lock by itself, and a delayed attempt
+/// must leave them to the client.
 answer_or_refusal<std::vector<taken>> remaining_claims(const acquire_ask& ask,
                                                        const std::string& own,
                                                        const std::vector<std::string>& present,
                                                        const std::vector<plan>& plans) {
-  if (ask.detached || std::ranges::find(present, own) == present.end()) return released_request();
+  if (!may_end_lease(ask) || std::ranges::find(present, own) == present.end())
+    return released_request();
   std::vector<taken> remaining(plans.size());
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (present[i] == own) remaining[i] = plans[i].now;
@@ -334,8 +336,10 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
   const auto shared = shared_claims(tree, ask.who.session, id);
   if (has_released_claim(tree, ask, id, ids, shared)) return remaining_claims(ask, id, ids, plans);
   std::vector<taken> all;
-  if (!free && !ask.wait) {
-    if (std::ranges::find(ids, id) == ids.end()) return busy(rules, plans);
+  const bool lacks_claim = std::ranges::any_of(plans, &plan::make);
+  if (ask.takes_back ? lacks_claim : !free && !ask.wait) {
+    if (std::ranges::find(ids, id) == ids.end())
+      return ask.takes_back ? nothing_to_take_back() : busy(rules, plans);
     for (auto& one : plans)
       all.push_back(std::move(one.now));
     return all;
@@ -346,7 +350,8 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (plans[i].make) carry_out(tree, rules, ask, ask.locks[i], plans[i]);
     if (!plans[i].make) note_sharing(tree, ask, ids[i] != id, plans[i].now);
-    if (!plans[i].now.held) preempt(tree, rules.how, ask.locks[i].path, ask.locks[i].as);
+    if (!plans[i].now.held && !ask.takes_back)
+      preempt(tree, rules.how, ask.locks[i].path, ask.locks[i].as);
     all.push_back(std::move(plans[i].now));
   }
   // Who waits for others is answered by what they do, and that is another transaction.

@@ -43,7 +43,13 @@ struct acquire_ask {
   bool wait = false;               ///< whether to stand in line if one of them is not free
   troupe::identities rights = {};  ///< of the caller, for access control lists
   bool detached = false;           ///< The caller receives no lease, and releases by token.
+  bool takes_back = false;         ///< The caller only drops what its earlier attempts have made.
 };
+
+/// Whether the attempt may renew a lease or take it back. A renewal never waits.
+[[nodiscard]] inline bool may_end_lease(const acquire_ask& ask) noexcept {
+  return !ask.detached && (!ask.wait || ask.takes_back);
+}
 
 /// One lock of an ask, after a decision.
 struct taken {

@@ -301,7 +301,11 @@ answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules&
                                                   " has expired, and lock_delay keeps the lock "
                                                   "unavailable: wait, or revoke it with `force`"};
   demand(tree, below(path, now.name), troupe::permission_write, rights);
-  set_content(tree, below(path, now.name), revoke_request);
+  // Only a ZooKeeper client can miss an earlier request. A second write would look like sharing.
+  const auto node = below(path, now.name);
+  if (!is_native(parse_claim(rules.how, now.name)->id) ||
+      tree.node(node)->data.view() != revoke_request)
+    set_content(tree, node, revoke_request);
   return now;
 }
 

@@ -94,6 +94,11 @@ std::optional<refusal> recorded_refusal(troupe::decision_tree& tree, troupe::ses
   }
 }
 
+refusal nothing_to_take_back() {
+  return {refusal_kind::busy, "the client has abandoned this request; to try again, use a new "
+                              "request id"};
+}
+
 refusal released_request() {
   return {refusal_kind::not_held,
           "this request was handled before, and its lock or permits have since been released or "

@@ -38,5 +38,7 @@ recorded_refusal(troupe::decision_tree& tree, troupe::session_id session, std::s
 
 /// The error for a request that is repeated after its release.
 [[nodiscard]] refusal released_request();
+/// The error for an attempt with `takes_back` that finds no claim of its request.
+[[nodiscard]] refusal nothing_to_take_back();
 
 }  // namespace locks

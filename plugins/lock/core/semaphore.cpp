@@ -180,6 +180,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   const auto& line_path = where.queue;
   const auto line = claims::read(tree, rules.how, line_path, claim_kind::mutex);
   const auto* const own = line ? line.value().find(claim_id(ask.who, ask.request)) : nullptr;
+  if (own == nullptr && ask.takes_back) return nothing_to_take_back();
   site_check sites{tree, rules, ask.rights, ask.path};
   if (own == nullptr)
     if (auto wrong = cannot_take(sites, ask.path, where)) return *std::move(wrong);

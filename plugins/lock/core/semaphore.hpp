@@ -27,6 +27,7 @@ struct permits_ask {
   bool wait = false;
   troupe::identities rights = {};  ///< of the caller, for access control lists
   bool detached = false;           ///< The caller receives no lease, and releases by token.
+  bool takes_back = false;         ///< The caller only drops what its earlier attempts have made.
 };
 
 struct permits_taken {

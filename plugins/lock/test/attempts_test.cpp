@@ -90,7 +90,15 @@ TEST_CASE("the renewal of a partly released lease releases the other locks", "[s
   CHECK(world.is_free_for_rival("/locks/b"));
 }
 
-TEST_CASE("a dropped lease leaves its lock to a waiting call of the party", "[simulation]") {
+TEST_CASE("a delayed attempt leaves the rest of a partly released lease", "[simulation]") {
+  attempt_world world{1};
+  const std::vector<std::string> both{"/locks/a", "/locks/b"};
+  world.release(world.await(world.send(1, -1, both)).locks.at(0));
+  CHECK_FALSE(world.await(world.send(1, -1, both)).granted);
+  CHECK_FALSE(world.is_free_for_rival("/locks/b"));
+}
+
+TEST_CASE("a dropped lease ends a waiting call of the party that shares its lock", "[simulation]") {
   attempt_world world{1};
   const auto rival = world.acquire(world.session, "rival", 0, "/locks/b");
   const auto single = world.await(world.send(1));
@@ -98,11 +106,9 @@ TEST_CASE("a dropped lease leaves its lock to a waiting call of the party", "[si
   world.ensemble.run_for(100ms);
   world.calls.drop(1, rival.lease);
   world.calls.drop(1, single.lease);
-  const auto granted = world.await(both);
-  REQUIRE(granted.granted);
-  CHECK_FALSE(world.is_free_for_rival());
-  world.calls.drop(1, granted.lease);
-  CHECK(world.is_free_for_rival());
+  CHECK_THAT(world.await(both).refusal, Catch::Contains("has released it"));
+  CHECK(world.is_free_for_rival("/locks/a"));
+  CHECK(world.is_free_for_rival("/locks/b"));
 }
 
 }  // namespace

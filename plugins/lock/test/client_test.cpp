@@ -231,6 +231,11 @@ TEST_CASE("the refusal of a repeated call is recorded for its first attempt", "[
   REQUIRE(w.wait(std::move(repeated)).why.what == lock_fault::busy);
   w.ensemble.run_for(2s);
   CHECK(records() > 0);
+  // The next sequence number shows that the refused call has never had a claim.
+  const auto next = w.acquire("two");
+  w.until_in_line(2);
+  const auto names = w.ensemble.client(1).children(path);
+  CHECK((names.at(0).ends_with("01") || names.at(1).ends_with("01")));
 }
 
 TEST_CASE("no calls wait at a server that leads no more", "[simulation]") {

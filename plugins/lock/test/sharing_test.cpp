@@ -46,6 +46,20 @@ TEST_CASE("a timeout at a new leader frees the locks that only the waiting call 
   CHECK(world.is_free_for_rival());
 }
 
+TEST_CASE("requests to release a claim do not mark it as shared") {
+  sharing_world world;
+  world.wait_for_both();
+  const auto state =
+      world.tree.run([&](auto& tree) { return look(tree, world.rules, "/locks/a", {}); });
+  for (int i = 0; i < 2; ++i) {
+    REQUIRE(world.tree.run([&](auto& tree) {
+      return revoke(tree, world.rules, "/locks/a", state->holders.at(0).token, false, {}).ok();
+    }));
+  }
+  world.time_out_at_new_leader();
+  CHECK(world.is_free_for_rival());
+}
+
 TEST_CASE("a timeout at a new leader leaves a lock that another call has re-entered") {
   sharing_world world;
   world.wait_for_both();

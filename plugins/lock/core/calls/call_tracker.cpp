@@ -142,7 +142,8 @@ void call_tracker::start_release(grant_ledger::pending_release pending) {
   const auto& path = request.ask.path;
   if (calls_.is_deciding(pending.holder, path, request.permits ? pending.request : 0))
     return grants_.postpone(std::move(pending));
-  if (hand_over(pending.node, 0)) return;
+  // A call that shares the claim while it waits for other locks must never be granted it.
+  lose(pending.node);
   ticket about{0, {}, std::move(pending)};
   if (!request.permits) about.paths.push_back(path);
   submit(std::move(about), std::move(request));

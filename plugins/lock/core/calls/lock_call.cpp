@@ -120,6 +120,7 @@ std::optional<refusal> lock_call::final_error() const {
 
 bool lock_call::ends_earlier_lease() const {
   if (!error_ || cancelled_ || attempts_.empty() || is_detached()) return false;
+  if (error_->kind == refusal_kind::not_held && locks() && !may_end_lease(*locks())) return false;
   return !error_->quarantined && !error_->outcome_unknown &&
          error_->kind != refusal_kind::not_leader;
 }
@@ -200,8 +201,9 @@ void lock_call::set_lost(const std::string& node) {
   for (auto& own : claims_)
     if (own.node == node) own = {taken{own.lock.path, {}, {}, false, false, false, {}}, {}, false};
   error_ = refusal{refusal_kind::session_lost,
-                   node + " was deleted: its session has ended, or another client removed it from "
-                          "the queue; request the lock again, in a new session if necessary"};
+                   node + " was deleted: its session has ended, its owner has released it, or "
+                          "another client removed it from the queue; request the lock again, in a "
+                          "new session if necessary"};
 }
 
 void lock_call::inherit(const std::string& node) {
