@@ -12,6 +12,26 @@ groups:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           description: Check the process and its HTTP gateway.
 
+      - alert: TroupeAllMembersDown
+        expr: max by (job) (up{job=~".*troupe.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus cannot scrape any member of {{ $labels.job }}."
+          description: Check the processes, and the network between them and Prometheus.
+
+      - alert: TroupeTargetsMissing
+        expr: >-
+          max by (job) (present_over_time(up{job=~".*troupe.*"}[1d])) unless on (job) up
+          or on () absent(up{job=~".*troupe.*"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus has no targets for {{ or $labels.job "Troupe" }}.'
+          description: >-
+            Check the members, service discovery, and that the job's name contains "troupe". For an
+            ensemble that you have removed, this alert ends after a day.
+
       - alert: TroupeNoLeader
         expr: max by (job) (troupe_broadcast_leading) == 0
         for: 30s
@@ -214,3 +234,77 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped audit events."
           description: Check the disk of the audit log.
+
+      # Only the leader reports a recipe's state, so these rules combine the members' series.
+      - alert: TroupeRecipeQuarantined
+        expr: max by (job, component) (troupe_recipe_quarantines) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has a quarantined handler."
+          description: Run `troupe recipe list` for the reason, and then `troupe recipe resume`.
+
+      - alert: TroupeQueueDeadLetters
+        expr: max by (job, component) (queue_messages{job=~".*troupe.*", state="dead"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has dead letters."
+          description: Run `troupe queue list`, and then redrive or purge them.
+
+      - alert: TroupeTopicGroupBehindRetention
+        expr: max by (job, component) (topic_groups_behind_retention{job=~".*troupe.*"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A group in {{ $labels.component }} of {{ $labels.job }} has missed messages."
+          description: Run `troupe topic show`. Add consumers, or raise the topic's retention.
+
+      - alert: TroupeTriggerDeadLetters
+        expr: max by (job, component) (trigger_dead_letters{job=~".*troupe.*"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has undelivered events."
+          description: Run `troupe trigger dead-letters`, repair the receiver, and redrive them.
+
+      - alert: TroupeTriggerEventsMissed
+        expr: >-
+          sum by (job, component)
+          (increase(trigger_events_total{job=~".*troupe.*", event=~"gap|dropped|loop"}[1h]))
+          > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has missed events."
+          description: Run `troupe trigger list`. Receivers must read their znodes again.
+
+      - alert: TroupeRunsFailed
+        expr: >-
+          sum by (job, component)
+          (increase(scheduler_runs_total{job=~".*troupe.*", ended="failed"}[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A run in {{ $labels.component }} of {{ $labels.job }} has failed."
+          description: Run `troupe tasks runs --state failed`.
+
+      - alert: TroupeRunsMissed
+        expr: sum by (job, component) (increase(scheduler_missed_total{job=~".*troupe.*"}[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has skipped fire times."
+          description: Run `troupe tasks jobs`, and backfill the runs that you need.
+
+      - alert: TroupeJobQuarantined
+        expr: max by (job, component) (scheduler_set_aside{job=~".*troupe.*"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has quarantined a job or run."
+          description: The event scheduler_set_aside gives the reason.
+
+      - alert: TroupeGroupMemberExcluded
+        expr: max by (job, component) (group_members_excluded{job=~".*troupe.*"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A group in {{ $labels.component }} of {{ $labels.job }} excludes a member."
+          description: Run `troupe group show`. Correct the member's name, or raise the limit.

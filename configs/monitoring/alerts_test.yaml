@@ -146,6 +146,7 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="TroupeDown"}', value: 1 }
+          - { labels: '{alertname="TroupeAllMembersDown"}', value: 1 }
           - { labels: '{alertname="TroupeMemberNotServing"}', value: 1 }
           - { labels: '{alertname="TroupeVoterMissing"}', value: 1 }
           - { labels: '{alertname="TroupeHistoryConflict"}', value: 1 }
@@ -170,6 +171,8 @@ tests:
   - name: a lasting difference between members raises one alert, but a rollout does not
     interval: 1m
     input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x40
       - series: 'troupe_member_differences{job="troupe", instance="a", kind="mount"}'
         values: 1x40
       - series: 'troupe_member_differences{job="troupe", instance="b", kind="mount"}'
@@ -185,6 +188,8 @@ tests:
   - name: an ensemble without a leader raises one alert
     interval: 1m
     input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
       - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
         values: 1x10 0x9
       - series: 'troupe_broadcast_leading{job="troupe", instance="b"}'
@@ -198,6 +203,8 @@ tests:
   - name: lasting load and nearly full budgets raise alerts, but a burst or no limit does not
     interval: 1m
     input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
       - series: 'troupe_busiest_client_requests_per_second{job="troupe", instance="a"}'
         values: 20000x20
       - series: 'troupe_busiest_client_requests_per_second{job="troupe", instance="b"}'
@@ -238,3 +245,112 @@ tests:
           - { labels: '{alertname="TroupeBusyClient", instance="c"}', value: 1 }
           - { labels: '{alertname="TroupeMountNearlyFull", instance="a"}', value: 1 }
           - { labels: '{alertname="TroupeBulkDataNearlyFull", instance="a"}', value: 1 }
+
+  - name: one member that is down is not critical
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'up{job="troupe", instance="b"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeDown", severity="warning"}', value: 1 }
+
+  - name: an ensemble whose targets have vanished is critical, beside one that is up
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x5 stale
+      - series: 'up{job="troupe-2", instance="c"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (alertname, job, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="TroupeTargetsMissing", job="troupe", severity="critical"}'
+            value: 1
+
+  - name: a Prometheus that has never had a target for Troupe says so
+    interval: 1m
+    input_series:
+      - series: 'up{job="other", instance="x"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeTargetsMissing"}', value: 1 }
+
+  - name: each fault of a recipe raises one alert, also across a leader change
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_recipe_quarantines{job="troupe", instance="a"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_recipe_quarantines{job="troupe", instance="b"}'
+        values: 0x17 1 1 1
+      - series: 'queue_messages{job="troupe", instance="a", state="dead"}'
+        values: 1x17 0 0 0
+      - series: 'queue_messages{job="troupe", instance="b", state="dead"}'
+        values: 0x17 1 1 1
+      - series: 'topic_groups_behind_retention{job="troupe", instance="a"}'
+        values: 1x17 0 0 0
+      - series: 'topic_groups_behind_retention{job="troupe", instance="b"}'
+        values: 0x17 1 1 1
+      - series: 'trigger_dead_letters{job="troupe", instance="a"}'
+        values: 1x17 0 0 0
+      - series: 'trigger_dead_letters{job="troupe", instance="b"}'
+        values: 0x17 1 1 1
+      - series: 'trigger_events_total{job="troupe", instance="a", event="gap"}'
+        values: 0x10 1x9
+      - series: 'scheduler_runs_total{job="troupe", instance="a", ended="failed"}'
+        values: 0x10 1x9
+      - series: 'scheduler_missed_total{job="troupe", instance="a"}'
+        values: 0x10 1x9
+      - series: 'scheduler_set_aside{job="troupe", instance="a"}'
+        values: 1x17 0 0 0
+      - series: 'scheduler_set_aside{job="troupe", instance="b"}'
+        values: 0x17 1 1 1
+      - series: 'group_members_excluded{job="troupe", instance="a"}'
+        values: 1x17 0 0 0
+      - series: 'group_members_excluded{job="troupe", instance="b"}'
+        values: 0x17 1 1 1
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeRecipeQuarantined"}', value: 1 }
+          - { labels: '{alertname="TroupeQueueDeadLetters"}', value: 1 }
+          - { labels: '{alertname="TroupeTopicGroupBehindRetention"}', value: 1 }
+          - { labels: '{alertname="TroupeTriggerDeadLetters"}', value: 1 }
+          - { labels: '{alertname="TroupeTriggerEventsMissed"}', value: 1 }
+          - { labels: '{alertname="TroupeRunsFailed"}', value: 1 }
+          - { labels: '{alertname="TroupeRunsMissed"}', value: 1 }
+          - { labels: '{alertname="TroupeJobQuarantined"}', value: 1 }
+          - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
+
+  - name: working recipes, and other programs' series of the same name, raise nothing
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'queue_messages{job="troupe", instance="a", state="ready"}'
+        values: 500x20
+      - series: 'queue_messages{job="troupe", instance="a", state="dead"}'
+        values: 0x20
+      - series: 'queue_messages{job="other", instance="x", state="dead"}'
+        values: 7x20
+      - series: 'trigger_events_total{job="troupe", instance="a", event="failed"}'
+        values: 0+1x20
+      - series: 'scheduler_runs_total{job="troupe", instance="a", ended="succeeded"}'
+        values: 0+1x20
+      - series: 'scheduler_runs_total{job="troupe", instance="a", ended="failed"}'
+        values: 3x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []

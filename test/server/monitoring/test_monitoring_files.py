@@ -32,7 +32,7 @@ TARGET_LABELS = {"job", "instance"}
 
 def metric_names(query):
     bare = re.sub(r"\{[^}]*\}|\[[^]]*\]", "", GROUPING.sub("()", query).replace(" ()", "()"))
-    return set(re.findall(r"\b[a-z_]\w*\b(?!\()", bare)) - {"and", "or", "up"}
+    return set(re.findall(r"\b[a-z_]\w*\b(?!\()", bare)) - {"and", "or", "unless", "up"}
 
 
 def scrape(http):
@@ -97,11 +97,12 @@ class RealMetrics(unittest.TestCase):
                 self.assertEqual(names - exported.keys(), set())
                 series = [labels for name in names for labels in exported[name]]
                 used = set(re.findall(r"\w+", " ".join(GROUPING.findall(query))))
-                used |= set(re.findall(r"\{\{ ?(?:\$labels\.)?(\w+)", template))
+                used |= set(re.findall(r"\{\{ ?(?:or )?(?:\$labels\.)?(\w+)", template))
                 self.assertEqual(used.difference(TARGET_LABELS, *series), set())
                 for label, _, value in MATCHER.findall(query):
                     if label not in TARGET_LABELS:
-                        self.assertIn(value, [labels.get(label) for labels in series])
+                        self.assertLessEqual(set(value.split("|")),
+                                             {labels.get(label) for labels in series})
 
 
 if __name__ == "__main__":
