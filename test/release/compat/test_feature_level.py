@@ -6,6 +6,7 @@ import os
 import pathlib
 import signal
 import subprocess
+import tempfile
 import unittest
 
 from support import servers, wire
@@ -17,6 +18,15 @@ from support.restores import HistoryCase
 PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 HOLD = "broadcast.max_level=3"
 CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
+WITHOUT_RECIPES = """troupe: 1
+node: { id: 1, data_dir: ./data }
+components:
+  log: { type: storage.wal }
+  tree: { type: tree.znode }
+  broadcast: { type: broadcast.local }
+  sessions: { type: session.replicated }
+  clients: { type: gateway.zookeeper }
+"""
 
 
 def is_marked(directory):
@@ -116,7 +126,14 @@ class Rise(LevelCase):
         self.assertEqual(server.log().count("downgrade_impossible"), 1)
 
     def test_the_removal_of_an_empty_container_marks_a_single_server(self):
-        server = self.single({"broadcast.max_level": "3"})
+        """The decisions of recipes would record the level first."""
+        config = self.enterContext(tempfile.NamedTemporaryFile("w", suffix=".yaml"))
+        config.write(WITHOUT_RECIPES)
+        config.flush()
+        server = servers.Troupe(config.name, {"broadcast.max_level": "3",
+                                              "tree.reap_interval": "1h"})
+        self.addCleanup(server.remove)
+        self.addCleanup(server.stop)
         server.start()
         link = self.connect(server.address)
         for request in (wire.create_container("/box"), wire.create("/box/a"),
