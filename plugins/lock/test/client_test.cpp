@@ -226,7 +226,8 @@ TEST_CASE("the refusal of a repeated call is recorded for its first attempt", "[
   auto& network = w.ensemble.world().network();
   network.cut("client", "member1");
   auto repeated = w.acquire("one", 0ms);
-  w.ensemble.run_for(8s);  // The client gives up its connection, but not its session.
+  REQUIRE(
+      w.ensemble.run_until([&] { return w.session->state() == client::session_state::suspended; }));
   network.heal("client", "member1");
   REQUIRE(w.wait(std::move(repeated)).why.what == lock_fault::busy);
   w.ensemble.run_for(2s);

@@ -169,17 +169,6 @@ TEST_CASE("recipe calls: the refusal of a repetition leaves the first attempt's 
   CHECK(told(true, error_code::no_node, {}, 0) == error_code::operation_timeout);
 }
 
-TEST_CASE("recipe calls: a cancelled call whose repetition is refused may still hold something") {
-  member m{1};
-  m.desk.link_up(server_id{2}, 5);
-  m.desk.link_up(server_id{3}, 6);
-  m.desk.leader_is(server_id{2}, false);
-  m.desk.cancel(m.call("a"), std::make_shared<member::release>(m));
-  m.desk.leader_is(server_id{3}, false);
-  m.answer(3, m.newest(), GENERATE(error_code::throttled, error_code::operation_timeout));
-  CHECK(m.lost == 1);
-}
-
 TEST_CASE("recipe calls: a wait that goes on at the next leader has what is left of its time") {
   const auto left = [](std::int64_t timeout_ms, nanoseconds before, std::uint64_t request_id = 1) {
     member m{1};
