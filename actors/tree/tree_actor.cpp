@@ -98,6 +98,7 @@ caf::behavior tree_actor::make_behavior() {
       [this](const role::tree::watchers_gone& m) {
         for (const auto one : m.watchers)
           tree_.watcher_gone(one);
+        schedule_lists();
       },
       [this](const storage::snapshot_progress& m) { snapshot_progress(m); },
       [this](const storage::snapshot_wanted&) {
@@ -122,6 +123,7 @@ caf::behavior tree_actor::make_behavior() {
       },
       [this](const role::tree::attach_lane& m) {
         tree_.lane_began(m.number);
+        schedule_lists();
         tree_.set_zookeeper_lane(m.number, m.zookeeper_watches);
         lanes_[m.number] = m.lane;
         if (ready_)
@@ -411,13 +413,15 @@ void tree_actor::read(role::tree::read& message) {
 /// Each step in a turn of the loop of its own: a message to itself would be handled before anybody
 /// who comes by a socket.
 void tree_actor::schedule_lists() {
-  if (tree_.unfinished_lists() == 0 || list_timer_) return;
+  if ((tree_.unfinished_lists() == 0 && !tree_.watches().needs_sweep()) || list_timer_) return;
   list_timer_ =
       timers_.after(nanoseconds{0}, [me = self<handle<list_step>>()] { me.send(list_step{}); });
 }
 
 void tree_actor::advance_lists() {
   list_timer_.reset();
+  tree_.sweep_watches();
+  if (tree_.unfinished_lists() == 0) return schedule_lists();
   tree_.advance_lists();
   flush();
 }

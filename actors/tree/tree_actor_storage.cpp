@@ -72,6 +72,7 @@ std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piec
   // here is told by the gateways to begin anew.
   for (const auto& [number, lane] : lanes_)
     tree_.lane_began(number);
+  schedule_lists();
   tree_.preparing().replies().clear();
   loader_.emplace(tree_.committed(), piece.zxid, piece.tree_digest, &tree_.changes());
   decoder_.emplace([this](const snapshot::record& record) { return loader_->add(record); });

@@ -93,7 +93,10 @@ public:
     return run_read(state_, watches_, listings_, effects_, asker, op);
   }
   /// A message with reads, or with what they are parked behind, is about to be handled.
-  void message_begins() noexcept { listings_.message_begins(); }
+  void message_begins() noexcept {
+    listings_.message_begins();
+    watches_.renew_slice();
+  }
   /// Long lists of children that are not complete. As long as there are some, `advance_lists` is to
   /// be called, with other work in between.
   [[nodiscard]] std::size_t unfinished_lists() const noexcept { return listings_.size(); }
@@ -101,6 +104,8 @@ public:
   void give_up_lists() { listings_.give_up(effects_); }
   void watcher_identities(watcher_id watcher, identities who);
   void watcher_gone(watcher_id watcher);
+  /// Must be called, with other work in between, while `watches().needs_sweep()`.
+  void sweep_watches() { watches_.sweep(); }
 
   [[nodiscard]] bool has_effects() const noexcept { return !effects_.empty(); }
   /// Makes room for so many effects more, so that the list does not grow step by step.

@@ -184,14 +184,34 @@ const identities& watch_table::identities_of(watcher_id watcher) const {
 void watch_table::remove_all(watcher_id watcher) {
   const auto found = numbers_.find(watcher);
   if (found == numbers_.end()) return;
-  const auto number = found->second;
-  const std::vector<handle> places{watchers_[number].places.begin(),
-                                   watchers_[number].places.end()};
-  for (const auto where : places)
-    drop(where, number, all_kinds);
-  watchers_[number] = {};
+  const bool has_backlog = needs_sweep();
+  watchers_[found->second].is_leaving = true;
+  leaving_.push_back(found->second);
   numbers_.erase(found);
-  free_numbers_.push_back(number);
+  if (!has_backlog) spend_slice();
+}
+
+void watch_table::sweep() {
+  renew_slice();
+  spend_slice();
+}
+
+void watch_table::spend_slice() {
+  for (; !leaving_.empty(); leaving_.pop_front()) {
+    const auto number = leaving_.front();
+    const auto& places = watchers_[number].places;
+    if (places_to_sweep_.empty()) places_to_sweep_.assign(places.begin(), places.end());
+    for (; !places_to_sweep_.empty(); places_to_sweep_.pop_back()) {
+      if (slice_left_ == 0) return;
+      --slice_left_;
+      if (const auto where = places_to_sweep_.back(); places.contains(where))
+        drop(where, number, all_kinds);
+    }
+    TROUPE_CHECK(places.empty(), "a removed watcher has gained a watch");
+    places_to_sweep_.shrink_to_fit();
+    watchers_[number] = {};
+    free_numbers_.push_back(number);
+  }
 }
 
 void watch_table::remove_lane(std::uint32_t lane) {
@@ -213,7 +233,8 @@ std::vector<watcher_id> watch_table::consume(std::string_view path, std::uint8_t
   auto kept = here.begin();
   for (const auto one : here) {
     const auto number = one >> kind_bits;
-    if ((one & interested) != 0) recipients.push_back(watchers_[number].id);
+    if ((one & interested) != 0 && !watchers_[number].is_leaving)
+      recipients.push_back(watchers_[number].id);
     note_dropped(static_cast<std::uint8_t>(one & consumed));
     const auto rest = one & ~entry{consumed};
     if ((rest & all_kinds) != 0)
@@ -236,8 +257,8 @@ std::vector<watcher_id> watch_table::take_data(std::string_view path, const reac
     if (const auto where = find(above); where != slab_memory::none)
       for (const auto one : at(where).watchers) {
         const auto& watcher = watchers_[one >> kind_bits];
-        if ((one & watch_recursive) != 0 && (!reaches || reaches(watcher.id, watcher.who, above)))
-          recipients.push_back(watcher.id);
+        if ((one & watch_recursive) == 0 || watcher.is_leaving) continue;
+        if (!reaches || reaches(watcher.id, watcher.who, above)) recipients.push_back(watcher.id);
       }
   }
   if (recipients.size() == direct) return recipients;

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <limits>
 #include <string>
@@ -33,13 +34,16 @@ enum watch_kind : std::uint8_t {
   watch_recursive = 8,
 };
 
-/// All watches of this server. Removing a connection costs as much as it has watches. Recipients
-/// come in the order of their ids, so that equal histories give equal outputs.
+/// All watches of this server. Recipients come in the order of their ids, so that equal histories
+/// give equal outputs.
 ///
 /// A million watches of as many paths take 70 bytes each: a watcher has a number here, and a path
 /// one block of slab memory.
 class watch_table {
 public:
+  /// The watched paths of closed connections that one slice removes, in about 2 ms.
+  static constexpr std::size_t slice_size = 4096;
+
   watch_table() = default;
   ~watch_table();
   watch_table(const watch_table&) = delete;
@@ -54,7 +58,14 @@ public:
   /// From now on these identities decide which events the watcher sees.
   void set_identities(watcher_id watcher, identities who);
   [[nodiscard]] const identities& identities_of(watcher_id watcher) const;
+  /// The watcher gets no further event. Its watches are removed at once as far as the present slice
+  /// of work allows, and the counts include the others until `sweep` has removed them.
   void remove_all(watcher_id watcher);
+  /// Begins a new slice of work for `remove_all`.
+  void renew_slice() noexcept { slice_left_ = slice_size; }
+  [[nodiscard]] bool needs_sweep() const noexcept { return !leaving_.empty(); }
+  /// Removes one slice of the watches that `remove_all` has left.
+  void sweep();
   /// Removes all watchers of a lane.
   void remove_lane(std::uint32_t lane);
   /// Records `role::tree::attach_lane::zookeeper_watches`, which outlasts `remove_lane`.
@@ -95,6 +106,7 @@ private:
     watcher_id id;
     identities who;
     absl::flat_hash_set<handle> places;
+    bool is_leaving = false;
   };
   /// All watches at one path; never empty. The path follows in the same block, or its address.
   struct place {
@@ -132,6 +144,7 @@ private:
   /// Takes kinds from a watcher's watches here; returns which of them there were. The place is
   /// removed with its last watch.
   std::uint8_t drop(handle where, std::uint32_t number, std::uint8_t kinds);
+  void spend_slice();
   void note_dropped(std::uint8_t kinds) noexcept;
   void left(std::uint32_t number, handle where);
   std::vector<watcher_id> consume(std::string_view path, std::uint8_t interested,
@@ -147,6 +160,10 @@ private:
   absl::flat_hash_map<watcher_id, std::uint32_t> numbers_;
   std::vector<connection> watchers_;  ///< by number
   std::vector<std::uint32_t> free_numbers_;
+  std::deque<std::uint32_t> leaving_;  ///< The numbers of removed watchers that still have watches.
+  /// The places of the first of them. An event may have consumed some since.
+  std::vector<handle> places_to_sweep_;
+  std::size_t slice_left_ = slice_size;
   absl::flat_hash_set<std::uint32_t> zookeeper_lanes_;
   std::uint64_t entries_ = 0;
   std::uint64_t recursive_ = 0;
