@@ -235,6 +235,13 @@ groups:
           summary: "{{ $labels.instance }} has dropped audit events."
           description: Check the disk of the audit log.
 
+      - alert: TroupeLogLinesDropped
+        expr: increase(troupe_log_lines_dropped_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines of its log."
+          description: Check the program that reads its standard error.
+
       # Only the leader reports a recipe's state, so these rules combine the members' series.
       - alert: TroupeRecipeQuarantined
         expr: max by (job, component) (troupe_recipe_quarantines) > 0

@@ -129,6 +129,8 @@ tests:
         values: 1x20
       - series: 'troupe_audit_lines_lost_total{job="troupe", instance="a"}'
         values: 0+1x20
+      - series: 'troupe_log_lines_dropped_total{job="troupe", instance="a"}'
+        values: 0+1x20
       - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="0.05"}'
         values: 0+30x20
       - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="2"}'
@@ -167,6 +169,7 @@ tests:
           - { labels: '{alertname="TroupeCertificateExpiring"}', value: 1 }
           - { labels: '{alertname="TroupeTlsReloadFailing"}', value: 1 }
           - { labels: '{alertname="TroupeAuditEventsLost"}', value: 1 }
+          - { labels: '{alertname="TroupeLogLinesDropped"}', value: 1 }
 
   - name: a lasting difference between members raises one alert, but a rollout does not
     interval: 1m

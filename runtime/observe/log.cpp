@@ -1,5 +1,6 @@
 #include <troupe/sdk/log.hpp>
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -7,10 +8,13 @@
 #include <charconv>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
+#include <mutex>
 
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "runtime/observe/line_writer.hpp"
 #include "runtime/observe/raw_log.hpp"
 
 namespace troupe::sdk::log {
@@ -32,13 +36,41 @@ spdlog::level::level_enum to_spdlog(level at) {
   return spdlog::level::err;
 }
 
-/// Standard error, because standard output belongs to the commands that print something.
+constexpr std::size_t max_log_backlog_bytes = 1 << 20;
+/// How long the last lines of a process wait for a stalled reader.
+constexpr std::chrono::milliseconds last_lines_timeout{2000};
+
+void report_dropped_lines(std::uint64_t lines) {
+  log::warning("log_lines_dropped",
+               {{"lines", lines},
+                {"reason", "the reader of standard error was too slow, or had stalled"},
+                {"do", "check the program that collects this log"}});
+}
+
+/// Standard error, because standard output belongs to the commands that print something. Like the
+/// logger, it is never destroyed, because its thread may still run when the process exits.
+observe::line_writer& error_output() {
+  static const auto* const writer = [] {
+    std::atexit([] { error_output().wait_until_written(last_lines_timeout); });
+    return new std::shared_ptr{std::make_shared<observe::line_writer>(
+        STDERR_FILENO, max_log_backlog_bytes, report_dropped_lines)};
+  }();
+  return **writer;
+}
+
+class error_output_sink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    error_output().write({line.data(), line.size()});
+  }
+  void flush_() override {}
+};
+
 spdlog::logger& sink() {
-  static const auto logger = [] {
-    auto made = std::make_shared<spdlog::logger>("troupe",
-                                                 std::make_shared<spdlog::sinks::stderr_sink_mt>());
+  static auto* const logger = [] {
+    auto* const made = new spdlog::logger{"troupe", std::make_shared<error_output_sink>()};
     made->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %l %v", spdlog::pattern_time_type::utc);
-    made->flush_on(spdlog::level::debug);
     return made;
   }();
   return *logger;
@@ -103,6 +135,8 @@ void set_level(level lowest) { sink().set_level(to_spdlog(lowest)); }
 
 namespace troupe::observe {
 
+std::uint64_t dropped_log_lines() { return sdk::log::error_output().dropped(); }
+
 raw_event::raw_event(sdk::log::level at, std::string_view event) noexcept : level_(at) {
   namespace chrono = std::chrono;
   const auto now = chrono::floor<chrono::milliseconds>(chrono::system_clock::now());
@@ -144,6 +178,8 @@ raw_event& raw_event::add_hex(std::string_view key, std::uint64_t value) noexcep
 void raw_event::write() noexcept {
   if (!sdk::log::writes(level_)) return;
   line_[size_] = '\n';
+  pollfd output{STDERR_FILENO, POLLOUT, 0};
+  if (::poll(&output, 1, static_cast<int>(sdk::log::last_lines_timeout.count())) == 0) return;
   while (::write(STDERR_FILENO, line_.data(), size_ + 1) < 0 && errno == EINTR) {
   }
 }

@@ -8,6 +8,8 @@
 #include <sstream>
 #include <string>
 
+#include "runtime/observe/line_writer.hpp"
+
 namespace troupe::observe {
 namespace {
 
@@ -63,6 +65,9 @@ std::vector<sample> process_facts() {
                    static_cast<double>(files.rlim_cur)});
   }
   all.push_back({"process_open_fds", "Open file descriptors.", false, open_files()});
+  all.push_back({"troupe_log_lines_dropped_total",
+                 "Log lines that were dropped, because the reader of standard error was too slow.",
+                 true, static_cast<double>(dropped_log_lines())});
   // Numbers as in proc(5), less the two fields before the state and one because of zero.
   constexpr std::size_t threads = 20 - 3, start = 22 - 3, virtual_bytes = 23 - 3, resident = 24 - 3;
   const auto fields = stat_fields();

@@ -12,7 +12,7 @@ namespace troupe::observe {
 
 /// Builds the same line as `log::write`, and writes it with one system call. It takes no lock and
 /// allocates nothing once `log::writes` has been called, so a signal handler may use it. A line
-/// that is too long is cut.
+/// that is too long is cut, and one for which a stalled reader leaves no room in time is lost.
 class raw_event {
 public:
   raw_event(sdk::log::level at, std::string_view event) noexcept;

@@ -20,7 +20,8 @@ class Metrics(HttpCase):
     def test_series_carry_component_and_type(self):
         for name, (_, _, samples) in self.http.metrics().items():
             if name.startswith("process_") or name in ("troupe_build_info", "troupe_uptime_seconds",
-                                                       "troupe_member_differences"):
+                                                       "troupe_member_differences",
+                                                       "troupe_log_lines_dropped_total"):
                 continue
             for _, labels in samples:
                 self.assertLessEqual({"component", "type"}, set(dict(labels)), name)
