@@ -41,7 +41,7 @@ enum watch_kind : std::uint8_t {
 /// one block of slab memory.
 class watch_table {
 public:
-  /// The watched paths of closed connections that one slice removes, in about 2 ms.
+  /// The watched paths of closed connections that one slice removes.
   static constexpr std::size_t slice_size = 4096;
 
   watch_table() = default;
