@@ -121,7 +121,22 @@ public:
   /// The zxid of everything that this decision does: czxid of what it creates.
   [[nodiscard]] virtual zxid next_zxid() const = 0;
   /// The time that its transaction will carry. Replays never ask a clock.
+  /// This is calendar time, which can step. Count durations with `elapsed`.
   [[nodiscard]] virtual wall_time now() const = 0;
+  /// The sum of the clock steps that the time of transaction `at` includes. A view that wraps
+  /// another one must forward it.
+  [[nodiscard]] virtual milliseconds clock_offset(zxid /*at*/) const { return {}; }
+  /// Calendar time without its steps, for deadlines. It equals `now` until the first step.
+  [[nodiscard]] wall_time elapsed() const { return to_elapsed(now()); }
+  /// Converts the time of transaction `at`, such as a znode's `mtime` and `mzxid`.
+  [[nodiscard]] wall_time elapsed_at(zxid at, wall_time time) const {
+    return time - clock_offset(at);
+  }
+  /// These convert with the steps so far: a caller's date to a deadline, and a deadline to a date.
+  [[nodiscard]] wall_time to_elapsed(wall_time date) const { return elapsed_at(next_zxid(), date); }
+  [[nodiscard]] wall_time to_calendar(wall_time deadline) const {
+    return deadline + clock_offset(next_zxid());
+  }
 
   /// The ensemble's feature level. A view that wraps another one must forward it.
   [[nodiscard]] virtual level_status levels() { return {program_level}; }

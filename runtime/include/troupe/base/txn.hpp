@@ -107,6 +107,7 @@ struct txn {
   std::vector<txn_change> changes;
   member_support support = member_support::unknown;  ///< Unused; `level` replaces it.
   feature_level level = feature_level::none;         ///< The ensemble's new level, if it changes.
+  milliseconds clock_step{0};  ///< A step of calendar time, which `time` includes. Needs level 4.
 };
 
 /// How many results the origin of a transaction is told.

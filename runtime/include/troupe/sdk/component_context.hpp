@@ -17,6 +17,7 @@
 
 namespace troupe::sdk {
 
+class ensemble_clock;
 class fault_board;
 
 /// Facts about the whole deployment that some components report.
@@ -26,6 +27,8 @@ struct deployment_info {
   std::string version;
   /// See <troupe/sdk/fault_board.hpp>. Null only in tests that make a component by hand.
   std::shared_ptr<fault_board> faults = {};
+  /// See <troupe/sdk/ensemble_clock.hpp>. Null only in tests that make a component by hand.
+  std::shared_ptr<ensemble_clock> time = {};
 };
 
 /// Everything that a component is made from. The references outlive the component.

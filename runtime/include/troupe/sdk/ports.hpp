@@ -24,6 +24,8 @@ public:
   virtual ~clock() = default;
   [[nodiscard]] virtual monotonic_time now() const = 0;
   [[nodiscard]] virtual wall_time wall() const = 0;
+  /// Like `now`, but it also advances while the machine is suspended.
+  [[nodiscard]] virtual monotonic_time uptime() const { return now(); }
 };
 
 /// Unpredictable numbers; seeded in the simulator.
