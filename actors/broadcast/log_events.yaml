@@ -19,7 +19,7 @@ sections:
       meaning: This member cannot log transactions because its disk is full, so it does not count towards the quorum.
       action: Free space.
     withdrawn:
-      meaning: This member waits for its disk before it joins an election.
+      meaning: This member waits for its disk, and is no candidate for leader meanwhile.
       action: Check the disk if this lasts.
     writes_accepted_again:
       meaning: A single server accepts writes again, because its disk has space.

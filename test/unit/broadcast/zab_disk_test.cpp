@@ -30,6 +30,15 @@ void follow(script& it) {
   REQUIRE(it.hears(one, commit{{}, {}}) == "serve");
 }
 
+/// Ticks now and three seconds later, which is more than the write of an epoch may take.
+std::string wait_for_epoch_write(script& it, monotonic_time& now) {
+  it.core.tick();
+  now = now + 3s;
+  it.core.at(now);
+  it.core.tick();
+  return it.does();
+}
+
 /// So that a few megabytes are too much.
 void bear_little(sdk::catalog& types) {
   sdk::catalog changed;
@@ -158,6 +167,52 @@ TEST_CASE("zab: a leader that gives up withdraws from the election if its disk h
   CHECK(it.wanted<effect::look>()->eligible);
 }
 
+TEST_CASE("zab: a candidate whose epoch write hangs withdraws once the others are a quorum") {
+  script it{one};
+  monotonic_time now{1s};
+  it.core.start();
+  it.core.elected(one);
+  it.core.link_up(two);
+  it.does();
+  REQUIRE(it.hears(two, join{1, 1, {}, true, false, true}) == "write 2/1");
+  CHECK(wait_for_epoch_write(it, now) == "ping to 2");
+  it.hears(two, pong{1});
+  it.core.link_up(three);
+  REQUIRE(wait_for_epoch_write(it, now) == "ping to 2, look");
+  CHECK_FALSE(it.wanted<effect::look>()->eligible);
+  SECTION("and stands again when the write has finished") {
+    it.core.elected(three);
+    CHECK(it.does() == "leave to 2");
+    REQUIRE(it.writes({2, 1, true, true}) == "look");
+    CHECK(it.wanted<effect::look>()->eligible);
+  }
+  SECTION("and goes on if no other leader is elected") {
+    CHECK(it.writes({2, 1, true, true}) == "new epoch to 2");
+  }
+}
+
+TEST_CASE("zab: a follower with a slow disk withdraws only once until it has served") {
+  script it{two};
+  monotonic_time now{1s};
+  it.core.start();
+  it.core.link_up(one);
+  it.core.link_up(three);
+  it.core.elected(one);
+  it.does();
+  REQUIRE(it.hears(one, new_epoch{2, false}) == "write 2/1");
+  CHECK(wait_for_epoch_write(it, now) == "look");
+  it.writes({2, 1, true, true});
+  REQUIRE(it.hears(one, new_leader{2, {}, 0}) == "write 2/2");
+  CHECK(wait_for_epoch_write(it, now).empty());
+  it.writes({2, 2, true, true});
+  REQUIRE(it.hears(one, commit{{}, {}}) == "serve");
+  it.hears(one, leave{"it stops", {}});
+  it.core.elected(three);
+  it.does();
+  REQUIRE(it.hears(three, new_epoch{3, false}) == "write 3/2");
+  CHECK(wait_for_epoch_write(it, now) == "look");
+}
+
 TEST_CASE("zab: what is committed but not durable stays in memory") {
   history log{zxid{}, 0};
   const encoded_txn both[] = {txn(2, 1), txn(2, 2)};
@@ -204,7 +259,46 @@ TEST_CASE("ensemble: who is elected, and then cannot write its epoch, is not ele
   }
   SECTION("because its disk hangs") { ensemble.server(favourite).slow_workers(100h); }
   ensemble.crash(leader);
-  CHECK(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 4s));
+  CHECK(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 1500ms));
+}
+
+TEST_CASE("ensemble: a restarted leader and a healthy follower do not wait for a hung disk") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble ensemble{GENERATE(range<std::uint64_t>(1, 4))};
+  REQUIRE(ensemble.start());
+  const auto leader = *ensemble.leader();
+  const std::uint32_t hung = (leader + GENERATE(0U, 1U)) % 3 + 1;
+  ensemble.run_for(1s);
+  ensemble.server(hung).slow_workers(100h);
+  ensemble.crash(leader);
+  ensemble.run_for(200ms);
+  REQUIRE_FALSE(ensemble.leader());
+  ensemble.restart(leader);
+  // Both waits together are shorter than init_limit.
+  REQUIRE(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 1700ms));
+  CHECK(ensemble.client(leader).create("/written") == error_code::ok);
+}
+
+TEST_CASE("ensemble: an election ends although all disks are slow") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble ensemble{GENERATE(range<std::uint64_t>(1, 4)), {.members = 5}};
+  REQUIRE(ensemble.start());
+  for (std::uint32_t member = 1; member <= 5; ++member)
+    ensemble.server(member).slow_workers(500ms);
+  ensemble.crash(*ensemble.leader());
+  CHECK(ensemble.run_until([&] { return ensemble.leader().has_value(); }, 30s));
+}
+
+TEST_CASE("ensemble: writes go on while the leader's disk hangs, and a follower takes over") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble ensemble{GENERATE(range<std::uint64_t>(1, 4))};
+  REQUIRE(ensemble.start());
+  const auto hung = *ensemble.leader();
+  auto& client = ensemble.client(hung % 3 + 1);
+  ensemble.server(hung).slow_workers(100h);
+  REQUIRE(client.create("/large", std::string(500'000, 'x')) == error_code::ok);
+  CHECK(ensemble.run_until([&] { return ensemble.leader().value_or(hung) != hung; }, 1500ms));
+  CHECK(client.create("/later") == error_code::ok);
 }
 
 TEST_CASE("ensemble: a leader that has given up with a disk that hangs keeps nobody waiting") {

@@ -81,6 +81,7 @@ void member::count_writes() {
     deliveries_.observe(one, log_);
     if (const auto* append = std::get_if<effect::append>(&one)) note_appended(append->txns);
     if (const auto* cut = std::get_if<effect::truncate>(&one)) roster_.cut(cut->after);
+    if (std::holds_alternative<effect::write_epochs>(one)) epoch_write_.write_began();
     if (std::holds_alternative<effect::write_epochs>(one) ||
         std::holds_alternative<effect::truncate>(one) ||
         std::holds_alternative<effect::install_end>(one))
@@ -120,9 +121,9 @@ void member::end_role() {
 }
 
 bool member::has_quorum_without(server_id gone) const {
-  std::vector<server_id> those{fixed_.self};
-  for (const auto peer : links_)
-    if (peer != gone) those.push_back(peer);
+  std::vector<server_id> those{links_.begin(), links_.end()};
+  those.push_back(fixed_.self);
+  std::erase(those, gone);
   return roster_.voters().is_quorum(those);
 }
 
@@ -130,6 +131,7 @@ bool member::has_quorum_without(server_id gone) const {
 /// leader refuses it, must not keep everybody busy.
 void member::note_fruit(bool served) {
   constexpr unsigned free_of_charge = 4, most_doublings = 10;
+  if (served) epoch_write_.served();
   fruitless_ = served ? 0 : fruitless_ + 1;
   if (fruitless_ <= free_of_charge) return;
   const auto delay =
@@ -190,6 +192,18 @@ void member::stand_down_if_held_up() {
       has_space_
           ? "this server waits for its disk, and cannot lead or follow until the write has finished"
           : "the log cannot be written; see the event no_space");
+  tell_election();
+}
+
+/// Starts an election in which this server does not stand. The role goes on until that election
+/// chooses another leader. A first start and a founding need this server in any case, and a
+/// succession has its own time limit.
+void member::withdraw_if_epoch_write_hangs() {
+  const bool was_elected = leader_id() && !for_good_ && !elect_after_ && !successor_is_unelectable_;
+  const bool is_joining = was_elected && !serves() && epochs_.shared;
+  if (!epoch_write_.fires(now_, is_joining && has_quorum_without(fixed_.self))) return;
+  shared_.note("withdrawn", "the disk has not stored the new epoch yet, so this server lets the "
+                            "other voters elect a leader among themselves; check the disk");
   tell_election();
 }
 
@@ -287,6 +301,7 @@ void member::epochs_written(epochs written) {
                "ZAB 2: the accepted and the current epoch never decrease");
   --writes_;
   epochs_ = written;
+  epoch_write_.write_ended();
   // Only one call: it may start a new role, which must not take this write for its own.
   if (std::holds_alternative<leader>(role_))
     with<leader>([](leader& one) { return one.epochs_written(); });
@@ -424,6 +439,7 @@ void member::tick() {
   if (for_good_ && *for_good_ != fixed_.self)
     with<leader>([this](leader& one) { return one.lead_for(*for_good_); });
   elect_if_succession_stalls();
+  withdraw_if_epoch_write_hangs();
   stand_down_if_held_up();
   look_when_at_rest();
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/broadcast/core/zab/delivery_monitor.hpp"
+#include "actors/broadcast/core/zab/epoch_write_watch.hpp"
 #include "actors/broadcast/core/zab/follower.hpp"
 #include "actors/broadcast/core/zab/leader.hpp"
 #include "actors/broadcast/core/zab/overview.hpp"
@@ -120,7 +121,8 @@ private:
   void elect_if_succession_stalls();
   void tell_election();
   void stand_down_if_held_up();
-  /// Whether those who can be reached are a quorum with this server, and without `gone`.
+  void withdraw_if_epoch_write_hangs();
+  /// Whether this server and the linked ones are a quorum without `gone`, which may be this server.
   [[nodiscard]] bool has_quorum_without(server_id gone) const;
   [[nodiscard]] bool at_rest() const noexcept {
     return has_space_ && writes_ == 0 && log_.durable() == log_.last();
@@ -162,6 +164,7 @@ private:
   std::optional<server_id> successor_;  ///< whom to follow next, or itself, without an election
   std::optional<server_id> for_good_;   ///< is elected, and nobody else ever will be
   std::size_t writes_ = 0;              ///< of epochs, and cuts, that are not durable yet
+  epoch_write_watch epoch_write_{fixed_};
   bool has_space_ = true;
   bool stands_ = false;         ///< the election offers this server, or says that it leads
   monotonic_time withdraw_at_;  ///< if the disk still holds this server up then
