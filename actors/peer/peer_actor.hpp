@@ -41,7 +41,8 @@ struct listening_failed {
 /// As logs and metrics have it.
 const char* name_of(channel on) noexcept;
 
-/// Keeps one link per other server and channel. Of two servers the one with the larger id dials.
+/// Keeps one link per other server and channel. Of two servers, the higher id dials at once. The
+/// lower id dials after a pause, because the higher one may know only an outdated address.
 class peer_actor final : public sdk::pinned_actor, private gate, private stream_owner {
 public:
   peer_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context);
@@ -53,6 +54,13 @@ public:
   const char* name() const override { return "peer.tcp"; }
 
 private:
+  /// Whether a server with a higher id takes links that this server dials.
+  enum class reverse_dials : std::uint8_t {
+    unknown,   ///< Frequent probes ask the server.
+    accepted,  ///< Its last hello announced that, and it has been reachable since.
+    refused,   ///< It runs an older program.
+  };
+
   /// Another server on one channel.
   struct route {
     server_id server;
@@ -110,7 +118,11 @@ private:
   void dial_all(peer::channel on);
   void dial_now(server_id server);
   [[nodiscard]] bool may_dial(const route& to) const;
+  void dial_soon(route& to);
   void dial_later(route& to);
+  void retry_dial(route& to);
+  void note_announcement(const connection& answered);
+  [[nodiscard]] reverse_dials reverse_dials_of(server_id server) const;
   void dial(route& to);
   kj::Promise<void> connect(route& to, std::uint64_t attempt);
   void dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStream> socket);
@@ -138,6 +150,7 @@ private:
 
   bool is_used(peer::channel on) const override;
   bool is_superseded(server_id server, std::uint64_t instance) const override;
+  bool has_preferred_link(const hello& greeting) const override;
   void changed(link_stream& stream) override;
   void mark(link_stream& stream) override;
   std::span<char> read_buffer() override { return read_buffer_; }
@@ -156,6 +169,7 @@ private:
   std::map<server_id, starts> starts_;
   std::map<std::pair<server_id, peer::channel>, route> routes_;
   std::map<server_id, route> probes_;
+  std::map<server_id, reverse_dials> reverse_dials_;
   std::array<role::peer::client, role::peer::channels> clients_;
   std::array<handle<role::peer::links_withheld>, role::peer::channels> on_withheld_;
 

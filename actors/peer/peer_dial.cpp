@@ -1,4 +1,5 @@
-// How `peer.tcp` reaches servers with smaller ids, and probes members that have no link.
+// How `peer.tcp` dials links, and probes members that have no link.
+#include <algorithm>
 #include <utility>
 
 #include <kj/debug.h>
@@ -12,13 +13,26 @@ namespace troupe::peer {
 namespace log = sdk::log;
 
 bool peer_actor::may_dial(const route& to) const {
-  return started_ && !stopping_ && to.server < identity_.self && !to.link && is_used(to.on) &&
+  const bool is_accepted =
+      to.server < identity_.self || reverse_dials_of(to.server) == reverse_dials::accepted;
+  return started_ && !stopping_ && is_accepted && !to.link && is_used(to.on) &&
          identity_.members.contains(to.server);
+}
+
+peer_actor::reverse_dials peer_actor::reverse_dials_of(server_id server) const {
+  const auto found = reverse_dials_.find(server);
+  return found == reverse_dials_.end() ? reverse_dials::unknown : found->second;
+}
+
+/// An older program may refuse a probe without a hello, which counts as one of level 1.
+void peer_actor::note_announcement(const connection& answered) {
+  reverse_dials_[answered.server()] =
+      dials_both_ways(answered.other()) ? reverse_dials::accepted : reverse_dials::refused;
 }
 
 void peer_actor::dial_all(channel on) {
   for (auto& [key, one] : routes_) {
-    if (one.on == on && may_dial(one) && one.dial == 0) dial(one);
+    if (one.on == on) dial_soon(one);
   }
 }
 
@@ -26,15 +40,32 @@ void peer_actor::dial_all(channel on) {
 void peer_actor::dial_now(server_id server) {
   for (const auto on : role::peer::all_channels) {
     auto* const to = find(server, on);
-    if (to != nullptr && may_dial(*to) && to->dial == 0) dial(*to);
+    if (to != nullptr) dial_soon(*to);
   }
+}
+
+void peer_actor::dial_soon(route& to) {
+  if (!may_dial(to) || to.dial != 0) return;
+  if (to.server < identity_.self) return dial(to);
+  if (!to.timer) dial_later(to);
+}
+
+/// Follows an attempt that made no link. An unreachable server may return with an older program,
+/// so a probe must ask it again.
+void peer_actor::retry_dial(route& to) {
+  if (!guard_.survey().is_linked(to.server) &&
+      reverse_dials_of(to.server) == reverse_dials::accepted)
+    reverse_dials_.erase(to.server);
+  dial_later(to);
 }
 
 void peer_actor::dial_later(route& to) {
   to.timer.reset();
   if (!may_dial(to)) return;
   std::swap(to.address, to.other_address);
-  const auto pause = to.pause.next(ports_.entropy.number());
+  // The lower id leaves the first attempt to the higher one, so that connections rarely cross.
+  const nanoseconds pause =
+      to.server < identity_.self ? to.pause.next(ports_.entropy.number()) : dial_retry_ / 2;
   to.timer = ports_.timers.after(pause, [this, &to] {
     to.timer.reset();
     if (may_dial(to) && to.dial == 0) dial(to);
@@ -78,6 +109,10 @@ void peer_actor::dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStr
     to.dial = 0;  // The hello must name the ensemble. The affiliation starts the next attempt.
     return;
   }
+  if (to.link != nullptr) {
+    to.dial = 0;  // The other server has dialed meanwhile. The end of that link starts an attempt.
+    return;
+  }
   auto first = own_hello();
   first.to = to.server;
   first.channel = to.on;
@@ -99,7 +134,7 @@ void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string
                                    {"reason", why},
                                    {"left_out", *left_out}});
   }
-  dial_later(to);
+  retry_dial(to);
 }
 
 void peer_actor::probe_members() {
@@ -108,7 +143,10 @@ void peer_actor::probe_members() {
   if (identity_.affiliation.founder || !guard_.verdict().allows()) interval = dial_retry_;
   if (guard_.verdict().action == history_action::delay) interval = nanoseconds{0};
   for (auto& [server, probe] : probes_) {
-    if (probe.dial == 0 && now() - probe.probed_at >= interval &&
+    const bool awaits_announcement =
+        server > identity_.self && reverse_dials_of(server) == reverse_dials::unknown;
+    const auto pause = awaits_announcement ? std::min(interval, dial_retry_) : interval;
+    if (probe.dial == 0 && now() - probe.probed_at >= pause &&
         identity_.members.contains(server) && !guard_.survey().is_linked(server))
       dial(probe);
     if (guard_.survey().is_linked(server)) send_stored_fault(server);

@@ -56,6 +56,13 @@ bool peer_actor::is_superseded(server_id server, std::uint64_t instance) const {
   return found != starts_.end() && found->second.is_superseded(instance);
 }
 
+bool peer_actor::has_preferred_link(const hello& greeting) const {
+  const auto found = routes_.find({greeting.from, greeting.channel});
+  if (found == routes_.end() || found->second.link == nullptr) return false;
+  const auto& link = found->second.link->state();
+  return link.instance() == greeting.instance && link.is_dialed_by_higher_id();
+}
+
 void peer_actor::mark(link_stream& stream) {
   if (!std::exchange(stream.marked, true)) marked_.push_back(stream.state().number());
   schedule_turn();
@@ -109,6 +116,7 @@ void peer_actor::link_is_up(link_stream& stream) {
   if (to.link) end_link(*to.link, "a new connection replaced the link");
   to.link = &stream;
   to.up_since = now();
+  note_announcement(state);
   log::info("peer_link_up", {{"component", component_},
                              {"server", server.value},
                              {"channel", name_of(state.on())},
@@ -140,7 +148,13 @@ void peer_actor::probe_has_ended(link_stream& stream) {
   }
   member_survey::sighting seen{state.finding(), state.instance()};
   seen.member.authenticated = seen.member.authenticated && authenticates();
-  if (state.end() == side::dialed) return probe_ended(probes_.at(state.server()), seen);
+  if (state.end() == side::dialed) {
+    if (state.server() > identity_.self && seen.member.contact == evidence::contact::answered) {
+      note_announcement(state);
+      dial_now(state.server());
+    }
+    return probe_ended(probes_.at(state.server()), seen);
+  }
   if (!seen.member.history) return;
   guard_.survey().record_visit(seen, now());
   review_history_soon();
@@ -179,10 +193,11 @@ void peer_actor::link_has_ended(link_stream& stream) {
     if (now() - to->up_since >= dial_retry_) to->pause.succeeded();
     note_lost_link(state.server());
   }
-  if (to && stream.dial != 0 && to->dial == stream.dial) {
-    to->dial = 0;
-    dial_later(*to);
-  }
+  if (to == nullptr) return;
+  const bool is_own_attempt = stream.dial != 0 && to->dial == stream.dial;
+  if (is_own_attempt) to->dial = 0;
+  if (is_own_attempt && !stream.told_up) return retry_dial(*to);
+  if (stream.told_up && to->dial == 0) dial_later(*to);
 }
 
 /// The connection ended or stalled before either end had objected to the other.

@@ -57,6 +57,9 @@ public:
   [[nodiscard]] bool carries_fault() const noexcept { return handshake_.carries_fault(); }
   [[nodiscard]] bool has_passed_fault() const noexcept { return handshake_.has_passed_fault(); }
   [[nodiscard]] side end() const noexcept { return side_; }
+  [[nodiscard]] bool is_dialed_by_higher_id() const noexcept {
+    return handshake_.is_dialed_by_higher_id();
+  }
 
   // ------------------------------------------------------------ from the socket
 

@@ -264,8 +264,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                          text_of(greeting.from) +
                          " in the option members; issue one for that host, or correct that option"};
   }
-  // The larger id dials; so the two of a pair never dial each other at once.
-  const bool may_dial = side_ == side::dialed || greeting.from > self || is_probe();
+  const bool may_dial =
+      side_ == side::dialed || greeting.from > self || dials_both_ways(greeting) || is_probe();
   if (!may_dial || greeting.channel != own_.channel) {
     return objection{reason::wrong_server,
                      "server " + text_of(greeting.from) +
@@ -299,6 +299,9 @@ std::optional<handshake::objection> handshake::objection_to_probe(const hello& g
 }
 
 std::optional<handshake::objection> handshake::last_objection() const {
+  // Both ends apply this rule, so they keep the same one of two connections that have crossed.
+  if (!is_dialed_by_higher_id() && gate_.has_preferred_link(other_))
+    return objection{refusal_reason::not_ready, "the higher id has already dialed this link"};
   if (!gate_.is_superseded(other_.from, other_.instance)) return std::nullopt;
   return objection{refusal_reason::same_id,
                    "two servers have the id " + text_of(other_.from) +

@@ -29,6 +29,12 @@ struct identity {
 /// Returns the fields of a server's hello that are the same on every connection, and the nonce.
 hello hello_of(const identity& own, std::string nonce);
 
+/// Whether the sender of `greeting` makes and accepts links that the lower id has dialed. An older
+/// program refuses such a link, and logs a warning.
+[[nodiscard]] inline bool dials_both_ways(const hello& greeting) noexcept {
+  return greeting.level >= feature_level::v0_4;
+}
+
 /// What decides about a link beside identities.
 class gate {
 public:
@@ -36,6 +42,9 @@ public:
   [[nodiscard]] virtual bool is_used(channel on) const = 0;
   /// Whether this process of a server was followed by another one, so that there are two.
   [[nodiscard]] virtual bool is_superseded(server_id server, std::uint64_t instance) const = 0;
+  /// Whether a link to the sender of `greeting`, on its channel, is up and was dialed by the higher
+  /// id. A link to another process of that server does not count.
+  [[nodiscard]] virtual bool has_preferred_link(const hello& /*greeting*/) const { return false; }
 
 protected:
   ~gate() = default;
@@ -80,6 +89,10 @@ public:
   /// Who was meant, or who it says it is; 0 before anything is known.
   [[nodiscard]] server_id server() const noexcept;
   [[nodiscard]] channel on() const noexcept { return own_.channel; }
+
+  [[nodiscard]] bool is_dialed_by_higher_id() const noexcept {
+    return (side_ == side::dialed) == (identity_.self > server());
+  }
 
   [[nodiscard]] bool is_probe() const noexcept { return own_.probe; }
   [[nodiscard]] bool carries_fault() const noexcept {

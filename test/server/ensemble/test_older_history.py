@@ -129,7 +129,7 @@ class Restores(HistoryCase):
 
 
 class Recoveries(HistoryCase):
-    """Member 3 survives. No member ever dials it, and it dials only the new members."""
+    """Member 3 survives. The old members still reach it, but it dials only the new ones."""
 
     def recover(self, settings, supersede):
         """Returns the new ensemble and the old one, whose two lost members have just booted."""

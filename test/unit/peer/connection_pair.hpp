@@ -20,7 +20,9 @@ struct open_gate final : peer::gate {
   [[nodiscard]] bool is_superseded(server_id, std::uint64_t instance) const override {
     return superseded.contains(instance);
   }
+  [[nodiscard]] bool has_preferred_link(const peer::hello&) const override { return linked; }
   bool used = true;
+  bool linked = false;
   std::set<std::uint64_t> superseded;
 };
 
@@ -36,6 +38,7 @@ struct link_end {
     peer::hello first;
     first.from = own.self;
     first.newest_version = newest_version;
+    first.level = level;
     first.has_secret = !own.secret.empty();
     first.instance = own.instance;
     first.nonce = std::string(peer::nonce_bytes, nonce);
@@ -65,6 +68,7 @@ struct link_end {
 
   peer::identity own;
   std::uint16_t newest_version = peer::newest_version;
+  feature_level level = feature_level::v0_1;
   open_gate rules;
   peer::link_limits limits{1000, 4000, {200ms, 1s}};
   monotonic_time now{};

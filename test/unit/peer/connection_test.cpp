@@ -126,13 +126,30 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
   CHECK_FALSE(pair.dialer->was_up());
 }
 
-TEST_CASE("peer link: a server with a smaller id does not dial") {
+TEST_CASE("peer link: a lower id dials only if it announces that") {
   link_end dialer{1}, acceptor{3};
+  const bool announces = GENERATE(false, true);
+  dialer.level = announces ? feature_level::v0_4 : feature_level::v0_3;
+  acceptor.level = feature_level::v0_4;
   dialer.dial(3);
   acceptor.accept();
   talk(dialer, acceptor);
-  CHECK_FALSE(acceptor->was_up());
-  CHECK_FALSE(dialer->was_up());
+  CHECK(acceptor->was_up() == announces);
+  CHECK(dialer->was_up() == announces);
+}
+
+TEST_CASE("peer link: of two connections, both ends keep the one that the higher id dialed") {
+  const bool higher_dials = GENERATE(false, true);
+  link_end dialer{higher_dials ? 3U : 1U}, acceptor{higher_dials ? 1U : 3U};
+  dialer.level = acceptor.level = feature_level::v0_4;
+  auto& linked_end = GENERATE(false, true) ? dialer : acceptor;
+  linked_end.rules.linked = true;
+  dialer.dial(acceptor.own.self.value);
+  acceptor.accept();
+  talk(dialer, acceptor);
+  CHECK(linked_end->was_up() == higher_dials);
+  CHECK(dialer->was_up() == higher_dials);
+  if (!higher_dials) CHECK_FALSE(dialer->refused().value().worth_a_line);
 }
 
 TEST_CASE("peer link: no version in common is refused, and both are named") {

@@ -19,7 +19,9 @@ namespace {
 
 /// Server 2, which dials server 1.
 struct played_server {
-  played_server(peer_world& world, std::uint64_t instance) {
+  played_server(peer_world& world, std::uint64_t instance,
+                feature_level level = feature_level::v0_1) {
+    end.level = level;
     end.own.members = {server_id{1}, server_id{2}, server_id{3}};
     end.own.instance = instance;
     end.dial(1);
@@ -75,6 +77,30 @@ TEST_CASE("peers: a new connection of the same server takes the place of the old
                                              "uses its id",
                               "up 2"});
   CHECK(heard.mistakes.empty());
+}
+
+TEST_CASE("peers: a lower id dials only a server whose program accepts that") {
+  peer_world all{3};
+  all.start(1);
+  all.world.run_for(10ms);
+  kj::Own<kj::ConnectionReceiver> port;
+  bool is_dialed = false;
+  const auto accepting =
+      all.world.network()
+          .host("host2")
+          .parseAddress("host2:2888")
+          .then([&](kj::Own<kj::NetworkAddress>&& address) {
+            port = address->listen();
+            return port->accept();
+          })
+          .then([&](kj::Own<kj::AsyncIoStream>&&) { is_dialed = true; })
+          .eagerlyEvaluate(nullptr);
+  const bool announces = GENERATE(false, true);
+  played_server other{all, 7, announces ? feature_level::v0_4 : feature_level::v0_3};
+  REQUIRE(all.world.run_until([&] { return other.end.is_up(); }, 1s));
+  REQUIRE(all.world.network().break_one());
+  all.world.run_for(2s);
+  CHECK(is_dialed == announces);
 }
 
 TEST_CASE("peers: what is behind the end of a link in its connection is not delivered") {

@@ -6,7 +6,7 @@
 namespace troupe::test {
 namespace {
 
-/// Server 1 probes server 3, which it never dials for a link. Their ensembles differ.
+/// Server 1 probes server 3. Their ensembles differ.
 struct probe_pair {
   probe_pair() {
     prober.own.affiliation = {.ensemble = 0xa};

@@ -2,6 +2,8 @@
 
 #include <kj/async-io.h>
 
+#include <troupe/testing/sim_ensemble.hpp>
+
 #include "actors/peer/codec/frames.hpp"
 #include "test/unit/peer/players.hpp"
 
@@ -365,6 +367,53 @@ TEST_CASE("peers: a name that gets another address is found there") {
   CHECK_FALSE(all.all_linked({1, 2}));
   all.world.network().rename("one", "elsewhere1");
   CHECK(all.link_all({1, 2}, 2s));
+}
+
+TEST_CASE("peers: connections that cross leave one link, which both ends use") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    INFO("seed " << seed);
+    peer_world all{seed};
+    for (const std::uint32_t id : {1, 2})
+      all.start(id, "keep_alive: 20ms, silence: 1s, dial_retry: 100ms");
+    REQUIRE(all.link_all({1, 2}));
+    // The attempts of both servers wait for the network, and then proceed together.
+    all.world.network().part("host1", "host2");
+    all.world.run_for(1500ms);
+    REQUIRE(all.books[1].broadcast().links.empty());
+    all.world.network().heal("host1", "host2");
+    all.world.run_for(50ms);
+    REQUIRE(all.all_linked({1, 2}));
+    const auto events = all.books[1].broadcast().events;
+    all.send(1, 2, channel::broadcast, {"up"});
+    all.send(2, 1, channel::broadcast, {"down"});
+    all.world.run_for(2s);
+    CHECK(all.books[2].broadcast().got[1] == texts{"up"});
+    CHECK(all.books[1].broadcast().got[2] == texts{"down"});
+    CHECK(all.books[1].broadcast().events == events);
+    CHECK(all.mistakes().empty());
+  }
+}
+
+TEST_CASE("peers: members that restart with new addresses rejoin before their names follow") {
+  sdk::log::set_level(sdk::log::level::none);
+  testing::sim_ensemble ensemble{GENERATE(range<std::uint64_t>(1, 4))};
+  const bool old_address_is_silent = GENERATE(false, true);
+  REQUIRE(ensemble.start());
+  auto& network = ensemble.world().network();
+  for (const std::uint32_t member : {3, 2, 1}) {
+    CAPTURE(member, old_address_is_silent);
+    const auto name = ensemble.server(member).host();
+    const auto address = "moved" + std::to_string(member);
+    ensemble.crash(member);
+    ensemble.server(member).move_to(address);
+    for (std::uint32_t other = 1; old_address_is_silent && other <= 3; ++other)
+      network.part(name, ensemble.server(other).host());
+    ensemble.restart(member);
+    REQUIRE(ensemble.run_until([&] { return ensemble.client(member).connected(); }, 5s));
+    CHECK(ensemble.client(member).create("/" + address) == error_code::ok);
+    network.rename(name, address);
+  }
+  sdk::log::set_level(sdk::log::level::info);
 }
 
 TEST_CASE("peers: a client that attaches anew gets the members and links of its own") {

@@ -167,7 +167,7 @@ TEST_CASE("a znode larger than the network's window passes plain and TLS clients
 }
 
 TEST_CASE("a member is kept out until its certificate is valid for its own host") {
-  // Member 1 only accepts links and member 3 only dials, so this covers the checks on both ends.
+  // Member 1 mostly accepts links and member 3 dials them, which covers the checks on both ends.
   const auto member = GENERATE(as<std::uint32_t>{}, 1, 3);
   const bool trusted = GENERATE(true, false);
   CAPTURE(member, trusted);
