@@ -123,6 +123,13 @@ if(TARGET plugin_topic)
                       ENVIRONMENT "FANOUT_CLIENT_PROGRAM=$<TARGET_FILE:fanout_client>")
 endif()
 
+# Servers on faulty machines. They mostly wait, so `./dev long-test` runs them side by side.
+if(TARGET plugin_scheduler)
+  foreach(name clock_glitches clock_steps slow_disks full_disks log_reader greedy_clients)
+    troupe_process_test(machines:${name} machines/test_${name}.py 900)
+  endforeach()
+endif()
+
 # Ensembles under load and faults. TROUPE_ROBUSTNESS_ROUNDS=N repeats every fault N times.
 troupe_process_test(robustness:history robustness/test_history.py 60)
 foreach(name processes partitions stale_sync disks clients failover load_generator)

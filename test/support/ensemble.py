@@ -14,6 +14,11 @@ from .ports import free_port
 from .servers import four_letter, wait_until
 
 START_DEADLINE_S = 30.0
+LEADING = ("leader", "standalone")
+# The addresses of single.yaml, as the ensembles' files write them.
+SINGLE_ADDRESSES = {"0.0.0.0:2181": "127.0.0.1:218${node.id}",
+                    "127.0.0.1:2180": "127.0.0.1:217${node.id}",
+                    "127.0.0.1:2190": "127.0.0.1:219${node.id}"}
 
 
 class Member(servers.Deployment):
@@ -36,7 +41,7 @@ class Member(servers.Deployment):
 
 class Ensemble:
     """The members of a shipped file. Only ports and directories are ours, and `settings`, which are
-    given to the program as they are.
+    given to the program as they are. With single.yaml, the server is member 1 and the leader.
 
     `hosts_of`: the address of each member, if not all are on 127.0.0.1. `wrapped`: what each
     command line begins with, by member; `environment`: more variables, by member.
@@ -46,11 +51,15 @@ class Ensemble:
                  folder=None):
         text = (servers.ROOT / "configs" / file).read_text("utf-8")
         numbers = sorted(int(one) for one in re.findall(r'(\d+): "127\.0\.0\.1:288\d"', text))
+        if file == "single.yaml":
+            numbers = [1]
+            for old, new in SINGLE_ADDRESSES.items():
+                text = self._replaced(text, old, new)
         self.folder = str(folder or tempfile.mkdtemp(prefix="ensemble-"))
         os.makedirs(self.folder, exist_ok=True)
         shared = pathlib.Path(self.folder, pathlib.Path(file).name)
         hosts = hosts_of or dict.fromkeys(numbers, "127.0.0.1")
-        data_dir = re.search(r'data_dir: "(.*?)"', text)[1]
+        data_dir = re.search(r'data_dir: "?([^"\s]+)', text)[1]
         self.members = {n: Member(n, hosts[n], shared, data_dir) for n in numbers}
         for number, launcher in (wrapped or {}).items():
             self.members[number].launcher = launcher
@@ -152,7 +161,7 @@ class Ensemble:
         return {number: self.mode(number) for number in self._processes}
 
     def leader(self):
-        leaders = [number for number, mode in self.modes().items() if mode == "leader"]
+        leaders = [number for number, mode in self.modes().items() if mode in LEADING]
         return leaders[0] if len(leaders) == 1 else None
 
     def mntr(self, number):
@@ -164,7 +173,7 @@ class Ensemble:
         returns it."""
         def leader_of_all():
             modes = {number: self.mode(number) for number in only or self._processes}
-            leaders = [number for number, mode in modes.items() if mode == "leader"]
+            leaders = [number for number, mode in modes.items() if mode in LEADING]
             serving = {None, "read-only"}.isdisjoint(modes.values())
             return len(leaders) == 1 and serving and leaders[0]
         try:

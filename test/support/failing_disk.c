@@ -11,6 +11,8 @@
  * FAILURE_CODE=N: the error number of the failures above, instead of EIO and ENOSPC.
  *
  * SLOW_WHILE=PATH: while PATH exists, an fdatasync of a log file takes SLOW_SYNC_MS longer.
+ *
+ * HUNG_WHILE=PATH: while PATH exists, no pwrite, fsync or fdatasync returns, as after fsfreeze.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -73,8 +75,15 @@ static void note_what_is_overwritten(int fd, size_t length, off_t offset) {
   last_write.length = pread(last_write.fd, last_write.before, length, offset);
 }
 
+static void wait_while_hung(void) {
+  const char* hung = getenv("HUNG_WHILE");
+  while (hung && access(hung, F_OK) == 0)
+    poll(NULL, 0, 20);
+}
+
 ssize_t pwrite(int fd, const void* bytes, size_t length, off_t offset) {
   static atomic_int was_torn;
+  wait_while_hung();
   if (!finds_space(fd, length, offset)) {
     const size_t to_boundary = 4096 - (size_t)offset % 4096;
     if (getenv("COPY_ON_WRITE") && length > to_boundary && !atomic_exchange(&was_torn, 1))
@@ -113,5 +122,11 @@ int fdatasync(int fd) {
     return -1;
   }
   wait_as_slow_disks_do(fd);
+  wait_while_hung();
   return ((sync_function)original("fdatasync"))(fd);
+}
+
+int fsync(int fd) {
+  wait_while_hung();
+  return ((sync_function)original("fsync"))(fd);
 }

@@ -1,4 +1,4 @@
-"""Gives the calling process a private network, and ends the processes that it has started."""
+"""Gives the calling process a private network or private mounts, and ends its descendants."""
 
 import contextlib
 import ctypes
@@ -7,8 +7,10 @@ import os
 import signal
 import socket
 import struct
+import subprocess
 from pathlib import Path
 
+CLONE_NEWNS = 0x00020000
 CLONE_NEWUSER = 0x10000000
 CLONE_NEWNET = 0x40000000
 PR_SET_CHILD_SUBREAPER = 36
@@ -23,14 +25,25 @@ def _check(result: int) -> None:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
 
-def enter_network_namespace() -> None:
-    """Moves this process to a network that has only loopback. Raises OSError if it cannot."""
-    if _libc.unshare(CLONE_NEWNET) != 0:
+def _unshare(namespace: int) -> None:
+    if _libc.unshare(namespace) != 0:
         uid, gid = os.getuid(), os.getgid()
-        _check(_libc.unshare(CLONE_NEWUSER | CLONE_NEWNET))
+        _check(_libc.unshare(CLONE_NEWUSER | namespace))
         Path("/proc/self/setgroups").write_text("deny")
         Path("/proc/self/uid_map").write_text(f"{uid} {uid} 1")
         Path("/proc/self/gid_map").write_text(f"{gid} {gid} 1")
+
+
+def enter_mount_namespace() -> None:
+    """Hides this process's later mounts from the machine. Raises OSError if it cannot."""
+    _unshare(CLONE_NEWNS)
+    if subprocess.run(["mount", "--make-rprivate", "/"], check=False).returncode != 0:
+        raise OSError("mount --make-rprivate / failed")
+
+
+def enter_network_namespace() -> None:
+    """Moves this process to a network that has only loopback. Raises OSError if it cannot."""
+    _unshare(CLONE_NEWNET)
     with socket.socket() as control:
         fcntl.ioctl(control, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
 

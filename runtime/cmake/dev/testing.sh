@@ -11,6 +11,7 @@ long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*p
 long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
 long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|component_guide|faulty_plugin)$'
 long_tests+='|^plugin:lock:all_orders$|^embedded:installed$|^console:(recipe|server)_pages$|^server:zookeeper_package$'
+long_tests+='|^machines:'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {

@@ -2,7 +2,6 @@
 """Members under load whose disk is full or slow: the others go on, and nothing is lost."""
 
 import contextlib
-import errno
 import os
 import pathlib
 import shutil
@@ -11,6 +10,7 @@ import unittest
 
 from support.case import main
 from support.load import connect, end
+from support.machine_faults import fill
 from support.servers import wait_until
 from support.trial import Trial, rounds
 
@@ -26,20 +26,6 @@ def mounts_are_possible():
     return os.geteuid() == 0 and subprocess.run(
         ["unshare", "-m", "mount", "-t", "tmpfs", "none", "/mnt"], check=False,
         stderr=subprocess.DEVNULL).returncode == 0
-
-
-def fill(path):
-    """Makes a file that leaves not a page of its file system."""
-    with open(path, "wb") as file:
-        size, piece = 0, DISK_BYTES
-        while piece >= 4096:
-            try:
-                os.posix_fallocate(file.fileno(), size, piece)
-                size += piece
-            except OSError as error:
-                if error.errno != errno.ENOSPC:
-                    raise
-                piece //= 2
 
 
 @unittest.skipUnless(mounts_are_possible(), "mounting a disk needs root")
