@@ -286,7 +286,8 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
   }
   if (context_.options.boolean("inherit_acl")) what = with_inherited_acls(std::move(what));
   coordinator_.send(role::coordinator::transact{
-      client_, token, {}, std::move(what), self<role::coordinator::decider>()});
+      client_, token, {}, std::move(what), self<role::coordinator::decider>(),
+      std::exchange(unweighed_bytes_, 0)});
 }
 
 void recipe_actor::transacted(const role::coordinator::transacted& message) {

@@ -178,6 +178,7 @@ void recipe_actor::run(const role::recipe::call& message) {
     return;
   }
   called.calls.add();
+  unweighed_bytes_ = message.params.size();
   try {
     const handler_scope running{*owner_, handler_kind::call, called.name, asked_by_};
     called.how({number, message.capability, message.session, message.who, message.params,
@@ -198,6 +199,7 @@ void recipe_actor::run(const role::recipe::call& message) {
            called.name + " failed: " + reason + "; report this to the plugin's author");
   }
   asked_by_ = {};
+  unweighed_bytes_ = 0;
 }
 
 void recipe_actor::go_on_with(std::uint64_t call, const std::function<void()>& rest) {

@@ -69,7 +69,8 @@ void local_gateway::take(role::tree::write_reply& reply) {
     auto error = reply.results.empty() ? error_code::ok : reply.results.front().error;
     if (request->metered) {
       role::coordinator::transact asked{request->client, request->token, request->session,
-                                        std::move(request->metered), std::move(request->to)};
+                                        std::move(request->metered), std::move(request->to),
+                                        request->parameter_bytes};
       const auto outcome = turns_.finished(asked, error);
       if (!outcome) return;
       error = *outcome;

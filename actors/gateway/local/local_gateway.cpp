@@ -290,9 +290,10 @@ void local_gateway::transact(role::coordinator::transact& message) {
 void local_gateway::submit_decision(role::coordinator::transact& message, bool is_metered) {
   auto metered = is_metered ? message.decision : nullptr;
   const auto ticket = core_.write(*core_.find(message.client), message.session, {}, 0,
-                                  decide_op{std::move(message.decision)});
+                                  decide_op{std::move(message.decision)}, message.parameter_bytes);
   pending_[ticket] = {message.client,        message.token,      kind::transact, 1, {},
-                      std::move(message.to), std::move(metered), message.session};
+                      std::move(message.to), std::move(metered), message.session,
+                      message.parameter_bytes};
 }
 
 void local_gateway::refuse_waiting_decisions() {

@@ -80,6 +80,7 @@ private:
     /// A recipe's decision and its session, which `decision_turns` may submit again.
     std::shared_ptr<const decision> metered = {};
     session_id session = {};
+    std::size_t parameter_bytes = 0;
   };
 
   void start();

@@ -32,9 +32,13 @@ private:
   friend class session_core;
 
   struct queued_write {
-    write_request request;    ///< Its `origin.sequence` is the ticket.
-    write_weight weight = 0;  ///< Zero for a decision, which is weighed when it is admitted.
+    write_request request;  ///< Its `origin.sequence` is the ticket.
+    write_cost known;       ///< A decision has no weight yet, and the bytes of its parameters.
   };
+
+  [[nodiscard]] write_cost expected(write_cost known) const noexcept {
+    return known.weight != 0 ? known : decisions_.cost(known.bytes);
+  }
 
   std::uint64_t id_ = 0;
   std::uint64_t handshake_ = 0;   ///< The ticket of its newest open or resume, or zero.
@@ -42,7 +46,7 @@ private:
   zxid since_;                    ///< See `write_request::since`.
   write_weight in_flight_ = 0;    ///< Of its submitted and unanswered writes.
   write_weight credit_ = 0;       ///< Earned in its turns and not yet spent.
-  write_weight decision_weight_ = min_decision_weight;  ///< Estimated from its recent decisions.
+  decision_estimate decisions_;
   /// Requests that wait for admission, in order. The first one is always a write.
   fifo<std::variant<queued_write, role::tree::read_request>> backlog_;
   std::set<session_id> sessions_;

@@ -34,7 +34,7 @@ void session_core::remove(session_client& client) {
   for (auto& request : client.backlog_) {
     auto* const queued = std::get_if<session_client::queued_write>(&request);
     if (queued && std::holds_alternative<close_session_op>(queued->request.op))
-      submit(client, std::move(queued->request), queued->weight, write_window::pool::bulk);
+      submit(client, std::move(queued->request), queued->known, write_window::pool::bulk);
   }
   drop_backlog(client);
   for (const auto session : std::exchange(client.sessions_, {}))
@@ -189,32 +189,36 @@ void session_core::on(const role::tree::session_ended& event) {
 // ------------------------------------------------------------------ requests
 
 std::uint64_t session_core::write(session_client& client, session_id session, identities caller,
-                                  std::uint64_t request_id, write_op&& op) {
+                                  std::uint64_t request_id, write_op&& op,
+                                  std::size_t parameter_bytes) {
   const auto ticket = next_number();
-  const auto known_weight = std::holds_alternative<decide_op>(op) ? 0 : weight_of(op);
-  const auto weight = known_weight != 0 ? known_weight : client.decision_weight_;
+  const auto known = std::holds_alternative<decide_op>(op)
+                         ? write_cost{0, bounded_write_bytes(parameter_bytes)}
+                         : cost_of(op);
+  const auto cost = client.expected(known);
   write_request request{origin_of(ticket), session,       std::move(caller),
                         request_id,        std::move(op), client.since_};
   if (client.has_backlog()) {
-    client.backlog_.push(session_client::queued_write{std::move(request), known_weight});
-  } else if (window_.fits_express(client.in_flight_, weight)) {
-    submit(client, std::move(request), weight, write_window::pool::express);
-  } else if (rotation_.empty() && window_.has_bulk_room()) {
-    submit(client, std::move(request), weight, write_window::pool::bulk);
+    client.backlog_.push(session_client::queued_write{std::move(request), known});
+  } else if (window_.fits_express(client.in_flight_, cost)) {
+    submit(client, std::move(request), known, write_window::pool::express);
+  } else if (rotation_.empty() && window_.has_bulk_room() && window_.fits_bulk_bytes(cost)) {
+    submit(client, std::move(request), known, write_window::pool::bulk);
   } else {
     rotation_.push_back(&client);
-    client.backlog_.push(session_client::queued_write{std::move(request), known_weight});
+    client.backlog_.push(session_client::queued_write{std::move(request), known});
   }
   return ticket;
 }
 
-void session_core::submit(session_client& client, write_request&& request, write_weight weight,
+void session_core::submit(session_client& client, write_request&& request, write_cost known,
                           write_window::pool pool) {
   const auto sequence = next_number();
-  routes_.emplace(sequence, write_route{client.id_, request.origin.sequence, weight, pool,
-                                        std::holds_alternative<decide_op>(request.op)});
-  window_.occupy(pool, weight);
-  client.in_flight_ += weight;
+  const auto cost = client.expected(known);
+  routes_.emplace(sequence, write_route{client.id_, request.origin.sequence, cost, known.bytes,
+                                        pool, std::holds_alternative<decide_op>(request.op)});
+  window_.occupy(pool, cost);
+  client.in_flight_ += cost.weight;
   client.read_after_ = sequence;
   request.origin = origin_of(sequence);
   expect_as_many(turn_.writes.requests, last_turn_.writes);
@@ -285,17 +289,16 @@ session_core::addressee session_core::on(const role::tree::write_reply& reply) {
   }
   const auto route = found->second;
   routes_.erase(found);
-  window_.release(route.pool, route.weight, route.client, reply.zxid);
+  window_.release(route.pool, route.cost, route.client, reply.zxid);
   if (admission_due()) want_turn();
   auto* const client = find(route.client);
   if (!client) return {nullptr, route.ticket};
-  TROUPE_CHECK(client->in_flight_ >= route.weight, "a client's writes in flight are counted");
-  client->in_flight_ -= route.weight;
+  TROUPE_CHECK(client->in_flight_ >= route.cost.weight, "a client's writes in flight are counted");
+  client->in_flight_ -= route.cost.weight;
   if (client->read_after_ == reply.sequence) client->read_after_ = 0;
   if (route.is_decision) {
     window_.shrink();  // The next decision may cost far more than its estimate.
-    client->decision_weight_ =
-        std::max(weight_of_decision(reply.results), client->decision_weight_ * 3 / 4);
+    client->decisions_.learn(route.parameter_bytes, reply.results);
   }
   return {client, route.ticket};
 }
@@ -322,6 +325,13 @@ void session_core::admit_backlog() {
   }
 }
 
+bool session_core::waits_for_bytes(const session_client& client) const noexcept {
+  const auto* const next = std::get_if<session_client::queued_write>(&client.backlog_.front());
+  TROUPE_CHECK(next != nullptr, "a backlog begins with a write");
+  const auto cost = client.expected(next->known);
+  return cost.weight <= client.credit_ + credit_per_turn && !window_.fits_bulk_bytes(cost);
+}
+
 void session_core::spend_credit(session_client& client) {
   TROUPE_CHECK(client.has_backlog(), "only a client with a backlog takes turns");
   for (; client.has_backlog(); client.backlog_.pop()) {
@@ -333,10 +343,14 @@ void session_core::spend_credit(session_client& client) {
       continue;
     }
     auto& queued = std::get<session_client::queued_write>(next);
-    const auto weight = queued.weight != 0 ? queued.weight : client.decision_weight_;
-    if (weight > client.credit_) return;
-    client.credit_ -= weight;
-    submit(client, std::move(queued.request), weight, write_window::pool::bulk);
+    const auto cost = client.expected(queued.known);
+    if (cost.weight > client.credit_) return;
+    if (!window_.fits_bulk_bytes(cost)) {
+      client.credit_ = cost.weight;  // More would pile up from turn to turn.
+      return;
+    }
+    client.credit_ -= cost.weight;
+    submit(client, std::move(queued.request), queued.known, write_window::pool::bulk);
   }
 }
 
@@ -365,9 +379,9 @@ void session_core::on(const role::broadcast::serving_changed& message) {
 
 /// Some of the writes may still be answered, so their routes stay until the next replacement.
 void session_core::forget_writes_in_flight() {
-  absl::erase_if(routes_, [](const auto& entry) { return entry.second.weight == 0; });
+  absl::erase_if(routes_, [](const auto& entry) { return entry.second.cost.weight == 0; });
   for (auto& [sequence, route] : routes_)
-    route.weight = 0;
+    route.cost = {};
   for (const auto& [id, client] : clients_)
     client->in_flight_ = 0;
   window_ = {};

@@ -130,9 +130,9 @@ public:
 
   // Requests.
 
-  /// Returns the ticket.
+  /// Returns the ticket. `parameter_bytes` is the size of the call that a decision serves.
   std::uint64_t write(session_client& client, session_id session, identities caller,
-                      std::uint64_t request_id, write_op&& op);
+                      std::uint64_t request_id, write_op&& op, std::size_t parameter_bytes = 0);
   /// Returns the request, whose `sequence` is the ticket. The gateway must set its `op` before the
   /// next call. The read also waits for `barrier`, a result of `write_own`, unless that is zero.
   role::tree::read_request& read(session_client& client, session_id session,
@@ -194,7 +194,8 @@ private:
   struct write_route {
     std::uint64_t client = 0;
     std::uint64_t ticket = 0;
-    write_weight weight = 0;  ///< Zero if the tree was replaced after the write was submitted.
+    write_cost cost;  ///< Zero if the tree was replaced after the write was submitted.
+    std::uint32_t parameter_bytes = 0;  ///< Of a decision.
     write_window::pool pool = write_window::pool::express;
     bool is_decision = false;
   };
@@ -207,12 +208,17 @@ private:
     return {server_.server, server_.start, lane_, sequence};
   }
   [[nodiscard]] bool admission_due() const noexcept {
-    return !rotation_.empty() && server_.serving && window_.has_bulk_room();
+    return !rotation_.empty() && server_.serving && window_.has_bulk_room() &&
+           !waits_for_bytes(*rotation_.front());
   }
+  /// Whether the client's next turn pays for a write whose bytes do not fit. The other clients then
+  /// wait too, or their smaller writes would keep it out for ever.
+  [[nodiscard]] bool waits_for_bytes(const session_client& client) const noexcept;
   /// Forgets the handshake. Returns its client, or null.
   session_client* take_handshake(std::uint64_t ticket);
   void refuse_resume(std::uint64_t ticket);
-  void submit(session_client& client, write_request&& request, write_weight weight,
+  /// `known` is as in `session_client::queued_write`.
+  void submit(session_client& client, write_request&& request, write_cost known,
               write_window::pool pool);
   role::tree::read_request& next_read();
   /// Admits as much of the backlog as the client's credit pays for.

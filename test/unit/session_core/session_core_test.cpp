@@ -205,17 +205,81 @@ TEST_CASE_METHOD(core_world, "session core: a lone writer's window grows until a
 
 TEST_CASE_METHOD(core_world, "session core: large writes and long multis fill the window sooner") {
   auto& heavy = connect();
-  if (GENERATE(true, false))
+  const bool is_large = GENERATE(true, false);
+  if (is_large)
     write(heavy, 50, write_of_bytes(1 << 20));
   else
     write(heavy, 50, multi_op{std::vector<multi_item>(128, delete_op{"/a"})});
   send();
-  CHECK(in_flight.size() == 2);
+  CHECK(in_flight.size() == (is_large ? 1U : 2U));
   auto& light = connect();
   write(light, 1000);
   rounds(6);
   CHECK(heavy.applied > 2);
   CHECK(light.applied > 100 * (heavy.applied - 2));
+}
+
+TEST_CASE_METHOD(core_world, "session core: few bytes commit ahead of a small write") {
+  const auto bytes = GENERATE(4'000U, 40'000U, 200'000U, 1'600'000U);
+  const auto op = write_of_bytes(bytes);
+  for (int i = 0; i < 20; ++i)
+    write(connect(), 40, op);
+  auto& quiet = connect();
+  for (int step = 0; step < 30; ++step) {
+    send();
+    const auto ahead = in_flight.size();
+    REQUIRE((ahead == 1 || ahead * bytes <= 750'000));
+    REQUIRE(ahead * bytes > write_window::max_bulk_bytes / 2);
+    if (step % 10 == 9) {
+      write(quiet, 1);
+      send();
+      commit(ahead + 1);
+      REQUIRE(quiet.unanswered.empty());
+    } else {
+      commit(1);
+    }
+  }
+}
+
+TEST_CASE_METHOD(core_world, "session core: small writes do not keep a large one out") {
+  for (int i = 0; i < 4; ++i)
+    write(connect(), 1000);
+  auto& heavy = connect();
+  write(heavy, 1, write_of_bytes(1 << 20));
+  for (int step = 0; step < 150; ++step) {
+    send();
+    commit(10);  // The window never drains by itself.
+  }
+  CHECK(heavy.applied == 1);
+}
+
+TEST_CASE_METHOD(core_world, "session core: a decision is weighed by its parameters") {
+  auto& mount = connect();
+  const auto call = [&](std::size_t bytes) {
+    mount.unanswered.push_back(
+        core.write(mount, mount.session, {}, ++mount.written, decide_op{}, bytes));
+  };
+  for (const std::size_t bytes : {200'000U, 200'000U, 200'000U, 1'600'000U, 100U, 100U})
+    call(bytes);
+  for (const std::size_t admitted : {2U, 1U, 1U, 2U}) {
+    send();
+    CHECK(in_flight.size() == admitted);
+    commit(in_flight.size());
+  }
+  CHECK(mount.unanswered.empty());
+}
+
+TEST_CASE("session core: a decision's estimate holds the bytes that its parameters do not") {
+  std::vector<write_result> changes(1);
+  changes.front().stat.data_length = 400'000;
+  decision_estimate estimate;
+  estimate.learn(400'000, changes);
+  CHECK(estimate.cost(100).bytes == 100);
+  CHECK(estimate.cost(100).weight == min_decision_weight);
+  estimate.learn(100, changes);
+  CHECK(estimate.cost(100).bytes == 400'000);
+  estimate.learn(100, {});
+  CHECK(estimate.cost(100).bytes == 300'025);
 }
 
 TEST_CASE_METHOD(core_world, "session core: a session's backlog never runs after it has moved") {

@@ -18,6 +18,7 @@ public:
   [[nodiscard]] std::size_t size() const noexcept { return items_.size() - head_; }
   /// What came first.
   [[nodiscard]] T& front() noexcept { return items_[head_]; }
+  [[nodiscard]] const T& front() const noexcept { return items_[head_]; }
   void push(T&& item) { items_.push_back(std::move(item)); }
 
   /// Takes what came first.

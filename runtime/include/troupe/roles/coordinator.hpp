@@ -102,6 +102,8 @@ struct transact {
   session_id session;
   std::shared_ptr<const troupe::decision> decision;
   decider to;
+  /// The size of the call that the decision serves, by which the gateway weighs it.
+  std::size_t parameter_bytes = {};
 };
 /// The access policy that this server has applied. It precedes the outcome of each decision that
 /// has seen it.

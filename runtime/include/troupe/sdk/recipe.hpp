@@ -318,6 +318,8 @@ private:
   std::deque<role::recipe::call> early_;             ///< until changes are told
   std::map<std::uint64_t, open_decision> deciding_;  ///< by token
   call_identity asked_by_;                           ///< whose call the recipe works on, if on one
+  /// The parameters of the call whose handler runs, until its first decision is weighed by them.
+  std::size_t unweighed_bytes_ = 0;
   /// Set while the continuation of a decision runs.
   std::pair<error_code, refusal_facts> current_outcome_;
   std::uint64_t client_ = 0;
