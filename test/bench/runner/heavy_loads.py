@@ -215,12 +215,15 @@ class Load:
     memory_cap_bytes: int | None = None
     # The target for the growth of a member's resident memory.
     max_growth_mb: int | None = None
+    # The data of each call, if the load is a steady stream of equal large writes.
+    payload_bytes: int = 0
 
 
 LOADS = {load.prepare.__name__.replace("_", "-"): load for load in (
     Load(watchers, max_growth_mb=50),
     Load(readers, {"topics.max_message_bytes": "1000KiB"}, max_growth_mb=50),
-    Load(writers), Load(keyed_calls), Load(publishers), Load(batches),
+    Load(writers), Load(keyed_calls), Load(publishers, payload_bytes=len(MESSAGE)),
+    Load(batches, payload_bytes=8 * len(MESSAGE)),
     Load(full_queue, {"tree.max_bytes": "16MiB"}), Load(low_memory, memory_cap_bytes=256 << 20),
     Load(instances), Load(group), Load(session_ends), Load(children), Load(idle_state),
     Load(large_ack), Load(rate_limit))}

@@ -2,7 +2,9 @@
 
 import functools
 import http.client
+import mmap
 import pathlib
+import statistics
 import sys
 from collections.abc import Callable
 
@@ -21,9 +23,13 @@ from .session import LONG_SESSIONS
 from .single import figure
 
 # The quiet client's p99 may reach this multiple of its p99 alone, or ALLOWED_MS if that is more.
+# Its write has a fixed bound.
 MAX_SLOWDOWN = 10
 ALLOWED_MS = 50
+MAX_WRITE_MS = 100
 MAX_OVERTAKING = 2000
+MAX_BYTES_AHEAD = 750_000  # Or one transaction.
+MAX_FAULTS_PER_PAGE = 2
 KEYED_CALLS = {"queues/put": {"queue": "quiet", "data": "x"},
                "tasks/start_run": {"job": "quiet", "key": "once"}}
 
@@ -43,6 +49,22 @@ def peak_mb(member: Server) -> float:
     return int(status.partition("VmHWM:")[2].split()[0]) * 1024 / 1e6
 
 
+def page_faults(member: Server) -> int:
+    fields = pathlib.Path(f"/proc/{member.pid}/stat").read_text().rpartition(")")[2].split()
+    return int(fields[7]) + int(fields[9])
+
+
+def stream_figures(payload_bytes: int, calls: int, faults: int, beside: Samples) -> Figures:
+    """Each transaction between the quiet client's read and its write counts as a large one."""
+    ahead = [count * payload_bytes / 1000 for count in beside.overtaken_by] or [0]
+    return [figure("leader's page faults per page of payload",
+                   faults * mmap.PAGESIZE / (max(calls, 1) * payload_bytes), "",
+                   MAX_FAULTS_PER_PAGE),
+            figure("payload ahead of a write, median", statistics.median(ahead), "kB",
+                   max(MAX_BYTES_AHEAD, payload_bytes) / 1000),
+            figure("payload ahead of a write, p99", p99(ahead), "kB")]
+
+
 def latency_figures(alone: Samples, beside: Samples) -> Figures:
     if beside.failure:
         print(f"    the quiet client has failed: {beside.failure}", file=sys.stderr)
@@ -50,8 +72,8 @@ def latency_figures(alone: Samples, beside: Samples) -> Figures:
                       "", 0)]
     for operation, latencies in beside.latencies_ms.items():
         usual = p99(alone.latencies_ms[operation])
-        figures.append(figure(f"{operation} p99 (alone: {usual:.1f})", p99(latencies), "ms",
-                              max(MAX_SLOWDOWN * usual, ALLOWED_MS)))
+        bound = MAX_WRITE_MS if operation == "write" else max(MAX_SLOWDOWN * usual, ALLOWED_MS)
+        figures.append(figure(f"{operation} p99 (alone: {usual:.1f})", p99(latencies), "ms", bound))
     return figures
 
 
@@ -78,8 +100,11 @@ def beside_load(load: Load, folder: pathlib.Path, timing: Timing,
                 raise BenchError("a keyed call has failed before the load began")
             quiet.collect()
             scene.clients.start()
-            quiet.run_for(timing.duration_s)
+            quiet.run_for(timing.duration_s / 3)  # The buffers of a stream grow at first.
+            calls, faults = scene.clients.count(200), page_faults(leader)
+            quiet.run_for(timing.duration_s * 2 / 3)
             scene.clients.stop()
+            calls, faults = scene.clients.count(200) - calls, page_faults(leader) - faults
             beside = quiet.collect()
         repeated = sum(first != retry for first, retry in zip(first_results, keyed_results(port)))
         alive = [member for member in ports if member.running()]
@@ -91,6 +116,8 @@ def beside_load(load: Load, folder: pathlib.Path, timing: Timing,
             figure("growth of a member's peak memory",
                    max((peak_mb(member) - memory[member] for member in alive), default=0), "MB",
                    load.max_growth_mb), *scene.figures]
+    if load.payload_bytes:
+        figures += stream_figures(load.payload_bytes, calls, faults, beside)
     counts = {"served": scene.clients.count(200),
               "refused": scene.clients.count(*REFUSALS, DISCONNECTED)}
     return figures + [figure(f"heavy calls {name}", count, "")
