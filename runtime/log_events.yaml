@@ -110,8 +110,8 @@ sections:
     listening:
       meaning: A port is open, for the named `protocol`.
     log_lines_dropped:
-      meaning: The reader of standard error had stalled or was too slow, and `lines` lines before this one are missing.
-      action: Check the program that collects the log.
+      meaning: The reader or the disk of standard error had stalled or was too slow, and `lines` lines before this one are missing.
+      action: Check the program that collects the log, or the log file's disk.
     notify_failed:
       meaning: The server cannot send to `NOTIFY_SOCKET`.
       action: Check the systemd unit.

@@ -1,8 +1,13 @@
 #include <troupe/base/check.hpp>
 
+#include <poll.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+
+#include "runtime/base/exit_deadline.hpp"
 
 namespace troupe {
 namespace {
@@ -17,6 +22,12 @@ void enable_audits() noexcept { audits.store(true, std::memory_order_relaxed); }
 
 void check_failed(std::string_view condition, std::string_view explanation, std::string_view file,
                   int line) noexcept {
+  // The abort lets a recipe's crash be reported, so a full pipe must not end in the deadline.
+  constexpr int max_wait_for_room_ms = 1000;
+  pollfd output{STDERR_FILENO, POLLOUT, 0};
+  if (::poll(&output, 1, max_wait_for_room_ms) == 0) std::abort();
+  exit_deadline deadline;
+  deadline.set();
   std::fprintf(stderr,
                "troupe: broken invariant: %.*s\n  condition: %.*s\n  at: %.*s:%d\n  This is a bug "
                "in Troupe, or in code that uses it. The process stops, because continuing could\n"
@@ -25,6 +36,7 @@ void check_failed(std::string_view condition, std::string_view explanation, std:
                static_cast<int>(condition.size()), condition.data(), static_cast<int>(file.size()),
                file.data(), line);
   std::fflush(stderr);
+  deadline.cancel();
   std::abort();
 }
 

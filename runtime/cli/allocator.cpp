@@ -9,7 +9,12 @@
 
 #include <mimalloc.h>
 
+#include "runtime/cli/block_cache.hpp"
+
 namespace {
+
+using troupe::cli::block_cache;
+using troupe::cli::large_blocks;
 
 /// Makes mimalloc map writable memory only as it is needed, because `RLIMIT_DATA` counts unused
 /// mappings too. Environment variables such as `MIMALLOC_PURGE_DELAY` override these defaults.
@@ -36,25 +41,38 @@ void* checked(void* memory) {
   return memory;
 }
 
-/// A block of this size goes back to the system when it is deleted, such as the output that a slow
-/// client has left. mimalloc would keep it until later allocations come near it. The buffer for one
-/// largest znode stays below this size, because page faults would slow down a fan-out.
+/// A deleted block of this size goes to `large_blocks`, and from there back to the system, such as
+/// the output that a slow client has left. mimalloc would keep it until later allocations come near
+/// it. The buffer for one largest znode stays below this size, because a fan-out needs more of
+/// those than the cache holds.
 constexpr std::size_t large_block_bytes = 1280 << 10;
 /// Large blocks have this alignment, so that `delete` needs the size of only a few blocks.
 constexpr std::size_t page_bytes = 4096;
 
+[[gnu::noinline]] void* allocate_after_failure(std::size_t size) {
+  large_blocks.release_all();
+  return checked(size < large_block_bytes ? mi_malloc(size) : mi_malloc_aligned(size, page_bytes));
+}
+
 [[gnu::noinline]] void* allocate_large(std::size_t size) {
-  return checked(mi_malloc_aligned(size, page_bytes));
+  auto* const cached = large_blocks.take(size);
+  return cached != nullptr ? cached : mi_malloc_aligned(size, page_bytes);
 }
 
 void* allocate(std::size_t size) {
-  return size < large_block_bytes ? checked(mi_malloc(size)) : allocate_large(size);
+  auto* const memory = size < large_block_bytes ? mi_malloc(size) : allocate_large(size);
+  return memory != nullptr ? memory : allocate_after_failure(size);
+}
+
+void return_to_system(const block_cache::block& block) noexcept {
+  ::madvise(block.memory, block.bytes - block.bytes % page_bytes, MADV_DONTNEED);
+  mi_free(block.memory);
 }
 
 [[gnu::noinline]] void release_aligned(void* memory) noexcept {
   const auto size = mi_usable_size(memory);
-  if (size >= large_block_bytes) ::madvise(memory, size - size % page_bytes, MADV_DONTNEED);
-  mi_free(memory);
+  if (size < large_block_bytes) return mi_free(memory);
+  large_blocks.keep({memory, size, return_to_system});
 }
 
 void release(void* memory) noexcept {

@@ -6,8 +6,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
 #include <functional>
-#include <iostream>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +25,8 @@
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/base/exit_deadline.hpp"
+#include "runtime/cli/block_cache.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/port_conflict.hpp"
 #include "runtime/cli/readiness.hpp"
@@ -29,6 +34,7 @@
 #include "runtime/cli/service_status.hpp"
 #include "runtime/cli/zookeeper_package.hpp"
 #include "runtime/embed/host.hpp"
+#include "runtime/observe/error_output.hpp"
 #include "runtime/observe/process_facts.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 #include <troupe/commands/exit_codes.hpp>
@@ -62,6 +68,7 @@ private:
                                            {"reason", "a second signal ended the process"},
                                            {"do", "for a clean shutdown, send one signal and "
                                                   "wait"}});
+          log::flush();
           ::_exit(128 + number_);
         })
         .eagerlyEvaluate(nullptr);
@@ -136,7 +143,7 @@ void raise_file_limit() {
 }
 
 void report(const compose::plan& plan, const compose::outcome& outcome) {
-  std::cerr << "troupe: " << plan.source << ": " << outcome.reason << '\n';
+  observe::error_output().write("troupe: " + plan.source + ": " + outcome.reason + "\n");
   auto status = "STATUS=Failed: " + outcome.reason;
   std::replace(status.begin(), status.end(), '\n', ' ');  // A line end would start another field.
   notify_service_manager(status);
@@ -150,6 +157,43 @@ void shrink_new_stacks() {
   ::pthread_attr_setstacksize(&attributes, 1 << 20);
   ::pthread_setattr_default_np(&attributes);
   ::pthread_attr_destroy(&attributes);
+}
+
+/// Lets the allocator keep large blocks while the server reuses them.
+class large_block_reuse {
+public:
+  large_block_reuse(sdk::timers& timers, std::optional<std::uint64_t> memory) : timers_(timers) {
+    constexpr std::uint64_t max_bytes = 32 << 20;
+    large_blocks.set_budget(memory ? std::min(max_bytes, *memory / 32) : max_bytes);
+    release_idle_blocks();
+  }
+
+private:
+  void release_idle_blocks() {
+    large_blocks.release_idle();
+    timer_ = timers_.after(std::chrono::seconds{1}, [this] { release_idle_blocks(); });
+  }
+
+  sdk::timers& timers_;
+  sdk::timer timer_;
+};
+
+/// The C++ library's own report of an uncaught exception could wait for standard error for ever.
+/// This one allocates nothing either, because the exception may be `bad_alloc`.
+[[noreturn]] void report_uncaught_exception() noexcept {
+  exit_deadline deadline;
+  deadline.set();
+  log::flush();
+  try {
+    if (const auto thrown = std::current_exception()) std::rethrow_exception(thrown);
+    std::fputs("terminate called without an active exception\n", stderr);
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "terminate called after an uncaught exception: %s\n", error.what());
+  } catch (...) {
+    std::fputs("terminate called after an uncaught exception of an unknown type\n", stderr);
+  }
+  deadline.cancel();
+  std::abort();
 }
 
 /// Logs what depends on ZooKeeper's package, and returns it as status values for `troupe doctor`.
@@ -181,6 +225,7 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
     return exit_failure;
   }
   embed::report_plugin_crashes();
+  std::set_terminate(report_uncaught_exception);
   // Before any thread exists, so that all inherit the mask and only the reactor takes the signals.
   kj::UnixEventPort::captureSignal(SIGTERM);
   kj::UnixEventPort::captureSignal(SIGINT);
@@ -195,6 +240,8 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
   const auto memory = sdk::available_memory(root);
   const auto process_status = [memory, risks = report_package_risks(plan)] {
     auto status = observe::memory_status(memory);
+    for (auto& value : observe::log_output_status())
+      status.push_back(std::move(value));
     status.insert(status.end(), risks.begin(), risks.end());
     return status;
   };
@@ -215,6 +262,7 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
                       .process_facts = observe::process_facts,
                       .read_file = std::move(read_again),
                       .process_status = process_status}};
+    large_block_reuse reuse{host.loop().ports().timers, memory};
     shrink_new_stacks();  // The reactors, which run the recipes, exist already.
     // The notifier's timer must end before the host's reactor.
     KJ_DEFER(if (notifier) notifier->stop());
@@ -227,7 +275,7 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
       // Whatever holds the component up would hold up the end of its thread as well, perhaps for
       // ever; and a server manager that waits for this process could not start another.
       report(plan, outcome);
-      std::cerr.flush();
+      log::flush();
       ::_exit(exit_failure);
     }
   }

@@ -14,7 +14,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
-#include "runtime/observe/line_writer.hpp"
+#include "runtime/observe/error_output.hpp"
 #include "runtime/observe/raw_log.hpp"
 
 namespace troupe::sdk::log {
@@ -43,26 +43,15 @@ constexpr std::chrono::milliseconds last_lines_timeout{2000};
 void report_dropped_lines(std::uint64_t lines) {
   log::warning("log_lines_dropped",
                {{"lines", lines},
-                {"reason", "the reader of standard error was too slow, or had stalled"},
-                {"do", "check the program that collects this log"}});
-}
-
-/// Standard error, because standard output belongs to the commands that print something. Like the
-/// logger, it is never destroyed, because its thread may still run when the process exits.
-observe::line_writer& error_output() {
-  static const auto* const writer = [] {
-    std::atexit([] { error_output().wait_until_written(last_lines_timeout); });
-    return new std::shared_ptr{std::make_shared<observe::line_writer>(
-        STDERR_FILENO, max_log_backlog_bytes, report_dropped_lines)};
-  }();
-  return **writer;
+                {"reason", "the reader or the disk of standard error was too slow"},
+                {"do", "check the program that collects this log, or the log file's disk"}});
 }
 
 class error_output_sink final : public spdlog::sinks::base_sink<std::mutex> {
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
-    error_output().write({line.data(), line.size()});
+    observe::error_output().write({line.data(), line.size()});
   }
   void flush_() override {}
 };
@@ -131,11 +120,22 @@ bool writes(level at) { return sink().should_log(to_spdlog(at)); }
 
 void set_level(level lowest) { sink().set_level(to_spdlog(lowest)); }
 
+void flush() { observe::error_output().wait_until_written(last_lines_timeout); }
+
 }  // namespace troupe::sdk::log
 
 namespace troupe::observe {
 
-std::uint64_t dropped_log_lines() { return sdk::log::error_output().dropped(); }
+/// Standard error, because standard output belongs to the commands that print something. Like the
+/// logger, it is never destroyed, because its thread may still run when the process exits.
+line_writer& error_output() {
+  static const auto* const writer = [] {
+    std::atexit(sdk::log::flush);
+    return new std::shared_ptr{std::make_shared<line_writer>(
+        STDERR_FILENO, sdk::log::max_log_backlog_bytes, sdk::log::report_dropped_lines)};
+  }();
+  return **writer;
+}
 
 raw_event::raw_event(sdk::log::level at, std::string_view event) noexcept : level_(at) {
   namespace chrono = std::chrono;

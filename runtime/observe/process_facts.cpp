@@ -8,7 +8,7 @@
 #include <sstream>
 #include <string>
 
-#include "runtime/observe/line_writer.hpp"
+#include "runtime/observe/error_output.hpp"
 
 namespace troupe::observe {
 namespace {
@@ -67,7 +67,7 @@ std::vector<sample> process_facts() {
   all.push_back({"process_open_fds", "Open file descriptors.", false, open_files()});
   all.push_back({"troupe_log_lines_dropped_total",
                  "Log lines that were dropped, because the reader of standard error was too slow.",
-                 true, static_cast<double>(dropped_log_lines())});
+                 true, static_cast<double>(error_output().current_status().dropped)});
   // Numbers as in proc(5), less the two fields before the state and one because of zero.
   constexpr std::size_t threads = 20 - 3, start = 22 - 3, virtual_bytes = 23 - 3, resident = 24 - 3;
   const auto fields = stat_fields();
@@ -92,6 +92,16 @@ std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std
     status.emplace_back("memory_resident_bytes", std::to_string(bytes));
   }
   if (limit) status.emplace_back("memory_limit_bytes", std::to_string(*limit));
+  return status;
+}
+
+std::vector<std::pair<std::string, std::string>> log_output_status() {
+  std::vector<std::pair<std::string, std::string>> status;
+  const auto output = error_output().current_status();
+  if (output.dropped_recently > 0)
+    status.emplace_back("log_lines_dropped_recent", std::to_string(output.dropped_recently));
+  if (output.stalled >= std::chrono::seconds{1})
+    status.emplace_back("log_stalled_ms", std::to_string(output.stalled.count()));
   return status;
 }
 

@@ -18,4 +18,8 @@ std::vector<sample> process_facts();
 /// known. It reads one small file in /proc.
 std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std::uint64_t> limit);
 
+/// Returns `log_lines_dropped_recent` if the log has dropped lines in the last five minutes, and
+/// `log_stalled_ms` if standard error has taken no line for a second or more.
+std::vector<std::pair<std::string, std::string>> log_output_status();
+
 }  // namespace troupe::observe

@@ -29,6 +29,7 @@ void watchdog::end_process(std::string_view event, std::vector<log::field> about
   about.emplace_back("do", "repair or remove the plugin; if it was only slow, raise " +
                                std::string{limit});
   log::write(log::level::error, event, about);
+  log::flush();
   std::abort();
 }
 

@@ -1,57 +1,37 @@
 #include "commands/background_log.hpp"
 
 #include <ostream>
-#include <utility>
-
-#include <troupe/commands/ending_signals.hpp>
 
 namespace troupe::cli {
+namespace {
 
-background_log::background_log(printer& show, std::ostream& err) : show_(show), err_(err) {
-  const ending_signals blocked;  // The thread inherits the mask, and leaves signals to its owner.
-  writer_ = std::thread{[this] { write_all(); }};
+constexpr std::size_t max_worker_backlog_bytes = 2 << 20;
+
+void print_log_entry(std::string_view entry, printer& show, std::ostream& err) {
+  const auto json = entry.substr(0, entry.find('\0'));
+  const auto text = entry.substr(json.size() + 1);
+  if (json.empty())
+    err << text;
+  else
+    show.record(std::string{json}, std::string{text});
 }
+
+void warn_of_dropped_entries(std::uint64_t dropped, std::ostream& err) {
+  err << "troupe: warning: " << dropped
+      << (dropped == 1 ? " line of this log was" : " lines of this log were")
+      << " dropped, because its reader is too slow; redirect the output to a file\n";
+}
+
+}  // namespace
+
+background_log::background_log(printer& show, std::ostream& err)
+    : writer_(std::make_shared<line_writer>(
+          [&show, &err](std::string_view entry) { print_log_entry(entry, show, err); },
+          max_worker_backlog_bytes,
+          [&err](std::uint64_t dropped) { warn_of_dropped_entries(dropped, err); })) {}
 
 background_log::~background_log() {
-  {
-    const std::lock_guard lock{mutex_};
-    is_closed_ = true;
-  }
-  changed_.notify_one();
-  writer_.join();
-}
-
-void background_log::add(entry line) {
-  constexpr std::size_t max_queued_bytes = 2 << 20;  // The writer may hold as much again.
-  const std::lock_guard lock{mutex_};
-  if (queued_bytes_ + line.bytes() > max_queued_bytes) {
-    ++dropped_;
-    return;
-  }
-  queued_bytes_ += line.bytes();
-  queue_.push_back(std::move(line));
-  changed_.notify_one();
-}
-
-void background_log::write_all() {
-  for (;;) {
-    std::unique_lock lock{mutex_};
-    changed_.wait(lock, [this] { return is_closed_ || !queue_.empty(); });
-    if (queue_.empty()) return;
-    const auto lines = std::exchange(queue_, {});
-    const auto dropped = std::exchange(dropped_, 0);
-    queued_bytes_ = 0;
-    lock.unlock();
-    for (const auto& line : lines) {
-      if (line.json.empty())
-        err_ << line.text;
-      else
-        show_.record(line.json, line.text);
-    }
-    if (dropped > 0)
-      err_ << "troupe: warning: " << dropped
-           << (dropped == 1 ? " line of this log was" : " lines of this log were")
-           << " dropped, because its reader is too slow; redirect the output to a file\n";
+  while (!writer_->wait_until_written(std::chrono::hours{1})) {
   }
 }
 

@@ -212,7 +212,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   };
   workers::process_launcher launcher{
       {options.program, settings.name, static_cast<int>(options.kill_after_s * 1000),
-       [&log](std::string line) { log.error(std::move(line)); }, on_fault, log_directory},
+       [&log](const std::string& line) { log.error(line); }, on_fault, log_directory},
       io.unixEventPort,
       timer,
       signals.blocked()};

@@ -262,6 +262,7 @@ std::string logged(const std::function<void()>& what) {
   (void)dup2(fileno(into), STDERR_FILENO);
   troupe::sdk::log::set_level(troupe::sdk::log::level::warning);
   what();
+  troupe::sdk::log::flush();
   troupe::sdk::log::set_level(troupe::sdk::log::level::none);
   (void)dup2(before, STDERR_FILENO);
   close(before);

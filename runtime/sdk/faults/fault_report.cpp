@@ -7,11 +7,10 @@
 
 #include <algorithm>
 #include <array>
-#include <csignal>
 #include <cstring>
-#include <ctime>
 #include <span>
 
+#include "runtime/base/exit_deadline.hpp"
 #include "runtime/observe/raw_log.hpp"
 #include "runtime/sdk/faults/notice_files.hpp"
 
@@ -22,23 +21,11 @@ using observe::raw_event;
 
 /// The sender's own timeout is shorter, unless a lock or a name server holds it up.
 constexpr std::chrono::milliseconds sender_limit{1500};
-/// For a disk or a reader of the log that does not answer.
-constexpr std::time_t deadline_seconds = 5;
 constexpr std::size_t max_frames = 32;
 
 std::atomic<bool> process_is_ending{false};
-std::atomic<bool> has_deadline{false};
-timer_t deadline_timer{};
-
-void set_deadline() noexcept {
-  sigevent expiry{};
-  expiry.sigev_notify = SIGEV_SIGNAL;
-  expiry.sigev_signo = SIGKILL;
-  const itimerspec delay{{}, {deadline_seconds, 0}};
-  has_deadline = ::timer_create(CLOCK_MONOTONIC, &expiry, &deadline_timer) == 0 &&
-                 ::timer_settime(deadline_timer, 0, &delay, nullptr) == 0;
-  if (!has_deadline) ::alarm(deadline_seconds);
-}
+/// For a disk or a reader of the log that does not answer.
+exit_deadline report_deadline;
 
 notice_view new_notice(const handler_scope& handler, fault_outcome outcome) noexcept {
   auto notice = view_of(handler.handler(), outcome);
@@ -96,7 +83,8 @@ void log_fatal_fault(const handler_scope& handler, const notice_view& notice,
 }  // namespace
 
 std::optional<std::uint64_t> report_stall(thread_slot& thread, const handler_scope& handler,
-                                          notice_sender& sender) {
+                                          notice_sender& sender,
+                                          std::optional<raw_event>& warning) {
   if (process_is_ending) return std::nullopt;
   auto& board = *handler.handler().owner->board;
   auto notice = new_notice(handler, fault_outcome::slow);
@@ -106,7 +94,8 @@ std::optional<std::uint64_t> report_stall(thread_slot& thread, const handler_sco
   add_handler(event, handler, notice);
   event.add("limit_ms", static_cast<std::uint64_t>(board.stall_limit() / milliseconds{1}));
   event.add("effect", "the handler's thread serves no client until it returns");
-  event.add("do", "check the machine's load and swapping, or split the handler's work").write();
+  event.add("do", "check the machine's load and swapping, or split the handler's work");
+  warning.emplace(event);
   return notice.id;
 }
 
@@ -124,7 +113,7 @@ void report_fatal_fault(thread_slot& thread, const handler_scope& handler, fault
     for (;;)
       ::pause();
   }
-  set_deadline();
+  report_deadline.set();
   auto notice = new_notice(handler, outcome);
   notice.cause = cause;
   auto* const board = handler.handler().owner->board.get();
@@ -133,9 +122,7 @@ void report_fatal_fault(thread_slot& thread, const handler_scope& handler, fault
   if (is_sending) sender.wait_for(sender_limit);
 }
 
-void cancel_deadline() noexcept {
-  if (has_deadline.exchange(false)) ::timer_delete(deadline_timer);
-}
+void cancel_deadline() noexcept { report_deadline.cancel(); }
 
 void prepare_backtraces() noexcept {
   void* frame = nullptr;

@@ -5,14 +5,16 @@
 #include <optional>
 #include <string_view>
 
+#include "runtime/observe/raw_log.hpp"
 #include "runtime/sdk/faults/notice_sender.hpp"
 
 namespace troupe::sdk::faults {
 
-/// Logs a handler that is slow, has its notice sent, and returns the notice's id. Does nothing
-/// while `sender` is busy. The handler's owner has a board.
+/// Has the notice of a slow handler sent, and returns the notice's id. The caller writes `warning`.
+/// Does nothing while `sender` is busy. The handler's owner has a board.
 std::optional<std::uint64_t> report_stall(thread_slot& thread, const handler_scope& handler,
-                                          notice_sender& sender);
+                                          notice_sender& sender,
+                                          std::optional<observe::raw_event>& warning);
 /// Sends the notice with that id again, with the current time. Returns false if `sender` is busy.
 bool repeat_stall(thread_slot& thread, const handler_scope& handler, std::uint64_t id,
                   std::string_view cause, notice_sender& sender);

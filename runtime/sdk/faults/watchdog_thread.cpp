@@ -85,8 +85,12 @@ void watchdog_thread::run() {
 
 watchdog_thread::sample watchdog_thread::sample_all(nanoseconds elapsed) {
   sample current{elapsed, max_period};
-  for (auto* slot = first_slot(); slot != nullptr; slot = slot->next)
+  for (auto* slot = first_slot(); slot != nullptr; slot = slot->next) {
     if (slot->index < max_threads) sample_thread(*slot, threads_[slot->index], current);
+    // The write may block, so the handler's thread must be free to go on by now.
+    if (stall_warning_) stall_warning_->write();
+    stall_warning_.reset();
+  }
   return current;
 }
 
@@ -123,7 +127,7 @@ void watchdog_thread::check_stall(thread_slot& slot, watched_thread& watched, sc
   if (!depth) return repeat_notice(slot, watched, scopes, limit);
   const auto& handler = *handler_around(scopes[*depth]);
   if (handler.handler().owner->board) {
-    const auto id = report_stall(slot, handler, stall_sender_);
+    const auto id = report_stall(slot, handler, stall_sender_, stall_warning_);
     if (!id) return;
     watched.stall = {*id, std::chrono::steady_clock::now()};
   } else {

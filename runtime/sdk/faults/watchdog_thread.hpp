@@ -10,6 +10,7 @@
 #include <span>
 #include <thread>
 
+#include "runtime/observe/raw_log.hpp"
 #include "runtime/sdk/faults/notice_sender.hpp"
 #include "runtime/sdk/faults/stall_meter.hpp"
 #include "runtime/sdk/faults/thread_activity.hpp"
@@ -71,6 +72,7 @@ private:
   wakeup wakeup_;
   notice_sender stall_sender_;
   notice_sender last_sender_;
+  std::optional<observe::raw_event> stall_warning_;  ///< Of the thread that is being sampled.
   std::thread thread_;
 };
 

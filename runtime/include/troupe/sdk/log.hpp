@@ -56,4 +56,8 @@ bool writes(level at);
 /// Events below this level are dropped. Default info.
 void set_level(level lowest);
 
+/// Waits up to two seconds for the events that standard error has not taken yet. `exit` does this
+/// too; call it before `_exit` or `abort`.
+void flush();
+
 }  // namespace troupe::sdk::log
