@@ -7,7 +7,7 @@ $Cxx.namespace("troupe::wire");
 
 struct Txn {
   zxid @0 :UInt64;             # epoch in the high half, counter in the low half
-  timeMs @1 :Int64;            # the leader's wall clock, since the Unix epoch
+  timeMs @1 :Int64;            # the ensemble's calendar time, since the Unix epoch
   session @2 :UInt64;          # on whose behalf; 0 for the server's own
   originServer @3 :UInt32;     # 0: nobody waits for the outcome
   originStart @4 :UInt32;
@@ -69,7 +69,13 @@ struct Change {
     closeSession @6 :CloseSession;
     setSecret @7 :Data;
     answered @8 :Answered;
+    clockStep @9 :ClockStep;   # From feature level 4 on, and only as the first change.
   }
+}
+
+# A step of the calendar time, which the transaction's own time includes.
+struct ClockStep {
+  sizeMs @0 :Int64;
 }
 
 # The last change, if there is one: what the request is told where that is not one result for each of

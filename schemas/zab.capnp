@@ -45,6 +45,12 @@ struct ZabMessage {
   excludesOlderReleases @30 :Bool;  # Releases before 0.3.0 must not get the sender's history.
   # From 4 on, the lowest feature level that may get the sender's history. Otherwise 0.
   requiredLevel @31 :UInt8;
+  clock @32 :ClockReading;     # Of ping, pong and join, from 0.4.0 on, once the sender has the time.
+}
+
+struct ClockReading {
+  elapsedMs @0 :Int64;         # The ensemble's calendar time without its steps.
+  wallMs @1 :Int64;            # The sender's wall clock at the same moment.
 }
 
 struct Join {

@@ -39,7 +39,7 @@ zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
       server_(context.deployment.server), settings_(std::move(settings)),
       member_requests_(server_, context.options.boolean("reconfig")),
       log_(settings_.keep_bytes + context.options.bytes("max_unlogged_bytes")),
-      metrics_(context.metrics) {}
+      metrics_(context.metrics), clocks_(context) {}
 
 template <class Event>
 void zab_actor::step(Event event) {
@@ -205,6 +205,7 @@ void zab_actor::tick() {
     identity_->review(*core_);
   });
   if (phase_ != phase::running) return;
+  clocks_.tick(*core_);
   // Storage makes one change of the history at a time.
   if (!snapshots_.replaces_history()) send_if(storage_, log_.begin_refill(core_->log().last()));
   // A member that catches up receives more than its disk takes, and serves only when all is logged.
@@ -242,6 +243,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
   const effect_handlers dispatch{
       [this](effect::send& e) {
         e.message.ensemble = identity_->tag();
+        clocks_.stamp(e.message);
         outbox_.add(e.to, std::move(e.message));
       },
       [this](effect::append& e) { send_if(storage_, log_.append(e, ports_.clock.now())); },
@@ -357,6 +359,7 @@ void zab_actor::received(role::peer::received& message) {
     bool joins = false;
     step([&] {
       if (!identity_->admit(*core_, message.from, *decoded)) return;
+      clocks_.receive(*core_, message.from, *decoded);
       joins = std::holds_alternative<zab::join>(decoded->body);
       const bool accepts = std::holds_alternative<zab::leader_accepted>(decoded->body);
       if (!joins) core_->received(message.from, std::move(*decoded));

@@ -8,6 +8,7 @@
 #include <troupe/roles/election.hpp>
 #include <troupe/sdk/component_context.hpp>
 
+#include "actors/broadcast/clock_exchange.hpp"
 #include "actors/broadcast/core/join_queue.hpp"
 #include "actors/broadcast/ensemble_identity.hpp"
 #include "actors/broadcast/history_recovery.hpp"
@@ -120,6 +121,7 @@ private:
   pause_detector pauses_{settings_.sync_limit, tick_interval()};
   member_status status_{server_, settings_.lease > nanoseconds{0}};
   zab_metrics metrics_;
+  clock_exchange clocks_;
 };
 
 }  // namespace troupe::broadcast

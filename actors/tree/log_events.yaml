@@ -9,6 +9,12 @@ sections:
       meaning: >-
         At start: the tree's option `skip_acl` is true.
       action: Follow `do`.
+    clock_skewed:
+      meaning: This server's wall clock is over 5 s away from the [ensemble's time](../concepts/time.md).
+      action: Check the machine's clock and its NTP service.
+    clock_stepped:
+      meaning: The leader has moved the ensemble's [calendar time](../concepts/time.md) by `step_ms`.
+      action: If the new time is wrong, correct the clocks.
     mount_full:
       meaning: The leader refused new work at a mount's `max_mount_bytes`, or at the share for messages.
       action: Consume or delete data; `troupe top` shows the bytes of each mount.

@@ -80,7 +80,8 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
       tree_(options_of(context.options, context.ports.disk)),
       decision_owner_(
           sdk::make_handler_owner(context, context.options.duration("decision_watchdog"))),
-      publisher_(tree_.committed().access(), context.ports,
+      time_(tree_, context, [this] { self<handle<clock_tick>>().send(clock_tick{}); }),
+      publisher_(tree_.committed().access(), context.ports, time_.clock(),
                  [this] { self<handle<expiry_tick>>().send(expiry_tick{}); }),
       all_metrics_(context.metrics), metrics_(*all_metrics_) {
   if (const auto& faults = decision_owner_->board)
@@ -89,7 +90,8 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior tree_actor::make_behavior() {
   return handlers<role::tree::actor, role::component::actor, storage::snapshot_client,
-                  handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick>>(
+                  handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick,
+                         clock_tick>>(
       [this](role::tree::read& m) { read(m); }, [this](role::tree::prepare& m) { prepare(m); },
       [this](role::tree::deliver& m) { deliver(m); },
       [this](role::tree::watcher_identities& m) {
@@ -142,6 +144,7 @@ caf::behavior tree_actor::make_behavior() {
         publisher_.expire_tokens();
         flush_policy();
       },
+      [this](const clock_tick&) { check_clocks(); },
       [this](const role::tree::inspect& m) { inspect(m); },
       [this](const role::tree::read_changes& m) { tell_changes(m); },
       [this](role::tree::guard_mount& m) {
@@ -165,6 +168,7 @@ caf::behavior tree_actor::make_behavior() {
       [this](const role::component::start&) {
         reloader_.send(role::reload::subscribe{number_, self<role::reload::listener>()});
         storage_.send(storage::attach_snapshots{self<storage::snapshot_client>()});
+        time_.schedule_tick();
       },
       [this](const role::component::stop&) { finish(); },
       [this](const role::component::report_status& m) { report_status(m.token); });
@@ -174,6 +178,7 @@ void tree_actor::on_exit() {
   reap_timer_.reset();
   list_timer_.reset();
   session_end_timer_.reset();
+  time_.stop();
   publisher_.stop();
   snapshot_.reset();
   // Backward handles; keeping them would keep a cycle of actors alive.
@@ -190,11 +195,12 @@ void tree_actor::lead(role::tree::lead& message) {
   tree_.lead(message.epoch, std::move(message.secret), message.ensemble);
   tree_.preparing().deadline().set(message.max_prepare_time, [this] { return clock_.now(); });
   tree_.preparing().level().observe(message.offer);
+  if (auto step = time_.begin_leading()) propose_unasked(*std::move(step));
   // At once: ZooKeeper's clients may have seen a zxid that is above the last imported one.
-  if (auto decided = tree_.preparing().complete_import(clock_.wall()))
+  if (auto decided = tree_.preparing().complete_import(time_.now()))
     propose_unasked(*std::move(decided));
   // A single server waits for its first write, so that a start alone closes no way back.
-  if (message.ensemble) record_level(clock_.wall());
+  if (message.ensemble) record_level(time_.now());
   if (message.offer.level != feature_level::none) flush_policy();  // Gateways show the level.
   schedule_reap();
   schedule_session_end();
@@ -257,13 +263,13 @@ void tree_actor::prepare(role::tree::prepare& message) {
   role::tree::prepared answer;
   // A request that was on its way when leading ended gets no proposal; epoch 0 says so.
   if (!tree_.preparing().leading()) return sequencer_.send(std::move(answer));
-  const auto now = clock_.wall();
+  const auto now = time_.now();
   answer.epoch = tree_.preparing().epoch();
   answer.lingers = !message.requests.empty();
   answer.proposals.reserve(message.requests.size());
   tree_.preparing().deadline().begin_batch();
   tree_.preparing().level().observe(offer_in(message));
-  tree_.committed().retries().advance(answer.epoch, now);
+  tree_.committed().retries().advance(answer.epoch, now - tree_.preparing().steps().offset());
   auto ruling = message.rulings.begin();
   for (auto& one : message.requests) {
     const bool ruled = ruling != message.rulings.end() && ruling->first == answer.proposals.size();
@@ -301,6 +307,11 @@ std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, w
                                    now);
 }
 
+void tree_actor::check_clocks() {
+  if (auto decided = time_.tick()) propose_unasked(*std::move(decided));
+  if (publisher_.revive_tokens()) flush_policy();
+}
+
 void tree_actor::schedule_reap() {
   reap_timer_ =
       timers_.after(reap_interval_, [me = self<handle<reap_tick>>()] { me.send(reap_tick{}); });
@@ -311,7 +322,7 @@ void tree_actor::reap() {
   role::tree::prepared found;
   found.epoch = tree_.preparing().epoch();
   found.unasked = true;
-  for (auto& decided : tree_.reap(clock_.wall(), reap_limit_))
+  for (auto& decided : tree_.reap(time_.now(), reap_limit_))
     found.proposals.push_back(propose(std::move(decided)));
   if (!found.proposals.empty()) send_prepared(std::move(found));
   schedule_reap();
@@ -327,7 +338,7 @@ void tree_actor::schedule_session_end() {
 void tree_actor::continue_session_end() {
   session_end_timer_.reset();
   if (!tree_.preparing().session_end_due()) return;
-  propose_unasked(tree_.preparing().continue_session_end(clock_.wall()));
+  propose_unasked(tree_.preparing().continue_session_end(time_.now()));
   tell_complaints();
 }
 
@@ -439,6 +450,7 @@ feature_level tree_actor::shown_level() const {
 }
 
 void tree_actor::flush() {
+  if (ready_ && !loader_) time_.publish_steps();
   publish_quarantines();
   size_.observe(tree_.committed().size_bytes());
   auto outputs = new_outputs();

@@ -26,6 +26,7 @@
 #include "actors/tree/lane_outputs.hpp"
 #include "actors/tree/policy_publisher.hpp"
 #include "actors/tree/size_monitor.hpp"
+#include "actors/tree/time_keeper.hpp"
 #include "actors/tree/tree_metrics.hpp"
 
 namespace troupe::tree {
@@ -43,6 +44,8 @@ struct list_step {};
 struct session_end_step {};
 /// To itself: a token may have expired.
 struct expiry_tick {};
+/// To itself: compare the clocks.
+struct clock_tick {};
 
 /// Translates between messages and the core, encodes what the core decided, and gives each lane
 /// what concerns it in one message per message handled. How much is in flight is bounded by those
@@ -76,6 +79,7 @@ private:
   void prepare(role::tree::prepare& message);
   std::variant<txn, verdict> prepare_one(role::tree::request& asked, wall_time now,
                                          const member_ruling* ruling);
+  void check_clocks();
   void reap();
   void schedule_reap();
   void schedule_session_end();
@@ -119,6 +123,7 @@ private:
 
   tree tree_;
   const std::shared_ptr<const sdk::handler_owner> decision_owner_;
+  time_keeper time_;
   policy_publisher publisher_;
   zxid quarantines_published_;  ///< The mzxid of `quarantine_path`; zero if it did not exist.
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
@@ -163,3 +168,4 @@ TROUPE_MESSAGE(troupe::tree::snapshot_step)
 TROUPE_MESSAGE(troupe::tree::list_step)
 TROUPE_MESSAGE(troupe::tree::session_end_step)
 TROUPE_MESSAGE(troupe::tree::expiry_tick)
+TROUPE_MESSAGE(troupe::tree::clock_tick)

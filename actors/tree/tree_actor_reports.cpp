@@ -194,6 +194,7 @@ void tree_actor::report_status(std::uint64_t token) {
       report.facts.emplace_back("level_awaits", std::to_string(status.absent->value));
   }
   size_.report(tree_, report.facts);
+  time_.report(report.facts);
   supervisor_.send(std::move(report));
 }
 

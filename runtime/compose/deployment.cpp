@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/version.hpp>
@@ -11,7 +12,8 @@ namespace troupe::compose {
 deployment::deployment(const plan& what, std::vector<place> places, observer owner)
     : info_{server_id{what.node_id}, what.data_dir, std::string{version},
             std::make_shared<sdk::fault_board>(server_id{what.node_id},
-                                               places.front().ports->disk)},
+                                               places.front().ports->disk),
+            std::make_shared<sdk::ensemble_clock>()},
       supervisor_(sdk::spawn_pinned<supervisor>(*places.front().unit, what, places, info_, archive_,
                                                 std::move(owner))) {
   if (what.log_level) sdk::log::set_level(*what.log_level);

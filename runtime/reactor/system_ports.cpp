@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <chrono>
+#include <ctime>
 
 #include <troupe/base/check.hpp>
 
@@ -22,6 +23,12 @@ wall_time system_clock::wall() const {
   return {
       std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch())
           .count()};
+}
+
+monotonic_time system_clock::uptime() const {
+  timespec time{};
+  ::clock_gettime(CLOCK_BOOTTIME, &time);
+  return {std::chrono::seconds{time.tv_sec} + nanoseconds{time.tv_nsec}};
 }
 
 std::string system_entropy::secret(std::size_t size) {

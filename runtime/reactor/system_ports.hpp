@@ -19,6 +19,7 @@ class system_clock final : public sdk::clock {
 public:
   [[nodiscard]] monotonic_time now() const override;
   [[nodiscard]] wall_time wall() const override;
+  [[nodiscard]] monotonic_time uptime() const override;
 };
 
 /// getrandom(2).

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "test/simulation/clock_step.hpp"
+
 namespace troupe::test {
 
 using namespace std::chrono_literals;
@@ -229,7 +231,7 @@ void ensemble_faults::pause() {
 
 void ensemble_faults::clock_jump() {
   const auto by = static_cast<std::int64_t>(world_.random().below(20'000'000)) - 10'000'000;
-  somebody().server->clock().jump_wall(milliseconds{by});
+  somebody().server->clock().jump_wall(clock_step_of(by));
 }
 
 // ---------------------------------------------------------------- network

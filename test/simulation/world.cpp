@@ -9,6 +9,7 @@
 
 #include "runtime/compose/plan_load.hpp"
 #include "runtime/embed/builtins.hpp"
+#include "test/simulation/clock_step.hpp"
 #include "test/simulation/final_state.hpp"
 
 namespace troupe::test {
@@ -202,7 +203,7 @@ void crash_world::round(fault what, std::uint64_t at) {
     break;
   case fault::clock_jump:
     server_.clock().jump_wall(
-        milliseconds{static_cast<std::int64_t>(random.below(20'000'000)) - 10'000'000});
+        clock_step_of(static_cast<std::int64_t>(random.below(20'000'000)) - 10'000'000));
     break;
   case fault::bit_flip:
     pass(some);

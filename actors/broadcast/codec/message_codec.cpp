@@ -229,6 +229,15 @@ feature_level get_required_level(reader from) {
   return from.getExcludesOlderReleases() ? feature_level::v0_3 : feature_level::none;
 }
 
+std::optional<zab::clock_reading> get_clock(reader from) {
+  if (!from.hasClock()) return std::nullopt;
+  // The bound keeps differences of the times from overflowing.
+  constexpr std::int64_t max_ms = std::int64_t{1} << 60;
+  const auto bounded = [](std::int64_t ms) { return wall_time{std::clamp(ms, -max_ms, +max_ms)}; };
+  return zab::clock_reading{bounded(from.getClock().getElapsedMs()),
+                            bounded(from.getClock().getWallMs())};
+}
+
 zab::body get_body(reader from) {
   switch (from.which()) {
   case wire::ZabMessage::JOIN: {
@@ -322,6 +331,11 @@ kj::Array<capnp::word> flatten(const zab::message& said) {
     into.setHasEnsembleIds(true);
     into.setEnsemble(said.ensemble->id);
     into.setEnsembleStrict(said.ensemble->strict);
+  }
+  if (said.clock) {
+    auto clock = into.initClock();
+    clock.setElapsedMs(said.clock->elapsed.ms);
+    clock.setWallMs(said.clock->wall.ms);
   }
   std::visit([&](const auto& body) { put_body(into, body); }, said.body);
   return capnp::messageToFlatArray(message);
@@ -428,7 +442,7 @@ result<zab::message> decode(const blob& bytes) {
         {reinterpret_cast<const capnp::word*>(words), view.size() / sizeof(capnp::word)}, limits};
     const auto root = message.getRoot<wire::ZabMessage>();
     return zab::message{root.getConversation(), get_body(root), get_ensemble(root),
-                        get_required_level(root)};
+                        get_required_level(root), get_clock(root)};
   } catch (const kj::Exception& e) {
     return refusal(e.getDescription().cStr());
   } catch (const not_understood& e) {

@@ -18,7 +18,15 @@ constexpr std::uint32_t format = 1;
 /// No record is longer: data is limited by the size of a client's packet.
 constexpr std::size_t max_record_bytes = std::size_t{1} << 30;
 enum class type : std::uint8_t { header = 1, secret, session, access_list, znode, end, request };
-enum class extension : std::uint8_t { level = 8, completed, evicted, history, subtree, change };
+enum class extension : std::uint8_t {
+  level = 8,
+  completed,
+  evicted,
+  history,
+  subtree,
+  change,
+  clock
+};
 
 // ---------------------------------------------------------------- writing
 
@@ -174,6 +182,14 @@ void fields(std::string& out, const snapshot::followed_change& r) {
   put_text(out, change.data.value_or(""));
   fields(out, write_result{error_code::ok, {}, change.stat, change.index});
   fields(out, snapshot::access_list{r.list, change.readers ? *change.readers : acl{}});
+}
+void fields(std::string& out, const snapshot::clock_state& r) {
+  put(out, r.time.ms);
+  put(out, static_cast<std::uint32_t>(r.steps.size()));
+  for (const auto& step : r.steps) {
+    put(out, step.zxid.value);
+    put(out, std::int64_t{step.size.count()});
+  }
 }
 
 // ---------------------------------------------------------------- reading
@@ -353,6 +369,12 @@ snapshot::record read_secret_or_extension(cursor& in) {
     return snapshot::followed_subtree{std::string{in.text()}, {in.next<std::uint64_t>()}};
   case extension::change:
     return read_followed_change(in);
+  case extension::clock: {
+    snapshot::clock_state r{{in.next<std::int64_t>()}, {}};
+    for (auto left = in.next<std::uint32_t>(); left > 0 && in.ok(); --left)
+      r.steps.push_back({{in.next<std::uint64_t>()}, milliseconds{in.next<std::int64_t>()}});
+    return r;
+  }
   }
   return secret;
 }

@@ -156,6 +156,8 @@ std::size_t words_of(const txn& t) noexcept {
   std::size_t words = 2 + words_in<wire::Txn>() + t.changes.size() * words_in<wire::Change>();
   for (const auto& change : t.changes)
     words += std::visit([](const auto& c) { return words_of(c); }, change);
+  if (t.clock_step != milliseconds{0})
+    words += words_in<wire::Change>() + words_in<wire::ClockStep>();
   return words;
 }
 
@@ -247,6 +249,8 @@ txn_change get(wire::Change::Reader from) {
     return change::set_secret{text_of(from.getSetSecret())};
   case wire::Change::ANSWERED:
     return get(from.getAnswered());
+  case wire::Change::CLOCK_STEP:
+    throw not_understood{"a clock step is not the first change"};
   }
   throw not_understood{"unknown kind of change"};
 }
@@ -265,8 +269,12 @@ txn get(wire::Txn::Reader from) {
   decided.level = enumerant(level_of_code(static_cast<std::uint16_t>(from.getSupport())),
                             program_level, "feature level");
   decided.changes.reserve(from.getChanges().size());
-  for (const auto change : from.getChanges())
-    decided.changes.push_back(get(change));
+  for (const auto change : from.getChanges()) {
+    if (change.isClockStep() && decided.changes.empty() && decided.clock_step == milliseconds{0})
+      decided.clock_step = milliseconds{change.getClockStep().getSizeMs()};
+    else
+      decided.changes.push_back(get(change));
+  }
   return decided;
 }
 
@@ -318,9 +326,11 @@ encoded_txn encode(const txn& decided) {
   into.setRequestId(decided.request_id);
   into.setKind(static_cast<wire::TxnKind>(decided.kind));
   into.setSupport(static_cast<wire::MemberSupport>(code_of_level(decided.level)));
-  auto changes = into.initChanges(static_cast<unsigned>(decided.changes.size()));
+  const unsigned steps = decided.clock_step != milliseconds{0} ? 1 : 0;
+  auto changes = into.initChanges(steps + static_cast<unsigned>(decided.changes.size()));
+  if (steps > 0) changes[0].initClockStep().setSizeMs(decided.clock_step.count());
   for (unsigned i = 0; i < decided.changes.size(); ++i)
-    std::visit([&](const auto& c) { put(changes[i], c); }, decided.changes[i]);
+    std::visit([&](const auto& c) { put(changes[steps + i], c); }, decided.changes[i]);
   message.requireFilled();
   if (retry) put_message(words + 1 + size, more - 1, *retry);
   return {decided.zxid,

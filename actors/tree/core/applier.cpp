@@ -46,7 +46,7 @@ std::string_view applier::apply_changes(const txn& decided) {
   decided_ = &decided;
   const auto* told = told_by(decided);
   scripted_ = told && !told->results.empty();
-  state_.retries().advance(decided.zxid.epoch(), decided.time);
+  state_.advance_time(decided);
   if (decided.level != feature_level::none) state_.level().set(decided.level);
   changes_.begin_txn(decided.zxid, decided.time);
   for (const auto& change : decided.changes) {

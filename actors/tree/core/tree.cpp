@@ -22,8 +22,9 @@ bool tree::is_ours(const origin& from) const noexcept {
 std::vector<txn> tree::reap(wall_time now, std::size_t limit) {
   std::vector<txn> decided;
   if (!preparer_.leading()) return decided;
-  state_.retries().advance(preparer_.epoch(), now);
-  for (const auto& path : reapable_paths(state_, options_, now, limit))
+  const auto elapsed = now - preparer_.steps().offset();
+  state_.retries().advance(preparer_.epoch(), elapsed);
+  for (const auto& path : reapable_paths(state_, options_, elapsed, limit))
     if (auto one = preparer_.reap(path, now)) decided.push_back(*std::move(one));
   return decided;
 }

@@ -184,6 +184,12 @@ using body =
 
 using troupe::ensemble_tag;
 
+/// The ensemble's elapsed time and the sender's wall clock, read at the same moment.
+struct clock_reading {
+  wall_time elapsed;
+  wall_time wall;
+};
+
 /// A learner numbers its conversations, and both sides drop what belongs to another one: a message
 /// that was on its way while its sender changed its role means nothing any more. No two servers
 /// give the same numbers.
@@ -192,6 +198,7 @@ struct message {
   zab::body body;
   std::optional<ensemble_tag> ensemble = {};  ///< The sender's. Release 0.1.0 sends none.
   feature_level required_level = feature_level::none;  ///< The sender's value in `common`.
+  std::optional<clock_reading> clock = {};             ///< The actor sets and reads it.
 };
 
 }  // namespace troupe::broadcast::zab

@@ -56,6 +56,9 @@ public:
   [[nodiscard]] const access_policy& policy() const override { return pending_.access().policy(); }
   [[nodiscard]] zxid next_zxid() const override { return pending_.draft_at(); }
   [[nodiscard]] wall_time now() const override { return pending_.draft_time(); }
+  [[nodiscard]] milliseconds clock_offset(zxid at) const override {
+    return pending_.steps().offset(at);
+  }
 
   created create(create_op op, session_id owner) override;
   error_code remove(std::string_view path, std::int32_t version) override;

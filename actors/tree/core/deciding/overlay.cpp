@@ -247,6 +247,7 @@ void overlay::clear() {
   owned_.clear();
   marks_.clear();
   times_.clear();
+  steps_.reset();
   requests_.clear();
   request_marks_.clear();
 }

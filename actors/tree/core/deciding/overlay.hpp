@@ -70,6 +70,16 @@ public:
   }
   [[nodiscard]] zxid draft_at() const noexcept { return draft_at_; }
   [[nodiscard]] wall_time draft_time() const noexcept { return draft_time_; }
+  /// The clock steps, with those in flight.
+  [[nodiscard]] const clock_steps& steps() const noexcept {
+    return steps_ ? *steps_ : committed_.steps();
+  }
+  /// The draft makes this step, and is certain to be merged.
+  void step_clock(milliseconds size) {
+    auto all = steps();
+    all.add({draft_at_, size});
+    steps_ = std::move(all);
+  }
   /// Counts what the transaction of the draft gets. Returns its bytes so far, about.
   std::size_t add_bytes(std::size_t more) noexcept { return draft_bytes_ += more; }
   /// Counts by how much the draft changes `state::size_bytes`. ACLs that it frees do not count.
@@ -210,6 +220,7 @@ private:
   zxid times_end_;                  ///< whose time is the last of them
   zxid draft_at_;
   wall_time draft_time_;
+  std::optional<clock_steps> steps_;  ///< Set once this leader has made a step.
   std::size_t draft_bytes_ = 0;
   tree_growth draft_growth_;
   std::size_t counted_nodes_ = 0;

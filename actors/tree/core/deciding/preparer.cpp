@@ -309,6 +309,17 @@ std::optional<txn> preparer::record_level(wall_time now) {
   return decided;
 }
 
+std::optional<txn> preparer::record_time(wall_time now, milliseconds step) {
+  TROUPE_CHECK(leading(), "only a leader records the time");
+  if (!records_time() || !secret_.empty() || exhausted()) return std::nullopt;
+  auto decided = begin({}, txn_kind::multi, now);
+  decided.changes.emplace_back(change::checked{"/"});
+  decided.clock_step = step;
+  if (step != milliseconds{0}) overlay_.step_clock(step);
+  finish(decided);
+  return decided;
+}
+
 feature_level preparer::take_required_level() {
   auto level = retries_.take_required_level();
   // An older release would serve every client without asking for a grant.

@@ -94,6 +94,16 @@ public:
   /// A transaction that only records the feature level, if that has changed. An empty history
   /// leaves it to its first transaction.
   std::optional<txn> record_level(wall_time now);
+  /// The clock steps, with those in flight.
+  [[nodiscard]] const clock_steps& steps() const noexcept { return overlay_.steps(); }
+  /// Whether the history has recorded the level that `record_time` needs.
+  [[nodiscard]] bool records_time() const noexcept {
+    return level_.recorded().required() >= feature_level::v0_4;
+  }
+  /// A transaction that only records the time, and the `step` that this time includes.
+  std::optional<txn> record_time(wall_time now, milliseconds step);
+  /// Whether no transaction is in flight.
+  [[nodiscard]] bool is_idle() const noexcept { return last_proposed_ == committed_.applied(); }
   /// Returns `role::tree::prepared::required_level` for the transactions since the last call.
   [[nodiscard]] feature_level take_required_level();
 

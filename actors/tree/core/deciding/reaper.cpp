@@ -5,10 +5,10 @@
 namespace troupe::tree {
 namespace {
 
-bool may_go(const node_store& nodes, const node& which, const tree_options& options,
-            wall_time now) {
+bool may_go(const state& committed, const node& which, const tree_options& options, wall_time now) {
+  const auto& nodes = committed.nodes();
   if (nodes.num_children(which) > 0) return false;
-  const auto age_ms = now.ms - which.mtime_ms;
+  const auto age_ms = now.ms - committed.steps().elapsed_at(which.mzxid, {which.mtime_ms}).ms;
   if (which.kind() == node_kind::ttl) return age_ms > which.ttl_ms();
   if (nodes.children_created(which) != 0) return true;
   const auto never_used_ms = options.container_never_used.count();
@@ -21,7 +21,7 @@ std::vector<std::string> reapable_paths(const state& committed, const tree_optio
                                         wall_time now, std::size_t limit) {
   std::vector<std::string> paths;
   for (const node* which : committed.reapable())
-    if (may_go(committed.nodes(), *which, options, now))
+    if (may_go(committed, *which, options, now))
       paths.push_back(committed.nodes().path_of(*which));
   // The set has no order of its own; what leaves here must have one.
   std::sort(paths.begin(), paths.end());

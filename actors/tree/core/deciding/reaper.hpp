@@ -13,6 +13,7 @@ namespace troupe::tree {
 /// Paths of nodes without children that may go now, sorted, at most `limit`: containers that had a
 /// child once (or that never had one for long enough, if so chosen), and TTL nodes whose data is
 /// older than their time to live. Only candidates: what is in flight is checked by prepare.
+/// `now` is elapsed time.
 std::vector<std::string> reapable_paths(const state& committed, const tree_options& options,
                                         wall_time now, std::size_t limit);
 

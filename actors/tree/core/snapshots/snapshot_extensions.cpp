@@ -7,13 +7,22 @@
 
 namespace troupe::tree {
 
-extension_source::extension_source(const retry_store& retries, const level_record& level,
-                                   const change_feed* feed, zxid at)
-    : retries_(retries), at_(at), level_(level), cursor_(retry_store::cursor{}),
-      feed_(feed != nullptr ? feed->save() : change_feed::contents{}) {}
+extension_source::extension_source(const state& of, const change_feed* feed)
+    : retries_(of.retries()), at_(of.applied()), level_(of.level()), cursor_(retry_store::cursor{}),
+      feed_(feed != nullptr ? feed->save() : change_feed::contents{}) {
+  if (level_.required() >= feature_level::v0_4)
+    clock_ = snapshot::clock_state{of.time(), of.steps().all()};
+}
 
 bool extension_source::advance(const consumer& take) {
-  return advance_level(take) || advance_retries(take) || advance_feed(take);
+  return advance_level(take) || advance_clock(take) || advance_retries(take) || advance_feed(take);
+}
+
+bool extension_source::advance_clock(const consumer& take) {
+  auto clock = std::exchange(clock_, std::nullopt);
+  if (!clock) return false;
+  take(*std::move(clock));
+  return true;
 }
 
 /// The loader derives the required level as the applier does: from having seen it.

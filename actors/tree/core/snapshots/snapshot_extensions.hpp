@@ -1,4 +1,4 @@
-/// The part of a snapshot that releases before 0.3.0 skip: level, retry store and change feed.
+/// The part of a snapshot that releases before 0.3.0 skip: level, clock, retry store and feed.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 #include "actors/tree/core/reading/change_feed.hpp"
 #include "actors/tree/core/snapshots/snapshot_record.hpp"
-#include "actors/tree/core/state/level_record.hpp"
+#include "actors/tree/core/state/state.hpp"
 
 namespace troupe::tree {
 
@@ -20,9 +20,8 @@ class extension_source {
 public:
   using consumer = std::function<void(const snapshot::record&)>;
 
-  /// `retries` must outlive it. `feed` may be null.
-  extension_source(const retry_store& retries, const level_record& level, const change_feed* feed,
-                   zxid at);
+  /// `of` must outlive it. `feed` may be null.
+  extension_source(const state& of, const change_feed* feed);
   extension_source(const extension_source&) = delete;
   extension_source& operator=(const extension_source&) = delete;
 
@@ -31,13 +30,15 @@ public:
 
 private:
   bool advance_level(const consumer& take);
+  bool advance_clock(const consumer& take);
   bool advance_retries(const consumer& take);
   bool advance_feed(const consumer& take);
 
   const retry_store& retries_;
   const zxid at_;
-  level_record level_;                         ///< Empty once it is given.
-  std::optional<retry_store::cursor> cursor_;  ///< Unset behind the last retry record.
+  level_record level_;                          ///< Empty once it is given.
+  std::optional<snapshot::clock_state> clock_;  ///< Likewise.
+  std::optional<retry_store::cursor> cursor_;   ///< Unset behind the last retry record.
   change_feed::contents feed_;
   std::size_t next_window_ = 0;
   std::optional<change_window::walk> walk_;  ///< Through the window before `next_window_`.

@@ -58,6 +58,19 @@ std::string snapshot_loader::add_one(feature_level level) {
   return {};
 }
 
+std::string snapshot_loader::add_one(const snapshot::clock_state& r) {
+  if (r.steps.size() > clock_steps::max_steps) return "the snapshot has too many clock steps";
+  state_.time_ = r.time;
+  state_.steps_ = {};
+  zxid previous;
+  for (const auto& step : r.steps) {
+    if (step.zxid <= previous || step.zxid > at_) return "the snapshot has an invalid clock step";
+    state_.steps_.add(step);
+    previous = step.zxid;
+  }
+  return {};
+}
+
 std::string snapshot_loader::add_one(const completed_request& r) {
   if (r.record.key.scope > retry_scope::member)
     return "the snapshot has a record of an unknown kind of request";

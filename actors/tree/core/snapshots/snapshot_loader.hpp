@@ -33,6 +33,7 @@ private:
   std::string add_one(const snapshot::end& r);
   std::string add_one(const snapshot::request& r);
   std::string add_one(feature_level level);
+  std::string add_one(const snapshot::clock_state& r);
   std::string add_one(const completed_request& r);
   std::string add_one(const evicted_requests& r);
   template <class FeedRecord>

@@ -5,8 +5,10 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include <troupe/base/acl.hpp>
+#include <troupe/base/clock_steps.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/base/time.hpp>
@@ -80,11 +82,17 @@ struct followed_change {
   kept_change change;
 };
 
+/// From feature level 4 on.
+struct clock_state {
+  wall_time time;  ///< Of the newest transaction.
+  std::vector<clock_steps::step> steps;
+};
+
 /// Those behind `request` are extensions.
 /// New kinds only at the end: the place is the number in the format.
 using record = std::variant<header, secret, session, access_list, znode, end, request,
                             feature_level, completed_request, evicted_requests, change_history,
-                            followed_subtree, followed_change>;
+                            followed_subtree, followed_change, clock_state>;
 
 }  // namespace snapshot
 }  // namespace troupe::tree

@@ -13,7 +13,7 @@ snapshot_source::snapshot_source(state& of, consumer take, const change_feed* fe
                                                                     of.sessions().size(),
                                                                     of.digest()},
       cursor_(&of.nodes_.root()), secret_{of.secret()},
-      extensions_(of.retries(), of.level(), feed, at_) {
+      extensions_(of, feed) {
   TROUPE_CHECK(!of.observer_, "only one snapshot of the tree is in progress at a time");
   of.observer_ = this;
   of.snapshot_mark_ = mark_;

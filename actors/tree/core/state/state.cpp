@@ -54,6 +54,8 @@ void state::clear() {
   mounts_.reset();
   retries_.clear();
   level_ = {};
+  time_ = {};
+  steps_ = {};
   reapable_.clear();
   applied_ = {};
   digest_ = ephemeral_count_ = approximate_bytes_ = 0;
@@ -212,6 +214,12 @@ state::fault state::apply(const change::set_secret& c) {
   digest_ += secret_hash(c.secret) - secret_hash(secret_);
   secret_ = c.secret;
   return nullptr;
+}
+
+void state::advance_time(const txn& decided) {
+  if (decided.clock_step != milliseconds{0}) steps_.add({decided.zxid, decided.clock_step});
+  time_ = decided.time;
+  retries_.advance(decided.zxid.epoch(), time_ - steps_.offset());
 }
 
 void state::forget_imported_passwords() {

@@ -7,6 +7,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include <troupe/base/clock_steps.hpp>
 #include <troupe/base/stat.hpp>
 #include <troupe/base/txn.hpp>
 
@@ -64,6 +65,8 @@ public:
     acls_.stop_enforcing();
     access_.stop_enforcing_acls();
   }
+  /// Takes the time and the clock step of the transaction that is being applied.
+  void advance_time(const txn& decided);
   /// The transaction is complete.
   void set_applied(zxid at) noexcept { applied_ = at; }
 
@@ -83,6 +86,9 @@ public:
   [[nodiscard]] retry_store& retries() noexcept { return retries_; }
   [[nodiscard]] const level_record& level() const noexcept { return level_; }
   [[nodiscard]] level_record& level() noexcept { return level_; }
+  /// The time of the newest transaction. Zero after a snapshot from below feature level 4.
+  [[nodiscard]] wall_time time() const noexcept { return time_; }
+  [[nodiscard]] const clock_steps& steps() const noexcept { return steps_; }
   [[nodiscard]] const authorizer& access() const noexcept { return access_; }
   [[nodiscard]] authorizer& access() noexcept { return access_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
@@ -140,6 +146,8 @@ private:
   mount_table mounts_;
   retry_store retries_;
   level_record level_;
+  wall_time time_;
+  clock_steps steps_;
   authorizer access_;
   absl::flat_hash_set<const node*> reapable_;
   zxid applied_;

@@ -27,8 +27,8 @@ struct monotonic_time {
   }
 };
 
-/// Milliseconds since the Unix epoch on the wall clock. It may go back; only Stat's times, TTL and
-/// logs use it.
+/// Milliseconds since the Unix epoch on a wall clock, which may go back, or in the ensemble's
+/// calendar time or elapsed time (<troupe/sdk/ensemble_clock.hpp>).
 struct wall_time {
   std::int64_t ms = 0;
   constexpr auto operator<=>(const wall_time&) const noexcept = default;

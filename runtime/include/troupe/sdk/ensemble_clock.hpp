@@ -1,9 +1,9 @@
 /// The ensemble's time on this server. A wrong wall clock does not change it.
 #pragma once
 
+#include <memory>
 #include <mutex>
 #include <optional>
-#include <vector>
 
 #include <troupe/base/clock_steps.hpp>
 #include <troupe/base/time.hpp>
@@ -25,15 +25,37 @@ public:
   [[nodiscard]] bool is_set() const;
   /// The steps that this server has applied.
   [[nodiscard]] clock_steps steps() const;
+  /// The sum of those steps.
+  [[nodiscard]] milliseconds offset() const;
   /// How far the local wall clock is ahead of the ensemble's calendar time.
   [[nodiscard]] milliseconds skew(const clock& local) const;
 
+  // ---------------------------------------------------------------- for the server
+
+  /// From now on, elapsed time advances from this value with the local `uptime`.
+  void set(const clock& local, wall_time elapsed);
+  /// Corrects elapsed time. For a negative amount it stands still, instead of going back.
+  void slew(milliseconds by);
+  void set_steps(clock_steps applied);
+  /// The skew that a quorum of the voters has. Without one, the leader's own skew counts.
+  void set_quorum_skew(milliseconds skew);
+  [[nodiscard]] std::optional<milliseconds> quorum_skew() const;
+
 private:
+  static constexpr milliseconds rounding{1};
+  [[nodiscard]] wall_time read(const clock& local) const;
+
   mutable std::mutex mutex_;
+  std::optional<wall_time> origin_;  ///< The elapsed time at an `uptime` of zero.
+  mutable wall_time latest_;         ///< The latest result of `read` since `set`.
+  clock_steps steps_;
+  std::optional<milliseconds> quorum_skew_;
 };
 
 /// The same as the functions of `deployment.time`. Without one, they read the local wall clock.
 [[nodiscard]] wall_time calendar_now(const component_context& context);
 [[nodiscard]] wall_time elapsed_now(const component_context& context);
+/// Returns `deployment.time`, or a new clock for a component that a test has made by hand.
+[[nodiscard]] std::shared_ptr<ensemble_clock> ensemble_clock_of(const component_context& context);
 
 }  // namespace troupe::sdk

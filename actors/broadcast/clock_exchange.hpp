@@ -1,0 +1,35 @@
+/// Carries the ensemble's time in the broadcast's heartbeats.
+#pragma once
+
+#include <memory>
+
+#include <troupe/sdk/component_context.hpp>
+#include <troupe/sdk/ensemble_clock.hpp>
+
+#include "actors/broadcast/core/member_clocks.hpp"
+#include "actors/broadcast/core/zab/member.hpp"
+
+namespace troupe::broadcast {
+
+/// A ping gives a learner the leader's time, and a pong gives the leader the learner's wall clock.
+/// A join gives the time to a new leader that has just started.
+class clock_exchange {
+public:
+  explicit clock_exchange(const sdk::component_context& context)
+      : local_(context.ports.clock), self_(context.deployment.server),
+        time_(sdk::ensemble_clock_of(context)) {}
+
+  void stamp(zab::message& outgoing) const;
+  void receive(const zab::member& core, server_id from, const zab::message& incoming);
+  /// Gives the quorum's skew to the tree, which steers the clock while this server leads.
+  void tick(const zab::member& core);
+
+private:
+  const sdk::clock& local_;
+  const server_id self_;
+  const std::shared_ptr<sdk::ensemble_clock> time_;
+  leader_time_filter filter_;
+  skew_table skews_;
+};
+
+}  // namespace troupe::broadcast

@@ -1,0 +1,46 @@
+/// What a member concludes from the clock readings in heartbeats.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+
+#include <troupe/base/quorum.hpp>
+#include <troupe/base/time.hpp>
+
+namespace troupe::broadcast {
+
+/// On a learner. A delay makes a ping's time look early, never late. So a later time holds at once,
+/// and an earlier one only if all pings of several seconds confirm it.
+class leader_time_filter {
+public:
+  static constexpr std::chrono::seconds confirmation_time{5};
+
+  /// `ahead` is the ping's time minus this server's. Returns the amount to add to the latter.
+  [[nodiscard]] milliseconds correction(monotonic_time now, milliseconds ahead);
+
+private:
+  std::optional<monotonic_time> behind_since_;
+  milliseconds least_behind_{0};
+};
+
+/// On the leader: the skew of each member's wall clock, by its newest pong.
+class skew_table {
+public:
+  static constexpr std::chrono::seconds max_age{10};
+
+  void record(server_id server, monotonic_time now, milliseconds skew) {
+    entries_[server] = {now, skew};
+  }
+  /// Returns the largest skew, forwards or backwards, that all voters of some quorum have at least.
+  [[nodiscard]] milliseconds of_quorum(const quorum_system& voters, monotonic_time now);
+
+private:
+  struct entry {
+    monotonic_time at;
+    milliseconds skew{0};
+  };
+  std::map<server_id, entry> entries_;
+};
+
+}  // namespace troupe::broadcast

@@ -1,0 +1,115 @@
+#include "actors/tree/time_keeper.hpp"
+
+#include <chrono>
+#include <cstdint>
+
+#include <troupe/sdk/log.hpp>
+
+namespace troupe::tree {
+namespace {
+
+constexpr milliseconds logged_clock_skew = std::chrono::seconds{5};
+/// A heartbeat arrives after it was stamped, so a new leader's time lags by about this much.
+constexpr milliseconds max_heartbeat_delay{50};
+
+}  // namespace
+
+time_keeper::time_keeper(tree& owner, sdk::component_context& context, std::function<void()> wake)
+    : tree_(owner), local_(context.ports.clock), timers_(context.ports.timers),
+      time_(sdk::ensemble_clock_of(context)), wake_(std::move(wake)),
+      skew_gauge_(
+          context.metrics->gauge("troupe_clock_skew_seconds",
+                                 "This server's wall clock minus the ensemble's calendar time.")) {}
+
+wall_time time_keeper::now() const {
+  return time_->elapsed(local_) + tree_.preparing().steps().offset();
+}
+
+void time_keeper::publish_steps() {
+  const auto& steps = tree_.committed().steps();
+  const auto newest = steps.all().empty() ? zxid{} : steps.all().back().zxid;
+  if (std::exchange(published_, newest) != newest) time_->set_steps(steps);
+}
+
+std::optional<txn> time_keeper::begin_leading() {
+  steering_ = {};
+  publish_steps();
+  const auto& state = tree_.committed();
+  // The times of an older release's transactions came from a wall clock, and prove nothing.
+  const bool trusts_history = tree_.preparing().records_time();
+  const auto newest = state.time() - state.steps().offset();
+  std::optional<txn> step;
+  if (!time_->is_set()) {
+    const auto wall = local_.wall();
+    time_->set(local_, wall - state.steps().offset());
+    if (const auto size = clock_steering::step_at_restart(state.time(), wall);
+        trusts_history && size != milliseconds{0}) {
+      time_->set(local_, newest);
+      step = follow_step(size, "at the start, the wall clock was before the newest transaction, "
+                               "or over a day after it");
+    }
+  } else if (const auto lag = time_->skew(local_);
+             lag > milliseconds{0} && lag <= max_heartbeat_delay) {
+    time_->slew(lag);
+  }
+  if (trusts_history && time_->elapsed(local_) < newest) time_->set(local_, newest);
+  return step;
+}
+
+void time_keeper::schedule_tick() { timer_ = timers_.after(std::chrono::seconds{1}, wake_); }
+
+std::optional<txn> time_keeper::tick() {
+  schedule_tick();
+  log_skew();
+  return tree_.preparing().leading() ? steer() : std::nullopt;
+}
+
+std::optional<txn> time_keeper::steer() {
+  auto& preparing = tree_.preparing();
+  // The skews refer to the applied steps.
+  if (preparing.steps().offset() != tree_.committed().steps().offset()) return std::nullopt;
+  const auto own = time_->skew(local_);
+  const auto needed = steering_.observe(local_.now(), own, time_->quorum_skew().value_or(own));
+  time_->slew(needed.slew);
+  if (needed.step != milliseconds{0})
+    return follow_step(needed.step, "the wall clocks of a quorum have differed for a minute");
+  // Without it, a short restart after an idle day would count as a step.
+  const bool is_idle =
+      preparing.is_idle() && now() > tree_.committed().time() + clock_steering::max_downtime / 2;
+  return is_idle ? preparing.record_time(now(), milliseconds{0}) : std::nullopt;
+}
+
+std::optional<txn> time_keeper::follow_step(milliseconds size, const char* reason) {
+  auto decided = tree_.preparing().record_time(now() + size, size);
+  if (!decided) time_->set(local_, time_->elapsed(local_) + size);
+  newest_step_ = followed_step{local_.now(), size};
+  sdk::log::warning("clock_stepped",
+                    {{"step_ms", std::int64_t{size.count()}},
+                     {"reason", reason},
+                     {"effect", decided ? "schedules and dates follow; durations do not change"
+                                        : "below feature level 4, durations move with the step"},
+                     {"do", "if the new time is wrong, correct the clocks"}});
+  return decided;
+}
+
+void time_keeper::log_skew() {
+  const auto skew = time_->skew(local_);
+  const bool is_skewed = std::chrono::abs(skew) > logged_clock_skew;
+  if (std::exchange(is_skewed_, is_skewed) || !is_skewed) return;
+  sdk::log::warning("clock_skewed", {{"skew_ms", std::int64_t{skew.count()}},
+                                     {"effect", "the server keeps using the ensemble's time"},
+                                     {"do", "check this machine's clock and its NTP service"}});
+}
+
+void time_keeper::report(std::vector<std::pair<std::string, std::string>>& facts) const {
+  const auto skew = time_->skew(local_);
+  skew_gauge_.set(std::chrono::duration<double>{skew}.count());
+  if (time_->is_set()) facts.emplace_back("clock_skew_ms", std::to_string(skew.count()));
+  if (!newest_step_) return;
+  const auto age = std::chrono::floor<milliseconds>(local_.now() - newest_step_->at);
+  if (age > std::chrono::hours{1}) return;
+  facts.emplace_back("clock_step_ms", std::to_string(newest_step_->size.count()));
+  facts.emplace_back("clock_step_age_ms", std::to_string(age.count()));
+}
+
+}  // namespace troupe::tree
