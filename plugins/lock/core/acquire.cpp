@@ -178,8 +178,8 @@ bool has_released_claim(troupe::decision_tree& tree, const acquire_ask& ask, con
   return false;
 }
 
-/// A client that cannot renew a lease regards all its locks as lost, so it gets the remaining
-/// claims to remove them. A detached caller releases each lock by itself, and a delayed attempt
+/// A client that cannot renew a lease regards all its locks as lost, and takes it back to remove
+/// the remaining claims. A detached caller releases each lock by itself, and a delayed attempt
 /// must leave them to the client.
 answer_or_refusal<std::vector<taken>> remaining_claims(const acquire_ask& ask,
                                                        const std::string& own,

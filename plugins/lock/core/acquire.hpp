@@ -46,9 +46,9 @@ struct acquire_ask {
   bool takes_back = false;         ///< The caller only drops what its earlier attempts have made.
 };
 
-/// Whether the attempt may renew a lease or take it back. A renewal never waits.
+/// Whether the attempt takes a lease back. A renewal does not: it looks like a delayed attempt.
 [[nodiscard]] inline bool may_end_lease(const acquire_ask& ask) noexcept {
-  return !ask.detached && (!ask.wait || ask.takes_back);
+  return !ask.detached && ask.takes_back;
 }
 
 /// One lock of an ask, after a decision.
@@ -77,7 +77,7 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
 /// would stay in the line for nobody, these are what is given, with empty names where there is
 /// none: the caller takes them back. Only a new claim needs the permission to create it.
 ///
-/// A request whose lock was released makes no claim again. If a lease on several locks is renewed
+/// A request whose lock was released makes no claim again. If a lease on several locks is taken back
 /// after such a release, the result is the remaining claims, again with empty names for the others.
 /// @param ask as `canonical` gave it.
 answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const mount_rules& rules,

@@ -81,11 +81,11 @@ TEST_CASE("a delayed attempt acquires nothing after the release, also at a new l
   CHECK(world.is_free_for_rival());
 }
 
-TEST_CASE("the renewal of a partly released lease releases the other locks", "[simulation]") {
+TEST_CASE("taking back a partly released lease releases the other locks", "[simulation]") {
   attempt_world world{1};
   const std::vector<std::string> both{"/locks/a", "/locks/b"};
   world.release(world.await(world.send(1, -1, both)).locks.at(0));
-  CHECK_FALSE(world.await(world.send(1, 0, both)).granted);
+  CHECK_FALSE(world.await(world.calls.take_back(1, world.session, "one", both, 1)).granted);
   CHECK(world.is_free_for_rival("/locks/a"));
   CHECK(world.is_free_for_rival("/locks/b"));
 }
@@ -94,7 +94,8 @@ TEST_CASE("a delayed attempt leaves the rest of a partly released lease", "[simu
   attempt_world world{1};
   const std::vector<std::string> both{"/locks/a", "/locks/b"};
   world.release(world.await(world.send(1, -1, both)).locks.at(0));
-  CHECK_FALSE(world.await(world.send(1, -1, both)).granted);
+  for (const std::int64_t timeout_ms : {-1, 0})
+    CHECK_FALSE(world.await(world.send(1, timeout_ms, both)).granted);
   CHECK_FALSE(world.is_free_for_rival("/locks/b"));
 }
 

@@ -300,8 +300,11 @@ void recipe_calls::renew(const std::shared_ptr<recipe_grant>& grant) {
       [this, weak, one](response&& answer) {
         const auto still = weak.lock();
         if (still && one->again) still->expect_late_attempt();
-        if (!still || !still->take_again(answer.getOutcome().getResults(), one->sent_in))
-          given_up(one->call, one->sent_in);
+        if (!still) return given_up(one->call, one->sent_in);
+        // A recipe that does not confirm the lease may still have a part of it.
+        if (!still->take_again(answer.getOutcome().getResults(), one->sent_in) &&
+            one->call->can_be_taken_back())
+          take_back(one->call);
       },
       [weak](kj::Exception&& why) {
         if (const auto still = weak.lock()) still->lose(why);

@@ -82,6 +82,16 @@ TEST_CASE("client locks: what one call of a party releases is lost for the other
   CHECK(end.why->what == lock_fault::not_held);
 }
 
+TEST_CASE("client locks: a reconnect releases the rest of a lease that has lost a lock") {
+  lock_world world{4};
+  auto both = world.wait(world.locks->acquire({{"/locks/a"}, {"/locks/b"}}));
+  REQUIRE(both.why.ok());
+  REQUIRE(world.wait(world.locks->release("/locks/b", both.got.locks().back().token)).ok());
+  world.until_claims(1);
+  world.restart(0);
+  world.until_claims(0);
+}
+
 TEST_CASE("client locks: who loses one by force hears it, whoever leads by then") {
   lock_world world{5, 3};
   auto first = world.wait(world.acquire("one"));

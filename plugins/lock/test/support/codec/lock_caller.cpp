@@ -24,9 +24,10 @@ troupe::testing::sim_call encode_call(method called, troupe::session_id session,
 troupe::testing::sim_call encode_acquire(troupe::session_id session, const std::string& owner,
                                          const std::vector<std::string>& paths, LockKind kind,
                                          std::int32_t priority, std::uint64_t request,
-                                         std::int64_t timeout_ms) {
+                                         std::int64_t timeout_ms, bool takes_back = false) {
   return encode_call<lock_api::AcquireParams>(method::acquire, session, [&](auto params) {
     params.initCall().setRequestId(request);
+    params.getCall().setTakesBack(takes_back);
     params.getCall().setTimeoutMs(timeout_ms);
     params.initWho().setOwner(owner);
     auto wanted = params.initLocks(static_cast<unsigned>(paths.size()));
@@ -45,6 +46,13 @@ std::uint64_t lock_caller::acquire(std::uint32_t server, troupe::session_id sess
                                    std::uint64_t request, std::int64_t timeout_ms) {
   return host_.begin(
       server, encode_acquire(session, owner, paths, LockKind::EXCLUSIVE, 0, request, timeout_ms));
+}
+
+std::uint64_t lock_caller::take_back(std::uint32_t server, troupe::session_id session,
+                                     const std::string& owner,
+                                     const std::vector<std::string>& paths, std::uint64_t request) {
+  return host_.begin(
+      server, encode_acquire(session, owner, paths, LockKind::EXCLUSIVE, 0, request, 1, true));
 }
 
 std::uint64_t lock_caller::read_or_write(std::uint32_t server, troupe::session_id session,

@@ -35,6 +35,10 @@ public:
   std::uint64_t acquire(std::uint32_t server, troupe::session_id session, const std::string& owner,
                         std::vector<std::string> paths, std::uint64_t request,
                         std::int64_t timeout_ms);
+  /// Repeats an `acquire` with `CallOptions.takesBack`.
+  std::uint64_t take_back(std::uint32_t server, troupe::session_id session,
+                          const std::string& owner, const std::vector<std::string>& paths,
+                          std::uint64_t request);
   /// Waits for a read/write lock.
   std::uint64_t read_or_write(std::uint32_t server, troupe::session_id session,
                               const std::string& owner, const std::string& path, bool reads,
