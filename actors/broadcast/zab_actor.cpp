@@ -22,11 +22,6 @@ struct effect_handlers : Handlers... {
   using Handlers::operator()...;
 };
 
-template <class Message>
-void send_if(const storage::actor& to, std::optional<Message>&& message) {
-  if (message) to.send(*std::move(message));
-}
-
 }  // namespace
 
 zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
@@ -207,7 +202,7 @@ void zab_actor::tick() {
   if (phase_ != phase::running) return;
   clocks_.tick(*core_);
   // Storage makes one change of the history at a time.
-  if (!snapshots_.replaces_history()) send_if(storage_, log_.begin_refill(core_->log().last()));
+  if (!snapshots_.replaces_history()) store_if(log_.begin_refill(core_->log().last()));
   // A member that catches up receives more than its disk takes, and serves only when all is logged.
   if (auto error = log_.overflow(core_->log()); error && core_->serves()) fail(*std::move(error));
   if (auto due = serving_.leads() ? levels_.take_due(*core_, pauses_.last_step()) : std::nullopt)
@@ -246,7 +241,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
         clocks_.stamp(e.message);
         outbox_.add(e.to, std::move(e.message));
       },
-      [this](effect::append& e) { send_if(storage_, log_.append(e, ports_.clock.now())); },
+      [this](effect::append& e) { store_if(log_.append(e, ports_.clock.now())); },
       [this](effect::truncate& e) { storage_.send(log_.truncate(e.after)); },
       [this](effect::write_epochs& e) {
         storage_.send(storage::write_epochs{to_storage(e.epochs)});
@@ -262,7 +257,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
         storage_.send(storage::next_snapshot_chunk{e.token});
       },
       [this](effect::release_snapshot& e) { storage_.send(snapshots_.end_read(e.token)); },
-      [this](effect::install_begin& e) { send_if(storage_, log_.begin_install(e)); },
+      [this](effect::install_begin& e) { store_if(log_.begin_install(e)); },
       [this](effect::install_chunk& e) {
         storage_.send(storage::install_chunk{std::move(e.bytes)});
       },

@@ -54,6 +54,10 @@ private:
     return core_ && serving_.lacks_quorum(*core_, outbox_);
   }
   [[nodiscard]] nanoseconds tick_interval() const noexcept { return settings_.ping_interval / 4; }
+  template <class Message>
+  void store_if(std::optional<Message>&& message) {
+    if (message) storage_.send(*std::move(message));
+  }
   [[nodiscard]] sdk::timer tick_after(nanoseconds delay);
   void tick();
 
