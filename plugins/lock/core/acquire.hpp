@@ -77,8 +77,8 @@ answer_or_refusal<acquire_ask> canonical(const mount_rules& rules, acquire_ask a
 /// would stay in the line for nobody, these are what is given, with empty names where there is
 /// none: the caller takes them back. Only a new claim needs the permission to create it.
 ///
-/// A request whose lock was released makes no claim again. If a lease on several locks is taken back
-/// after such a release, the result is the remaining claims, again with empty names for the others.
+/// A request whose lock was released makes no claim again. A take-back of a lease on several locks
+/// after such a release gives the remaining claims, again with empty names for the others.
 /// @param ask as `canonical` gave it.
 answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const mount_rules& rules,
                                               const acquire_ask& ask);
