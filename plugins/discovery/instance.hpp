@@ -49,7 +49,7 @@ struct instance {
   std::uint32_t failures = 0;  ///< Reports since `first_failure_ms`.
   std::int64_t first_failure_ms = 0;
   std::uint32_t ejections = 0;        ///< Recent ones; each lasts longer than the one before.
-  std::int64_t ejected_until_ms = 0;  ///< The end of the last ejection.
+  std::int64_t ejected_until_ms = 0;  ///< The end of the last ejection, in elapsed time.
 
   [[nodiscard]] state current_state() const;
   /// Says why the instance is not available; empty if it is.

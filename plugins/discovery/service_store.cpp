@@ -146,7 +146,7 @@ void service_store::set_health(instance checked, state health, const std::string
 
 bool service_store::report_failure(instance failed, const service_view& view) {
   if (failed.current_state() != state::available) return failed.ejected;
-  const auto now = txn_.now().ms, period = options_.eject_time.count();
+  const auto now = txn_.elapsed().ms, period = options_.eject_time.count();
   if (failed.failures == 0 || now - failed.first_failure_ms > period) {
     failed.failures = 0;
     failed.first_failure_ms = now;
@@ -161,7 +161,7 @@ bool service_store::report_failure(instance failed, const service_view& view) {
     failed.ejected_until_ms = now + failed.ejections * period;
     failed.failures = 0;
     failed.first_failure_ms = 0;
-    txn_.set_timer(readmit_timer, timer_key(failed.endpoint.id), {failed.ejected_until_ms});
+    txn_.set_elapsed_timer(readmit_timer, timer_key(failed.endpoint.id), {failed.ejected_until_ms});
     txn_.count(options_.ejected);
   }
   save(failed);
@@ -254,7 +254,7 @@ void service_store::fire(std::string_view timer, const std::string& id) {
   if (!found || !found->valid) return;
   // No heartbeat could arrive without a leader, so a new one restarts every lease.
   if (pending && pending->stat.mzxid.epoch() != txn_.id().epoch() && lease_ms(timer, *found) != 0) {
-    const auto left_ms = term_.start(txn_).ms + lease_ms(timer, *found) - txn_.now().ms;
+    const auto left_ms = term_.start(txn_).ms + lease_ms(timer, *found) - txn_.elapsed().ms;
     if (left_ms > 0) return restart_timer(timer, id, left_ms);
   }
   if (timer == drain_timer) {
@@ -263,7 +263,8 @@ void service_store::fire(std::string_view timer, const std::string& id) {
     expire(*std::move(found));
   } else if (timer == silence_timer && found->check == "ttl") {
     set_health(*found, state::failing, "the instance has stopped sending heartbeats");
-  } else if (timer == readmit_timer && found->ejected && found->ejected_until_ms <= txn_.now().ms) {
+  } else if (timer == readmit_timer && found->ejected &&
+             found->ejected_until_ms <= txn_.elapsed().ms) {
     found->ejected = false;
     save(*found);
   }

@@ -24,12 +24,12 @@ inline constexpr const char* readmit_timer = "readmit";
 inline constexpr const char* drain_timer = "drain";
 inline constexpr const char* drain_end_timer = "drain_end";
 
-/// When the current leader began to serve a mount.
+/// When the current leader began to serve a mount, in elapsed time.
 class term_clock {
 public:
   /// The first call in an epoch sets the time.
   troupe::wall_time start(const sdk::txn& txn) {
-    if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) start_ = txn.now();
+    if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) start_ = txn.elapsed();
     return start_;
   }
 

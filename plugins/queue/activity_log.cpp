@@ -46,7 +46,7 @@ void activity_log::add(moment now, const std::string& queue, const traffic_count
   advance(now);
   if (now.epoch != epoch_ || (queues_.size() >= max_queues && !queues_.contains(queue))) return;
   auto& log = queues_[queue];
-  // After the clock has gone back, the newest interval takes the counts.
+  // Transactions may report out of order. The newest interval then takes the counts.
   if (log.traffic.empty() || log.traffic.back().first < interval_start(now.ms))
     log.traffic.emplace_back(interval_start(now.ms), traffic_counts{});
   log.traffic.back().second += counts;

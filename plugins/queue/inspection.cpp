@@ -21,7 +21,8 @@ queue_store open_for_reader(sdk::txn& txn, const settings& options, capnp::Text:
   return queue;
 }
 
-void write_delivery(const message& from, troupe::api::queues::Delivery::Builder to) {
+void write_delivery(const sdk::txn& txn, const message& from,
+                    troupe::api::queues::Delivery::Builder to) {
   to.setId(from.id);
   to.setData(sdk::data_of(from.data));
   to.setDataHidden(!from.delivery.shows_data);
@@ -32,7 +33,8 @@ void write_delivery(const message& from, troupe::api::queues::Delivery::Builder 
   to.setConsumer(from.delivery.consumer.name);
   to.setSession(from.delivery.consumer.session);
   to.setTakenAtMs(from.delivery.taken_at_ms);
-  to.setDeadlineMs(from.delivery.deadline_ms);
+  if (from.delivery.deadline_ms != 0)
+    to.setDeadlineMs(txn.to_calendar({from.delivery.deadline_ms}).ms);
 }
 
 void list_in_flight(sdk::txn& txn, const settings& options, Queues::InFlightParams::Reader params,
@@ -54,7 +56,7 @@ void list_in_flight(sdk::txn& txn, const settings& options, Queues::InFlightPara
   if (page.size() < ids.size()) results.setNext(page.back().id);
   auto deliveries = results.initDeliveries(static_cast<unsigned>(page.size()));
   for (unsigned i = 0; i < deliveries.size(); ++i)
-    write_delivery(page[i], deliveries[i]);
+    write_delivery(txn, page[i], deliveries[i]);
 }
 
 void show_activity(sdk::txn& txn, const settings& options, Queues::ActivityParams::Reader params,
@@ -64,7 +66,7 @@ void show_activity(sdk::txn& txn, const settings& options, Queues::ActivityParam
   auto traffic = results.initTraffic(static_cast<unsigned>(report.traffic.size()));
   for (unsigned i = 0; i < traffic.size(); ++i) {
     const auto& [start_ms, counts] = report.traffic[i];
-    traffic[i].setStartMs(start_ms);
+    traffic[i].setStartMs(txn.to_calendar({start_ms}).ms);
     traffic[i].setPut(static_cast<std::uint32_t>(counts.put));
     traffic[i].setDelivered(static_cast<std::uint32_t>(counts.delivered));
     traffic[i].setAcked(static_cast<std::uint32_t>(counts.acked));
@@ -79,7 +81,7 @@ void show_activity(sdk::txn& txn, const settings& options, Queues::ActivityParam
     consumer.setDelivered(static_cast<std::int64_t>(known.counts.delivered));
     consumer.setAcked(static_cast<std::int64_t>(known.counts.acked));
     consumer.setFailed(static_cast<std::int64_t>(known.counts.failed));
-    consumer.setLastCallMs(known.last_call_ms);
+    consumer.setLastCallMs(txn.to_calendar({known.last_call_ms}).ms);
   }
 }
 

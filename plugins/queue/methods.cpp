@@ -68,14 +68,14 @@ message checked_message(sdk::txn& txn, const settings& options, const queue_stor
   if (options.curator && given.getPriority() != default_priority)
     sdk::txn::refuse(error_code::bad_arguments,
                      "a queue in Curator's format has no priorities; omit the priority");
-  const auto now = txn.now().ms, ttl = checked_ms("ttl_ms", given.getTtlMs());
+  const auto now = txn.elapsed().ms, ttl = checked_ms("ttl_ms", given.getTtlMs());
   if (ttl != 0 && ttl <= given.getDelayMs())
     sdk::txn::refuse(error_code::bad_arguments,
                      "ttl_ms counts from the put, so it must exceed delay_ms");
   return {.id = {},
           .data = std::string{sdk::view_of(given.getData())},
           .group = checked_text("the maximum length of a group's name", given.getGroup(), queue),
-          .put_at_ms = now,
+          .put_at_ms = txn.now().ms,
           .due_at_ms = now + checked_ms("delay_ms", given.getDelayMs()),
           .expires_at_ms = ttl == 0 ? 0 : now + ttl};
 }
@@ -204,7 +204,7 @@ void scan_ready(queue_store& queue, std::string after, const answer& found, Visi
 
 troupe::wall_time deadline_of(sdk::txn& txn, const settings& options, std::int64_t visibility_ms) {
   const auto given = checked_ms("visibility_ms", visibility_ms);
-  return {txn.now().ms + (given != 0 ? given : options.visibility.count())};
+  return {txn.elapsed().ms + (given != 0 ? given : options.visibility.count())};
 }
 
 void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader params,
@@ -222,7 +222,7 @@ void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader par
     queue.remove_ready(next);
     if (next.reason == queue_store::malformed && next.deliveries == 0) {
       queue.bury(std::move(next));
-    } else if (next.expires_at_ms != 0 && next.expires_at_ms <= txn.now().ms) {
+    } else if (next.expires_at_ms != 0 && next.expires_at_ms <= txn.elapsed().ms) {
       txn.count(options.expired);
       queue.finish(next);
     } else {

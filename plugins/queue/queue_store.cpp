@@ -49,7 +49,7 @@ void encode_delivery(const delivery_info& from, troupe::api::queues::StoredDeliv
   to.setShowsData(from.shows_data);
 }
 
-activity_log::moment moment_of(const sdk::txn& txn) { return {txn.id().epoch(), txn.now().ms}; }
+activity_log::moment moment_of(const sdk::txn& txn) { return {txn.id().epoch(), txn.elapsed().ms}; }
 
 std::optional<message> decode_message(const troupe::blob& record) {
   if (record.size() == 0) return std::nullopt;
@@ -176,8 +176,7 @@ std::optional<message> queue_store::read(const sdk::znode& node, bool named_by_i
 
 std::optional<message> queue_store::read_details(const std::string& id) {
   auto known = read(existing_child(details(), id));
-  if (known && known->is_corrupt) known.reset();
-  return known;
+  return known && known->is_corrupt ? std::nullopt : std::move(known);
 }
 
 void queue_store::write(const sdk::znode& node, const message& stored, bool with_data) {
@@ -337,13 +336,14 @@ void queue_store::enqueue(const message& added) {
 
 void queue_store::store_with_timer(state in, message& stored, troupe::wall_time due) {
   make_id_unique(parent(in), stored);
-  stored.timer = txn_.set_timer(in == state::delayed ? delay_timer : visibility_timer,
-                                name_ + "/" + stored.id, due);
+  stored.timer = txn_.set_elapsed_timer(in == state::delayed ? delay_timer : visibility_timer,
+                                        name_ + "/" + stored.id, due);
   write(existing_child(parent(in), stored.id), stored, true);
 }
 
 void queue_store::schedule(message due) {
-  if (due.due_at_ms > txn_.now().ms) return store_with_timer(state::delayed, due, {due.due_at_ms});
+  if (due.due_at_ms > txn_.elapsed().ms)
+    return store_with_timer(state::delayed, due, {due.due_at_ms});
   const auto ready = txn_.ensure(ready_parent());
   make_id_unique(ready, due);
   const std::string_view item = due.data;
@@ -397,7 +397,7 @@ bool queue_store::give_back(message held, std::string reason, std::int64_t delay
     return true;
   }
   txn_.count(options_.returned);
-  held.due_at_ms = txn_.now().ms + delay_ms;
+  held.due_at_ms = txn_.elapsed().ms + delay_ms;
   schedule(std::move(held));
   return false;
 }
@@ -438,7 +438,7 @@ std::optional<std::int64_t> queue_store::review(const std::string& id) {
   const auto known = read(existing_child(details(), id));
   if (!known) return std::nullopt;
   if (const auto entry = txn_.find(existing_child(ready_parent(), id))) {
-    if (known->expires_at_ms > txn_.now().ms) return known->expires_at_ms;
+    if (known->expires_at_ms > txn_.elapsed().ms) return known->expires_at_ms;
     if (known->expires_at_ms == 0 || entry->stat.num_children > 0 ||
         txn_.find(existing_child(claims(), id)))
       return std::nullopt;

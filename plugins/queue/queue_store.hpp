@@ -16,8 +16,9 @@ namespace queues {
 /// Set while a message is in flight.
 struct delivery_info {
   consumer_id consumer = {};
-  std::int64_t taken_at_ms = 0, deadline_ms = 0;
-  bool shows_data = false;  ///< Every reader of the queue could read the ready message.
+  std::int64_t taken_at_ms = 0;
+  std::int64_t deadline_ms = 0;  ///< Elapsed time.
+  bool shows_data = false;       ///< Every reader of the queue could read the ready message.
 };
 
 struct message {
@@ -27,8 +28,9 @@ struct message {
   std::string reason = {};  ///< Why the last delivery has failed.
   std::string timer = {};   ///< Ends the delay or the visibility timeout.
   std::uint32_t deliveries = 0;
-  std::int64_t put_at_ms = 0, due_at_ms = 0;
-  std::int64_t expires_at_ms = 0;   ///< Zero: never.
+  std::int64_t put_at_ms = 0;
+  std::int64_t due_at_ms = 0;       ///< Elapsed time.
+  std::int64_t expires_at_ms = 0;   ///< Elapsed time. Zero: never.
   std::uint64_t token = 0;          ///< The zxid of the take, while in flight.
   troupe::session_id session = {};  ///< If set, its end returns the message.
   bool is_corrupt = false;  ///< Its znode holds no valid record, and `data` is what it holds.

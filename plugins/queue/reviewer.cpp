@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t review_page = 200;
 /// The changes and expiries of a range within this time share one review.
 constexpr std::int64_t review_period_ms = 1000;
-/// The pause between two reviews. The maximum applies because the wall clock can jump.
+/// The pause between two reviews. The maximum applies because the machine can be suspended.
 constexpr std::int64_t min_review_pause_ms = 10, max_review_pause_ms = 5000;
 
 review_schedule::outcome review_range(sdk::txn& txn, const settings& options,
@@ -30,7 +30,8 @@ review_schedule::outcome review_range(sdk::txn& txn, const settings& options,
     }
     found.is_empty = false;
     if (const auto expiry_ms = queue.review(ids[i]))
-      found.due_ms = std::min(found.due_ms, std::max(*expiry_ms, txn.now().ms + review_period_ms));
+      found.due_ms =
+          std::min(found.due_ms, std::max(*expiry_ms, txn.elapsed().ms + review_period_ms));
   }
   return found;
 }
@@ -59,7 +60,7 @@ public:
   }
 
 private:
-  [[nodiscard]] std::int64_t now_ms() const { return context_.ports().clock.wall().ms; }
+  [[nodiscard]] std::int64_t now_ms() const { return context_.elapsed_now().ms; }
 
   void private_changed(std::string_view path) {
     const auto queue = pop_name(path);

@@ -6,10 +6,18 @@
 #include <string>
 #include <utility>
 
+#include "core/message_names.hpp"
 #include "reviewer.hpp"
 
 namespace queues {
 namespace {
+
+std::int64_t ready_message_age_ms(sdk::txn& txn, queue_store& queue, const std::string& id) {
+  const sdk::znode entry{queue.parent(state::ready).path() + "/" + id};
+  // A message that was delayed or returned is older than its znode.
+  const troupe::zxid put{zxid_in_id(id).value_or(txn.find(entry).value().stat.czxid.value)};
+  return std::max<std::int64_t>(txn.elapsed().ms - txn.elapsed_at(put, {queue.put_time(id)}).ms, 0);
+}
 
 constexpr const char* purge_timer = "purge";
 constexpr const char* release_timer = "release";
@@ -222,7 +230,7 @@ message_counts count_messages(sdk::txn& txn, queue_store& queue) {
   message_counts counted{count(state::ready) - claimed, count(state::in_flight) + claimed,
                          count(state::delayed), count(state::blocked), count(state::dead)};
   if (const auto first = queue.ready_ids({}, 1); !first.empty())
-    counted.next_age_ms = std::max<std::int64_t>(txn.now().ms - queue.put_time(first.front()), 0);
+    counted.next_age_ms = ready_message_age_ms(txn, queue, first.front());
   return counted;
 }
 

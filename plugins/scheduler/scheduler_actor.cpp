@@ -304,6 +304,8 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   // The tasks of a run that is stopping may have been ahead of others in their queue.
   assign_ = assign_ || result.assign_again || what.bulk.has_value();
   if (what.time) wait_for_timer(result.wait);
+  if (std::exchange(clock_offset_, result.clock_offset) != result.clock_offset)
+    review_schedules({});
   if (what.balance) balanced_ = result.balanced;
   if (result.assigned) {
     numbers_.given_out.add(result.assigned->given_out);

@@ -79,6 +79,8 @@ private:
   void begin();
   void find_jobs();
   void read_zones(std::vector<std::string> jobs);
+  /// After a clock step, fires the jobs behind `after_job` whose timers no longer fit the calendar.
+  void review_schedules(const std::string& after_job);
   void look_into(std::shared_ptr<const std::vector<std::string>> inboxes, inbox_place from);
   void look_into_all_inboxes();
   /// What cannot be read, or cannot be done, is passed over from now on. False if that is not the
@@ -143,6 +145,8 @@ private:
   batch_turns turns_;
   bulk_queue bulk_;
   std::string balanced_;
+  duration clock_offset_ = 0;  ///< The offset for which the schedules were last reviewed.
+  troupe::sdk::timer reviewing_;
   queue_age measured_;  ///< so far
   std::map<std::uint64_t, waiting_poll> polls_;
   troupe::sdk::timer timer_, compacting_, balancing_, preempting_, measuring_, retry_, looking_;

@@ -5,6 +5,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "decisions/runs/runs.hpp"
+#include "decisions/runs/triggers.hpp"
 #include "scheduler_actor.hpp"
 
 namespace scheduler {
@@ -16,7 +17,6 @@ namespace {
 /// Of the inboxes, looked at in one decision when the lead begins.
 constexpr std::size_t most_entries = 2'000;
 constexpr milliseconds compact_every{60'000};
-constexpr milliseconds longest_wait{60'000};
 constexpr milliseconds preempt_every{1'000};
 constexpr milliseconds measure_every{10'000};
 constexpr milliseconds retry_delay{200};
@@ -42,6 +42,8 @@ void scheduler_actor::on_leader(bool leading) {
   measuring_.reset();
   retry_.reset();
   looking_.reset();
+  reviewing_.reset();
+  clock_offset_ = 0;
   aside_.clear();
   failing_.clear();
   common_.reset();
@@ -112,7 +114,7 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
           return;
         }
         auto problems = outcome.value->problems;
-        fire_.insert(outcome.value->events.begin(), outcome.value->events.end());
+        fire_.insert(outcome.value->to_fire.begin(), outcome.value->to_fire.end());
         for (const auto& zone : outcome.value->zones)
           if (std::string why; !know_zone(zone, why)) problems.push_back(why);
         for (const auto& problem : problems)
@@ -120,6 +122,31 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
                                     {{"mount", mount()}, {"reason", problem}});
         const auto seen = std::min(jobs.size(), most_jobs_at_once);
         read_zones({jobs.begin() + static_cast<std::ptrdiff_t>(seen), jobs.end()});
+      });
+}
+
+void scheduler_actor::review_schedules(const std::string& after_job) {
+  struct reviewed_page {
+    std::vector<std::string> jobs, to_fire;
+  };
+  transact(
+      "schedules",
+      [with_all = common(), after_job](troupe::decision_tree& tree) {
+        book with{tree, *with_all, 1};
+        const auto jobs =
+            tree.children_after(with.paths().folder("jobs"), after_job, most_jobs_at_once);
+        return reviewed_page{jobs, zones_of(with, jobs).to_fire};
+      },
+      [this](const troupe::sdk::decided<reviewed_page>& outcome) {
+        if (outcome.value == nullptr) {
+          // From the start, because this timer may replace that of another review.
+          reviewing_ = after(retry_delay, [this] { review_schedules({}); });
+          return;
+        }
+        const auto& page = *outcome.value;
+        fire_.insert(page.to_fire.begin(), page.to_fire.end());
+        if (page.jobs.size() == most_jobs_at_once) review_schedules(page.jobs.back());
+        pump();
       });
 }
 
@@ -246,10 +273,8 @@ void scheduler_actor::try_again() {
 // ------------------------------------------------------------- what comes by itself
 
 void scheduler_actor::wait_for_timer(std::optional<duration> wait) {
-  timer_.reset();
-  if (!wait) return;
-  // A change of the clock must not make it sleep for ever.
-  const auto delay = std::min(milliseconds{*wait}, longest_wait);
+  // A clock step changes no znode, so only the next decision notices it.
+  const milliseconds delay{std::min(wait.value_or(step_notice_time), step_notice_time)};
   timer_ = after(delay, [this] {
     time_ = true;
     pump();

@@ -45,7 +45,7 @@ public:
           timer_at_ms_ = stored.getTimerAtMs();
           exists = true;
           bucket = loaded;
-          bucket.refill(txn.now().ms);
+          bucket.refill(txn.elapsed().ms);
           return true;
         });
   }
@@ -68,7 +68,7 @@ public:
   void wake_by(std::int64_t at_ms) {
     if (!timer_.empty() && timer_at_ms_ <= at_ms) return;
     cancel_timer();
-    timer_ = txn_.set_timer(refill_timer, root.name(), {at_ms});
+    timer_ = txn_.set_elapsed_timer(refill_timer, root.name(), {at_ms});
     timer_at_ms_ = at_ms;
     save();
   }
@@ -80,12 +80,12 @@ public:
 
   /// A cancelled call delays no other one before the bucket has a token.
   [[nodiscard]] std::int64_t next_probe_ms() const {
-    return std::max(txn_.now().ms + waiting_line::probe_period_ms, bucket.time_of(1));
+    return std::max(txn_.elapsed().ms + waiting_line::probe_period_ms, bucket.time_of(1));
   }
 
   void timer_fired(waiting_line& line) {
     cancel_timer();
-    line.probe(txn_.now().ms);
+    line.probe(txn_.elapsed().ms);
     if (line.empty())
       save();
     else
@@ -140,7 +140,7 @@ void set_rate_limit(sdk::txn& txn, const settings& options, Sync::SetRateLimitPa
       .period_ms = field("period_ms", given.getPeriodMs(), token_bucket::max_period_ms),
       .burst = field("burst", given.getBurst() == 0 ? given.getRate() : given.getBurst(),
                      token_bucket::max_tokens),
-      .updated_ms = std::max(store.bucket.updated_ms, txn.now().ms)};
+      .updated_ms = std::max(store.bucket.updated_ms, txn.elapsed().ms)};
   next.credit = next.burst * next.period_ms;
   if (!store.exists) {
     txn.require(store.root, troupe::permission_create);
@@ -164,7 +164,7 @@ void acquire(sdk::txn& txn, const settings& options, waiting_lines& lines,
                               store.bucket.burst, store.root);
   auto& line = lines.of(txn, store.root.name());
   const waiting_line::request call{txn.session().value, params.getCall().getRequestId(), tokens};
-  const auto needed = line.tokens_ahead_of(call, txn.now().ms) + tokens;
+  const auto needed = line.tokens_ahead_of(call, txn.elapsed().ms) + tokens;
   results.setGranted(store.bucket.available() >= needed && store.bucket.take(tokens));
   results.setAvailable(store.bucket.available());
   if (results.getGranted()) {
@@ -173,12 +173,12 @@ void acquire(sdk::txn& txn, const settings& options, waiting_lines& lines,
     return store.save();
   }
   const auto due_ms = store.bucket.time_of(std::min(needed, token_bucket::max_tokens));
-  results.setRetryAfterMs(due_ms - txn.now().ms);
+  results.setRetryAfterMs(due_ms - txn.elapsed().ms);
   if (needed > tokens) store.wake_by(store.next_probe_ms());
   const auto wait_ms = params.getCall().getTimeoutMs();
   if (wait_ms == 0) return txn.count(options.rate_denied);
-  line.wait(call,
-            txn.now().ms + (wait_ms < 0 ? endless_wait_ms : std::min(wait_ms, endless_wait_ms)));
+  line.wait(call, txn.elapsed().ms +
+                      (wait_ms < 0 ? endless_wait_ms : std::min(wait_ms, endless_wait_ms)));
   if (needed == tokens) store.wake_by(due_ms);
   txn.wait_for(store.record, sdk::wake::one);
 }

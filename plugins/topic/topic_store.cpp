@@ -142,11 +142,11 @@ std::int64_t topic_store::append(std::string_view data) {
 
 std::optional<troupe::wall_time> topic_store::trim() {
   const auto allowed = limits();
-  const auto now = txn_.now();
+  const auto now = txn_.elapsed();
   for (int trimmed = 0; first_ < next_; ++trimmed) {
     if (trimmed == max_trimmed) return now;
     const auto oldest = message(first_).stat;
-    const auto expiry = oldest.ctime_ms + allowed.max_age_ms;
+    const auto expiry = txn_.elapsed_at(oldest.czxid, {oldest.ctime_ms}).ms + allowed.max_age_ms;
     if (next_ - first_ <= allowed.max_messages && bytes_ <= allowed.max_bytes && expiry > now.ms)
       return troupe::wall_time{std::max(expiry, now.ms + trim_period_ms)};
     txn_.remove_some(message_node(first_++));
@@ -161,9 +161,9 @@ void topic_store::save() {
   const auto due = trim();
   TROUPE_CHECK(first_ <= next_, "a topic's first offset must not exceed its next offset");
   // A timer that fires too early only sets the next one, so it need not move at every publish.
-  if (due && (timer_at_ms_ <= txn_.now().ms || due->ms < timer_at_ms_)) {
+  if (due && (timer_at_ms_ <= txn_.elapsed().ms || due->ms < timer_at_ms_)) {
     if (!timer_.empty()) txn_.cancel_timer(timer_);
-    timer_ = txn_.set_timer(trim_timer, name_, *due);
+    timer_ = txn_.set_elapsed_timer(trim_timer, name_, *due);
     timer_at_ms_ = due->ms;
   }
   sdk::write_record<StoredTopic>(txn_, header_, [&](auto record) {
@@ -190,7 +190,10 @@ std::int64_t topic_store::offset_at(std::int64_t time_ms) {
   auto low = first_;
   for (auto high = next_; low < high;) {
     const auto middle = low + (high - low) / 2;
-    if (message(middle).stat.ctime_ms < time_ms)
+    const auto stat = message(middle).stat;
+    // A date from before a step backwards moves back with it, so that the dates stay in order.
+    const auto corrected = txn_.to_calendar(txn_.elapsed_at(stat.czxid, {stat.ctime_ms}));
+    if (std::min(stat.ctime_ms, corrected.ms) < time_ms)
       low = middle + 1;
     else
       high = middle;

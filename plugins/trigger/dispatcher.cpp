@@ -1,6 +1,7 @@
 #include "dispatcher.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 #include <vector>
 
@@ -23,8 +24,9 @@ constexpr milliseconds busy_pause{200};
 /// Returns the actions that the rule may still take in this minute. Pauses it if there are none.
 std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
   if (limited.max_per_minute == 0) return max_actions_at_once;
-  if (txn.now().ms - limited.minute_start_ms >= minute_ms) {
-    limited.minute_start_ms = txn.now().ms;
+  // An earlier release may have stored the time of a clock that was ahead.
+  if (std::abs(txn.elapsed().ms - limited.minute_start_ms) >= minute_ms) {
+    limited.minute_start_ms = txn.elapsed().ms;
     limited.actions_in_minute = 0;
   }
   if (limited.actions_in_minute < limited.max_per_minute)
@@ -53,7 +55,7 @@ void fail(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& ev
   txn.count(options.failed);
   const auto doublings = std::min<std::uint32_t>(of.attempts++, 20);
   const auto back_off_ms = std::min(options.retry_delay.count() << doublings, max_retry_delay_ms);
-  of.retry_at_ms = txn.now().ms + std::max(back_off_ms, failure.retry_after.count());
+  of.retry_at_ms = txn.elapsed().ms + std::max(back_off_ms, failure.retry_after.count());
   // With too many dead letters the event stays pending, so that it is not lost.
   const bool gives_up = of.max_attempts != 0 && of.attempts >= of.max_attempts &&
                         txn.child_count(dead_letters(txn, of)) < options.max_pending;
@@ -75,7 +77,7 @@ void fail(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& ev
   of.attempts = 0;
   // The receiver's pause also holds for the next event.
   of.retry_at_ms =
-      failure.retry_after.count() == 0 ? 0 : txn.now().ms + failure.retry_after.count();
+      failure.retry_after.count() == 0 ? 0 : txn.elapsed().ms + failure.retry_after.count();
 }
 
 /// Fills `found` as it goes, so that a refusal can be charged to its event.
@@ -87,8 +89,8 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
   if (!acting || !acting->paused.empty()) return;
   const auto pending = pending_events(txn, *acting);
   if (txn.child_count(pending) == 0) return;
-  if (acting->retry_at_ms > txn.now().ms) {
-    found.retry_in = milliseconds{std::min(acting->retry_at_ms - txn.now().ms, minute_ms)};
+  if (acting->retry_at_ms > txn.elapsed().ms) {
+    found.retry_in = milliseconds{std::min(acting->retry_at_ms - txn.elapsed().ms, minute_ms)};
     return;
   }
   const auto minute = acting->minute_start_ms;
@@ -121,7 +123,7 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
 dispatcher::dispatcher(sdk::leader_context& context, shared_settings options,
                        const std::string& mount)
     : context_(context), options_(std::move(options)), rules_prefix_(mount + "/.sdk/data/rules/"),
-      events_prefix_(mount + "/.sdk/data/events/"), webhooks_(context.ports(), *options_) {
+      events_prefix_(mount + "/.sdk/data/events/"), webhooks_(context, *options_) {
   find_rules();
 }
 

@@ -58,8 +58,8 @@ kj::Promise<action_outcome> webhook_client::post(const std::string& url, const s
   if (auto objection = webhook_objection(options_, url))
     return action_outcome{*std::move(objection)};
   auto answered = kj::evalNow([&] { return send(url, id, event); });
-  return ports_.kj_timer
-      .timeoutAfter(options_.webhook_timeout.count() * kj::MILLISECONDS, kj::mv(answered))
+  return context_.ports()
+      .kj_timer.timeoutAfter(options_.webhook_timeout.count() * kj::MILLISECONDS, kj::mv(answered))
       .catch_([](kj::Exception&& error) {
         return action_outcome{"the webhook has failed: " + sdk::reason_of(error)};
       });
@@ -67,11 +67,11 @@ kj::Promise<action_outcome> webhook_client::post(const std::string& url, const s
 
 kj::Promise<action_outcome> webhook_client::send(const std::string& url, const std::string& id,
                                                  const std::string& event) {
-  auto client = sdk::new_http_client(ports_, header_table_, options_.webhook_cas);
+  auto client = sdk::new_http_client(context_.ports(), header_table_, options_.webhook_cas);
   auto headers = sdk::request_headers(header_table_);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
   headers.add("Idempotency-Key", kj::str(id.c_str()));
-  const auto timestamp = std::to_string(ports_.clock.wall().ms / 1000);
+  const auto timestamp = std::to_string(context_.calendar_now().ms / 1000);
   headers.add("webhook-id", kj::str(id.c_str()));
   headers.add("webhook-timestamp", kj::str(timestamp.c_str()));
   if (const auto signature = options_.signer.sign(id, timestamp, event); !signature.empty())
@@ -85,7 +85,7 @@ kj::Promise<action_outcome> webhook_client::send(const std::string& url, const s
         if (response.statusCode / 100 == 2) return action_outcome{};
         return action_outcome{"the webhook has answered with status " +
                                   std::to_string(response.statusCode),
-                              sdk::retry_after(*response.headers, ports_.clock.wall())};
+                              sdk::retry_after(*response.headers, context_.calendar_now())};
       })
       .attach(kj::mv(client));
 }

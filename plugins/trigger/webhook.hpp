@@ -7,7 +7,7 @@
 #include <kj/async.h>
 #include <kj/compat/http.h>
 
-#include <troupe/sdk/ports.hpp>
+#include <troupe/sdk/leader_task.hpp>
 
 #include "settings.hpp"
 
@@ -26,7 +26,8 @@ struct action_outcome {
 
 class webhook_client {
 public:
-  webhook_client(sdk::ports& ports, const settings& options) : ports_(ports), options_(options) {}
+  webhook_client(sdk::leader_context& context, const settings& options)
+      : context_(context), options_(options) {}
 
   /// Posts an event on a new connection, and follows no redirect. Only a status from 200 to 299
   /// is a success.
@@ -37,7 +38,7 @@ private:
   kj::Promise<action_outcome> send(const std::string& url, const std::string& id,
                                    const std::string& event);
 
-  sdk::ports& ports_;
+  sdk::leader_context& context_;
   const settings& options_;
   const kj::HttpHeaderTable header_table_;
 };

@@ -41,6 +41,7 @@ public:
   [[nodiscard]] const access_policy& policy() const override { return tree_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return tree_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return tree_.now(); }
+  [[nodiscard]] milliseconds clock_offset(zxid at) const override { return tree_.clock_offset(at); }
   error_code remove(std::string_view path, std::int32_t version) override {
     return tree_.remove(path, version);
   }

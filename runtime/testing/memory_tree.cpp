@@ -174,7 +174,14 @@ error_code memory_tree::set_data(std::string_view path, blob data, std::int32_t 
   one->data = std::move(data);
   ++one->stat.version;
   one->stat.mzxid = next_zxid();
+  one->stat.mtime_ms = time_.ms;
   return error_code::ok;
+}
+
+void memory_tree::step_calendar(milliseconds by) {
+  steps_.add({next_zxid(), by});
+  ++now_.last_zxid;
+  time_ += by;
 }
 
 session_id memory_tree::open() {

@@ -82,6 +82,12 @@ void recipe_fixture::run_for(nanoseconds length) {
   }
 }
 
+void recipe_fixture::step_calendar(milliseconds by) {
+  for (std::uint32_t member = 1; member <= ensemble_.size(); ++member)
+    ensemble_.server(member).clock().jump_wall(by);
+  run_for(step_time);
+}
+
 const sim_host::answer& recipe_fixture::await(std::uint64_t number) {
   const auto& answer = calls_.at(number).answer;
   for (const auto end = ensemble_.world().now() + answer_limit; !answer; run_for(repeat_interval)) {

@@ -1,6 +1,6 @@
 #include "actors/gateway/local/metered_decision.hpp"
 
-#include <algorithm>
+#include <chrono>
 
 #include <kj/common.h>
 
@@ -13,7 +13,13 @@ namespace {
 
 /// A recipe is reported when it uses up a second slice within this time. A single slice can also be
 /// lost to a pause of the process.
-constexpr std::int64_t probe_period_ms = 60'000;
+constexpr std::chrono::minutes probe_period{1};
+
+/// Counts the millisecond boundaries in between, so that many short runs add up.
+std::int64_t milliseconds_between(monotonic_time began, monotonic_time ended) {
+  using std::chrono::floor;
+  return (floor<milliseconds>(ended.since_start) - floor<milliseconds>(began.since_start)).count();
+}
 
 void warn_about_running_handler(recipe_meter& meter, std::int64_t run_ms) {
   const auto handler = sdk::describe_running_handler(sdk::fault_outcome::slow);
@@ -39,32 +45,32 @@ blob metered_decision::decide(decision_tree& tree) const {
     last_run_ = run_result::skipped;
     return blob{std::string_view{}};
   }
-  // The tree has read the wall clock for its batch, so the start needs no read of its own.
-  const auto began = std::max(tree.now(), meter_->slice->last_decision_ended);
+  const auto began = meter_->slice->clock.uptime();
   return began < meter_->probed_until ? run_with_probe(tree, began) : run(tree, began);
 }
 
-blob metered_decision::run(decision_tree& tree, wall_time began) const {
+blob metered_decision::run(decision_tree& tree, monotonic_time began) const {
   last_run_ = run_result::ran;
   const auto charge = kj::defer([&] {
     auto& slice = *meter_->slice;
-    const auto ended = slice.last_decision_ended = slice.clock.wall();
-    if (ended <= began) return;
-    slice.used_ms += ended.ms - began.ms;
+    const auto ended = slice.clock.uptime();
+    const auto run_ms = milliseconds_between(began, ended);
+    if (run_ms == 0) return;
+    slice.used_ms += run_ms;
     if (!slice.used_up()) return;
     last_run_ = run_result::used_up_slice;
     meter_->skipping = true;
-    meter_->probed_until = {ended.ms + probe_period_ms};
+    meter_->probed_until = ended + probe_period;
   });
   return inner_->decide(tree);
 }
 
 /// The warning names the handler during which the slice runs out.
-blob metered_decision::run_with_probe(decision_tree& tree, wall_time began) const {
+blob metered_decision::run_with_probe(decision_tree& tree, monotonic_time began) const {
   const auto left_ms = time_slice::length.count() - meter_->slice->used_ms;
   bool ran_out = false;
   const sdk::handler_probe probe{[&] {
-    const auto run_ms = meter_->slice->clock.wall().ms - began.ms;
+    const auto run_ms = milliseconds_between(began, meter_->slice->clock.uptime());
     if (run_ms >= left_ms && !std::exchange(ran_out, true))
       warn_about_running_handler(*meter_, run_ms);
   }};

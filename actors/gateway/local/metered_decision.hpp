@@ -23,7 +23,6 @@ struct time_slice {
 
   const sdk::clock& clock;
   std::atomic<std::int64_t> used_ms{0};  ///< The tree's thread adds, and the gateway subtracts.
-  wall_time last_decision_ended;         ///< For the tree's thread only.
 };
 
 /// What the decisions of one recipe share.
@@ -34,12 +33,13 @@ struct recipe_meter {
   /// The recipe's decisions are skipped, so that none overtakes an earlier one. The tree's thread
   /// sets it, and the gateway clears it while the recipe has no decision in flight.
   std::atomic<bool> skipping{false};
-  wall_time probed_until;  ///< Until then, runs record their handler. For the tree's thread only.
+  /// Until then, runs record their handler. For the tree's thread only.
+  monotonic_time probed_until;
   sdk::log_budget warnings{1, std::chrono::minutes{1}};  ///< For the tree's thread only.
 };
 
-/// Runs a decision and charges its time to the slice, with one read of the clock. If the slice is
-/// used up, the decision does not run and changes nothing.
+/// Runs a decision and charges its time to the slice. If the slice is used up, the decision does
+/// not run and changes nothing.
 class metered_decision final : public decision {
 public:
   enum class run_result : std::uint8_t { ran, used_up_slice, skipped };
@@ -60,8 +60,8 @@ public:
   [[nodiscard]] run_result last_run() const noexcept { return last_run_; }
 
 private:
-  [[nodiscard]] blob run(decision_tree& tree, wall_time began) const;
-  [[nodiscard]] blob run_with_probe(decision_tree& tree, wall_time began) const;
+  [[nodiscard]] blob run(decision_tree& tree, monotonic_time began) const;
+  [[nodiscard]] blob run_with_probe(decision_tree& tree, monotonic_time began) const;
 
   const std::shared_ptr<const decision> inner_;
   const std::shared_ptr<recipe_meter> meter_;

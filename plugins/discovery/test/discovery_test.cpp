@@ -467,3 +467,18 @@ TEST_CASE("watchers converge and no registration outlives its lease, whatever fa
     CHECK(ejected <= available.size());
   }
 }
+
+TEST_CASE("TTLs and ejections count elapsed time", "[simulation][clock]") {
+  const auto step = GENERATE(as<troupe::milliseconds>{}, 60s, -8760h);
+  world test{", eject_after: 1, eject_time: 100s"};
+  test.add("timed", {.ttl_ms = 100'000})->getId();
+  test.add("ejected")->getId();
+  test.add("spare")->getId();
+  REQUIRE(test.report("ejected"));
+  test.step_calendar(step);
+  CHECK(test.state_of("timed") == State::AVAILABLE);
+  CHECK(test.state_of("ejected") == State::EJECTED);
+  test.run_for(32s);
+  CHECK(test.on(&methods::getRequest, "timed").error == error_code::no_node);
+  CHECK(test.state_of("ejected") == State::AVAILABLE);
+}

@@ -42,4 +42,15 @@ std::string behind_priority(std::string_view name) {
   return std::string{prefix.substr(0, prefix.size() - 1)} + '.';  // It follows '-' in ASCII.
 }
 
+std::optional<std::uint64_t> zxid_in_id(std::string_view id) {
+  constexpr std::ptrdiff_t zxid_digits = 19;
+  for (auto dash = id.find('-'); dash != id.npos; dash = id.find('-', dash + 1)) {
+    const auto rest = id.substr(dash + 1);
+    std::uint64_t zxid = 0;
+    if (std::from_chars(rest.begin(), rest.end(), zxid).ptr - rest.begin() == zxid_digits)
+      return zxid;
+  }
+  return std::nullopt;
+}
+
 }  // namespace queues

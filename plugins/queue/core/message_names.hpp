@@ -25,4 +25,7 @@ inline constexpr std::string_view curator_delay_prefix = "queue-|";
 /// names. For a name without a priority, that is the name itself.
 [[nodiscard]] std::string behind_priority(std::string_view name);
 
+/// Returns the zxid of the put that has made an id. The ids of ZooKeeper clients have none.
+[[nodiscard]] std::optional<std::uint64_t> zxid_in_id(std::string_view id);
+
 }  // namespace queues

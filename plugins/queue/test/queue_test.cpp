@@ -254,4 +254,26 @@ TEST_CASE("each item of a Curator znode is a message, and a malformed znode a de
   CHECK(test.on_queue(&methods::statsRequest)->getStats().getDead() == 1);
 }
 
+TEST_CASE("visibility, delays and TTLs count elapsed time", "[simulation][clock]") {
+  const auto step = GENERATE(as<troupe::milliseconds>{}, -45s, 8760h);
+  world test;
+  test.step_calendar(-step);
+  test.put("taken");
+  REQUIRE_FALSE(test.take({}, 100'000).empty());
+  test.put("delayed", {.delay_ms = 100'000});
+  test.put("expiring", {.ttl_ms = 100'000});
+  test.step_calendar(2 * step);
+  const auto ready = test.on_queue(&methods::peekRequest);
+  REQUIRE(ready->getMessages().size() == 1);
+  CHECK(troupe::sdk::view_of(ready->getMessages()[0].getData()) == "expiring");
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getNextAgeMs() / 10'000 == 7);
+  const auto in_flight = test.on_queue(&methods::inFlightRequest);
+  REQUIRE(in_flight->getDeliveries().size() == 1);
+  const auto held = in_flight->getDeliveries()[0];
+  const auto shown = troupe::milliseconds{held.getDeadlineMs() - held.getTakenAtMs()};
+  CHECK(std::chrono::abs(shown - 100s - 2 * step) < 2s);
+  test.run_for(32s);
+  CHECK(test.drain() == texts{"taken", "delayed"});
+}
+
 }  // namespace queue_tests

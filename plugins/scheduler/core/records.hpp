@@ -1,5 +1,6 @@
 /// What the scheduler remembers, one struct per kind of node (layout.hpp). All times are in
-/// milliseconds since the Unix epoch; 0 means "not".
+/// milliseconds since the Unix epoch; 0 means "not". The times of tasks and their attempts are
+/// elapsed time, and all others are calendar time.
 #pragma once
 
 #include <cstdint>

@@ -71,6 +71,7 @@ void fire_all(book& with, const work& what) {
 
 work_done do_work(book& with, const work& what) {
   work_done done;
+  done.clock_offset = with.clock_offset();
   for (const auto& worker : what.came) {
     if (with.aside().has(with.paths().inbox(worker))) continue;
     if (auto problem = greet(with, worker)) done.problems.push_back(std::move(*problem));
@@ -81,7 +82,7 @@ work_done do_work(book& with, const work& what) {
   if (what.time) {
     const auto ticked = tick(with, what.timers);
     done.time_again = ticked.handled == what.timers;
-    if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.now(), 0);
+    if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.elapsed(), 0);
   }
   // Runs with many tasks are enough for one decision, and so are large results.
   const bool is_enough = swept_much || with.begun_tasks + with.followed > most_begun_beside ||
@@ -97,7 +98,7 @@ work_done do_work(book& with, const work& what) {
   }
   if (!what.compact.empty() && !with.aside().has_job(with.paths(), what.compact)) {
     auto compacted =
-        compact(with, what.compact, with.now() - what.keep, most_compacted, what.compact_from);
+        compact(with, what.compact, with.elapsed() - what.keep, most_compacted, what.compact_from);
     done.compact_again = compacted.more;
     done.compact_next = std::move(compacted.next);
     for (const auto& run : compacted.bulk_runs)
@@ -120,9 +121,11 @@ schedule_zones zones_of(book& with, std::span<const std::string> jobs) {
       const auto* record = with.job(job);
       if (record == nullptr || record->revision == 0) continue;
       const auto events = with.tree().node(with.paths().events(job));
-      if (events && events->stat.num_children > 0) found.events.push_back(job);
+      const bool has_events = events && events->stat.num_children > 0;
+      if (has_events) found.to_fire.push_back(job);
       const auto& zone = with.definition(job, record->revision).job.zone;
       if (!zone.empty()) found.zones.push_back(zone);
+      if (!has_events && is_off_schedule(with, job)) found.to_fire.push_back(job);
     } catch (const troupe::decision_refused& unreadable) {  // it stops nobody else
       found.problems.emplace_back(unreadable.what());
     }

@@ -50,6 +50,7 @@ struct work_done {
   bool compact_again = false;    ///< the job has more to compact
   compact_place compact_next;    ///< where that goes on
   std::optional<duration> wait;  ///< until the next timer; nothing: there is none
+  duration clock_offset = 0;     ///< calendar time minus elapsed time
   /// Runs that have an unfinished bulk operation.
   std::vector<run_name> bulk_runs;
   std::optional<batch_reply> assigned;
@@ -68,7 +69,7 @@ std::vector<std::string> begin_to_lead(book& with);
 inline constexpr std::size_t most_jobs_at_once = 500;
 struct schedule_zones {
   std::vector<std::string> zones;
-  std::vector<std::string> events;    ///< jobs that have some
+  std::vector<std::string> to_fire;   ///< jobs that have events, or are off their schedule
   std::vector<std::string> problems;  ///< jobs whose nodes cannot be read
 };
 schedule_zones zones_of(book& with, std::span<const std::string> jobs);

@@ -28,6 +28,8 @@ const instant two_again = at(2026, 10, 25, 1) * 1'000;
 const instant next_midnight = at(2026, 10, 25, 23) * 1'000;
 
 constexpr duration often = 5'000, half_an_hour = 1'800'000;
+/// The ensemble follows a step of all its members' clocks within this time.
+constexpr duration follow_time = 70'000;
 
 /// Whoever does a task leaves a node with its report, and another one if it is done again.
 void leave_a_trace(troupe::testing::sim_client& client, const std::string& assignment,
@@ -47,7 +49,8 @@ struct world : scheduler_tests::simulated::world {
   explicit world(std::uint64_t seed)
       : scheduler_tests::simulated::world(seed, 3, ", keep_runs: 1s"),
         farthest(seed % 2 == 0 ? 30'000 : 7'200'000) {
-    set_clocks(midnight + 1'000);
+    set_clocks(midnight + 1'000 - follow_time);
+    ensemble.run_for(troupe::milliseconds{follow_time});
     job_definition job;
     job.tasks = {task("a"), task("b", {"a"})};
     job.grace = 1'000;
@@ -67,13 +70,15 @@ struct world : scheduler_tests::simulated::world {
       clock.jump_wall(troupe::milliseconds{to - clock.wall().ms});
     }
   }
-  /// Somebody's clock is set anew, in either direction.
-  void set_a_clock() {
+  /// One member's clock is wrong meanwhile, in either direction.
+  void work_with_a_wrong_clock(int seconds) {
     auto& chance = ensemble.world().random();
     const auto by = static_cast<duration>(chance.below(2 * farthest));
     const auto whose = static_cast<std::uint32_t>(1 + chance.below(3));
-    ensemble.server(whose).clock().jump_wall(
-        troupe::milliseconds{by - static_cast<duration>(farthest)});
+    const troupe::milliseconds error{by - static_cast<duration>(farthest)};
+    ensemble.server(whose).clock().jump_wall(error);
+    work_for(seconds);
+    ensemble.server(whose).clock().jump_wall(-error);
   }
 
   void work_for(int seconds) {
@@ -148,14 +153,12 @@ void live_through_the_day(std::uint64_t seed) {
   CAPTURE(seed);
   world w{seed};
   w.ensemble.disturb(30s);
-  for (int i = 0; i < 10; ++i) {
-    w.set_a_clock();
-    w.work_for(3);
-  }
+  for (int i = 0; i < 10; ++i)
+    w.work_with_a_wrong_clock(3);
   REQUIRE(w.ensemble.heal());
   w.set_clocks(next_midnight);  // later than any of them has been
   const auto is_over = [&] { return w.is_over("often") && w.is_over("berlin"); };
-  for (int i = 0; i < 180 && !is_over(); ++i)  // it is noticed within a minute
+  for (int i = 0; i < 240 && !is_over(); ++i)
     w.work_for(1);
   REQUIRE(is_over());
   dropped_record dropped;
@@ -172,6 +175,22 @@ TEST_CASE("leaders are lost while clocks jump: every instant is one run, every t
           "[simulation]") {
   for (const auto seed : seeds_wanted(500, 4))
     live_through_the_day(seed);
+}
+
+TEST_CASE("sleeping schedules go on after a step forwards and a step back", "[simulation][clock]") {
+  world w{1};
+  const auto next_of = [&](const std::string& job) {
+    trigger_record trigger;
+    REQUIRE(decode(w.ensemble.client(1).get(paths.trigger(job)).value(), trigger));
+    return trigger.next;
+  };
+  for (const auto time : {midnight + 30 * 48 * half_an_hour, midnight + 10 * half_an_hour}) {
+    w.set_clocks(time);
+    w.ensemble.run_for(troupe::milliseconds{follow_time + 2 * often});
+    CHECK(next_of("berlin") == time + half_an_hour);
+    CHECK(next_of("often") > time + follow_time);
+    CHECK(next_of("often") <= time + follow_time + 4 * often);
+  }
 }
 
 }  // namespace

@@ -10,12 +10,14 @@ struct token_bucket {
   // Within these limits, no product overflows.
   static constexpr std::int64_t max_tokens = 1'000'000'000;
   static constexpr std::int64_t max_period_ms = std::int64_t{31} * 24 * 60 * 60 * 1000;
+  /// The clocks of leaders before release 0.4.0 may differ by this much.
+  static constexpr std::int64_t max_setback_ms = 5000;
 
   std::int64_t rate = 1;  ///< Tokens per period.
   std::int64_t period_ms = 1;
   std::int64_t burst = 1;
   std::int64_t credit = 0;  ///< The tokens at `updated_ms`, multiplied by `period_ms`.
-  /// Never decreases, so that a clock that was set back does not add the same tokens twice.
+  /// Elapsed time. A small setback does not lower it, which would add the same tokens twice.
   std::int64_t updated_ms = 0;
 
   /// Whether the arithmetic below is safe.
@@ -33,8 +35,11 @@ struct token_bucket {
   }
 
   constexpr void refill(std::int64_t now_ms) {
-    if (now_ms <= updated_ms) return;
-    credit = now_ms >= time_of(burst) ? burst * period_ms : credit + (now_ms - updated_ms) * rate;
+    // An earlier release may have stored the time of a wrong clock. The bucket then starts again.
+    const bool is_mistaken = updated_ms - now_ms > max_setback_ms;
+    if (now_ms <= updated_ms && !is_mistaken) return;
+    const bool is_full = is_mistaken || now_ms >= time_of(burst);
+    credit = is_full ? burst * period_ms : credit + (now_ms - updated_ms) * rate;
     updated_ms = now_ms;
   }
 

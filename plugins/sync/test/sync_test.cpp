@@ -268,6 +268,26 @@ TEST_CASE("a bucket keeps fractions of tokens, and gains nothing from a clock th
   CHECK(bucket.available() == 5);
 }
 
+TEST_CASE("a bucket starts again if its stored time is far ahead", "[clock]") {
+  token_bucket bucket{.rate = 1, .period_ms = 1000, .burst = 1, .updated_ms = 2'592'000'000};
+  bucket.refill(1000);
+  CHECK(bucket.take(1));
+  CHECK(bucket.time_of(1) == 2000);
+}
+
+TEST_CASE("a rate limit counts elapsed time", "[simulation][clock]") {
+  const auto step = GENERATE(as<troupe::milliseconds>{}, -45s, 720h);
+  world test;
+  REQUIRE(test.set_rate(1, 100).error == error_code::ok);
+  REQUIRE(test.finish(test.acquire(100))->getGranted());
+  const auto waiting = test.acquire(100, -1);
+  test.step_calendar(step);
+  CHECK_FALSE(test.is_answered(waiting));
+  test.run_for(32s);
+  REQUIRE(test.is_answered(waiting));
+  CHECK(test.finish(waiting)->getGranted());
+}
+
 TEST_CASE("a waiter passes a barrier that was removed and set again", "[simulation]") {
   world test;
   test.run(&methods::setBarrierRequest);

@@ -196,3 +196,14 @@ TEST_CASE("an offset of an earlier generation skips no message", "[simulation]")
   CHECK(page->getGeneration() > old);
   CHECK(joined_data(read(3, 0)) == "z");
 }
+
+TEST_CASE("retention counts elapsed time", "[simulation][clock]") {
+  const auto step = GENERATE(as<troupe::milliseconds>{}, -45s, 8760h);
+  world test{", max_age: 100s"};
+  test.publish("a");
+  test.step_calendar(step);
+  test.publish("b");
+  CHECK(joined_data(test.on_topic(&methods::readRequest)) == "ab");
+  test.run_for(32s);
+  CHECK(joined_data(test.on_topic(&methods::readRequest)) == "b");
+}

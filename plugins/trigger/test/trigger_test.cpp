@@ -220,6 +220,20 @@ TEST_CASE("a webhook is retried with the same id, and its dead letter can return
   CHECK(test.on_rule(&methods::describeRequest)->getStatus().getDone() == 1);
 }
 
+TEST_CASE("a webhook's backoff counts elapsed time", "[simulation][clock]") {
+  const auto step = GENERATE(as<troupe::milliseconds>{}, 45s, -8760h);
+  world test{", webhook_hosts: [hook], retry_delay: 130s"};
+  REQUIRE(test.define("r", "/a", [](auto rule) { rule.setWebhook("http://hook/x"); }) ==
+          error_code::ok);
+  const hook_server hook{test.ensemble().world(), 1};
+  test.client().create("/a");
+  test.step_calendar(step);
+  test.run_for(55s);
+  CHECK(hook.ids.size() == 1);
+  test.run_for(10s);
+  CHECK(hook.ids.size() == 2);
+}
+
 TEST_CASE("each change causes each action once, whatever fails", "[simulation]") {
   for (std::uint64_t seed = 1; seed <= troupe::testing::seed_count(5); ++seed) {
     INFO("seed " << seed);

@@ -43,7 +43,7 @@ private:
   static void check(txn& in) {
     const auto found = in.find(calls_znode(in));
     if (found && !in.has_older_members() &&
-        in.now().ms - found->stat.mtime_ms >= removal_delay.count())
+        in.elapsed() - in.elapsed_at(found->stat.mzxid, {found->stat.mtime_ms}) >= removal_delay)
       in.start_batch(forget_batch, {});
   }
   void check_later() {

@@ -32,6 +32,7 @@ public:
   [[nodiscard]] const access_policy& policy() const override { return view_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return view_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return view_.now(); }
+  [[nodiscard]] milliseconds clock_offset(zxid at) const override { return view_.clock_offset(at); }
   [[nodiscard]] level_status levels() override { return view_.levels(); }
   created create(create_op /*op*/, session_id /*owner*/) override {
     return {error_code::not_read_only, {}};

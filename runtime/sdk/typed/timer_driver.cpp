@@ -16,7 +16,7 @@ constexpr std::size_t max_parked_per_attempt = 128;
 /// Steps of a batch run one at a time, so that calls do not wait behind many of them.
 constexpr std::size_t max_writes_to_widen = 256;
 constexpr std::int64_t postponement_ms = 10'000;
-/// The wall clock can jump, so the driver looks again after this time at the latest.
+/// Elapsed time also advances while the machine is suspended, which the actor's timers do not.
 constexpr std::int64_t max_sleep_ms = 5'000;
 
 }  // namespace
@@ -47,7 +47,7 @@ void timer_driver::fire_next(txn& in, const recipe::handlers& handlers,
   for (std::size_t parked = 0; parked < max_parked_per_attempt; ++parked) {
     const auto first = first_timer(in, found.parked_through);
     if (!first) return;
-    if (first->due > in.now()) {
+    if (first->due > in.elapsed()) {
       found.next = first->due;
       return;
     }
@@ -82,7 +82,7 @@ void timer_driver::poll() {
     actor_.decide(
         "timer",
         [found, handlers = handlers_, gate = gate_, after = parked_through_](txn& in) {
-          *found = {{}, std::nullopt, in.now(), 0, after};
+          *found = {{}, std::nullopt, in.elapsed(), 0, after};
           fire_next(in, *handlers, *gate, *found);
         },
         [this, found](error_code error, const std::string& why) { finished(*found, error, why); });

@@ -1,5 +1,5 @@
 /// Durable timers: znodes below `.sdk/timers` whose names sort by due time
-/// (docs/internals/formats.md).
+/// (docs/internals/formats.md). Due times are elapsed time.
 #pragma once
 
 #include <cstdint>

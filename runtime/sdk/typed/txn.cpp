@@ -210,7 +210,12 @@ bool txn::remove_some(const znode& top, std::size_t limit) {
 }
 
 std::string txn::set_timer(std::string_view name, std::string_view key, wall_time at) {
-  return typed::store_timer(*this, {std::string{name}, std::string{key}}, at, timers_set_++);
+  return set_elapsed_timer(name, key, to_elapsed(at));
+}
+
+std::string txn::set_elapsed_timer(std::string_view name, std::string_view key,
+                                   wall_time deadline) {
+  return typed::store_timer(*this, {std::string{name}, std::string{key}}, deadline, timers_set_++);
 }
 
 bool txn::cancel_timer(std::string_view id) { return typed::remove_timer(*this, id); }

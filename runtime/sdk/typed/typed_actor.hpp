@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/typed/change_follower.hpp"
@@ -79,6 +80,8 @@ private:
   void decide(std::string name, work what, completion then) override;
   timer start_timer(nanoseconds delay, std::function<void()> callback) override;
   sdk::ports& ports() override { return context().ports; }
+  wall_time calendar_now() override { return sdk::calendar_now(context()); }
+  wall_time elapsed_now() override { return sdk::elapsed_now(context()); }
 
   const std::shared_ptr<const recipe::handlers> handlers_;
   const role::tree::actor tree_;

@@ -197,6 +197,19 @@ TEST_CASE("timers fire in order, and one that fails holds up no other") {
   CHECK(world.take("late", 12000) == "poison");
 }
 
+TEST_CASE("timers count elapsed time, whether they were set before or after a clock step",
+          "[clock]") {
+  const auto step = GENERATE(as<troupe::milliseconds>{}, 45s, -45s, 8760h, -8760h);
+  post_office world{1};
+  world.put("a", "before", 1, 100'000);
+  world.step_calendar(step);
+  world.put("a", "after", 1, 10'000);
+  CHECK(world.take("late", 9000).empty());
+  CHECK(world.take("late", 2000) == "after");
+  CHECK(world.take("late", 17'000).empty());
+  CHECK(world.take("late", 4000) == "before");
+}
+
 TEST_CASE("changes arrive with their data, whatever their ACL") {
   post_office world{1};
   world.put("a", "x");

@@ -23,7 +23,7 @@ struct recipes_in_turns {
   /// Asks for a decision that appends `letter` to `runs`, and answers with its position there.
   void ask(const script& recipe, std::uint64_t token, char letter, milliseconds cost) {
     const auto run = [this, letter, cost](decision_tree&) {
-      all.server.clock().jump_wall(cost);
+      all.server.clock().suspend(cost);
       runs += letter;
       return blob{std::to_string(runs.size())};
     };

@@ -39,6 +39,14 @@ holding_record* book::holding(std::string_view worker) {
   return holdings_.find(tree_, paths().inbox(worker));
 }
 
+record_zxids book::run_zxids(std::string_view job, std::string_view run) const {
+  return runs_.zxids(tree_, paths().run(job, run));
+}
+
+record_zxids book::task_zxids(const task_name& name) const {
+  return tasks_.zxids(tree_, paths().task(name));
+}
+
 void book::add_job(std::string_view job, job_record record) {
   jobs_.add(paths().job(job), record);
   // Definitions go below it at once.

@@ -66,7 +66,12 @@ public:
   [[nodiscard]] const layout& paths() const noexcept { return common_.paths; }
   [[nodiscard]] const settings& common() const noexcept { return common_; }
   [[nodiscard]] const set_aside& aside() const noexcept { return common_.aside; }
+  /// Calendar time, for schedules and the dates of runs.
   [[nodiscard]] instant now() const { return tree_.now().ms; }
+  /// Calendar time without its steps, for timers and all times of tasks.
+  [[nodiscard]] instant elapsed() const { return tree_.elapsed().ms; }
+  /// Calendar time minus elapsed time.
+  [[nodiscard]] duration clock_offset() const { return now() - elapsed(); }
   /// Another number at each call.
   std::uint64_t random() noexcept;
 
@@ -79,6 +84,10 @@ public:
   task_record* task(const task_name& name);
   pool_record* pool(std::string_view pool);
   holding_record* holding(std::string_view worker);
+
+  /// Of a record that this decision has read or added.
+  [[nodiscard]] record_zxids run_zxids(std::string_view job, std::string_view run) const;
+  [[nodiscard]] record_zxids task_zxids(const task_name& name) const;
 
   void add_job(std::string_view job, job_record record);
   void add_trigger(std::string_view job, trigger_record record);
@@ -115,6 +124,8 @@ public:
   std::size_t copied = 0;
   /// Nodes that were looked at to find runs in the history, about.
   std::size_t looked_back = 0;
+  /// Accesses to the history that have checked whether fire times have runs.
+  std::size_t history_checks = 0;
   tally seen;
 
   /// Tasks that are over, and whose successors and run have not heard of it.

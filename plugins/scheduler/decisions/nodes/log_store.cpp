@@ -142,7 +142,7 @@ void log_store::add_segment(const std::string& name, std::string_view data) {
   for (const auto* const parent : {&private_root_, &segments_, &index_})
     if (!tree_.node(*parent)) create_closed(*parent, {});
   create_closed(segment_path(name), data);
-  create_closed(index_ + "/" + log_index_entry(tree_.now().ms, name), {});
+  create_closed(index_ + "/" + log_index_entry(tree_.elapsed().ms, name), {});
 }
 
 void log_store::remove_segment(const std::string& name) {
@@ -150,7 +150,8 @@ void log_store::remove_segment(const std::string& name) {
   const auto node = tree_.node(path);
   if (!node) return;
   must(tree_.remove(path, troupe::any_version), "remove", path);
-  remove_if_present(tree_, index_ + "/" + log_index_entry(node->stat.ctime_ms, name));
+  const auto created = tree_.elapsed_at(node->stat.czxid, {node->stat.ctime_ms});
+  remove_if_present(tree_, index_ + "/" + log_index_entry(created.ms, name));
 }
 
 void log_store::remove_oldest(std::size_t count) {

@@ -131,7 +131,7 @@ queue_age queue_age_after(book& with, std::string_view after) {
     list_first(with, one, 1);
     listed += one.listed;
     for (const auto& head : one.first)
-      found.oldest = std::max(found.oldest, with.now() - head.since);
+      found.oldest = std::max(found.oldest, with.elapsed() - head.since);
     found.after = *name;
   }
   found.after.clear();

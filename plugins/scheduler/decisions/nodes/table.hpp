@@ -31,6 +31,11 @@ inline void create_node(troupe::decision_tree& tree, const std::string& path, tr
   must(tree.create(std::move(op), {}).error, "create", path);
 }
 
+/// The transactions that have created a record and have last written it.
+struct record_zxids {
+  troupe::zxid created, written;
+};
+
 /// Reads each record once and writes it at most once, at the end. Pointers stay valid as long as
 /// the table.
 template <class Record>
@@ -45,10 +50,17 @@ public:
     const auto facts = tree.node(path);
     if (!facts) return nullptr;
     one.was = facts->data;
+    one.zxids = {facts->stat.czxid, facts->stat.mzxid};
     if (!decode(one.was.view(), one.record.emplace())) {
       refuse_unreadable(path);
     }
     return &*one.record;
+  }
+
+  /// `find` or `add` must have returned the record.
+  [[nodiscard]] record_zxids zxids(const troupe::tree_view& tree, const std::string& path) const {
+    const auto& found = slots_.at(path);
+    return found.is_new ? record_zxids{tree.next_zxid(), tree.next_zxid()} : found.zxids;
   }
 
   /// One that does not exist yet.
@@ -68,8 +80,10 @@ public:
       const auto bytes = encode(*one.record);
       if (one.is_new) {
         create_node(tree, path, bytes);
+        one.zxids = {tree.next_zxid(), tree.next_zxid()};
       } else if (!(bytes == one.was)) {
         must(tree.set_data(path, bytes, troupe::any_version), "write", path);
+        one.zxids.written = tree.next_zxid();
       }
       one.is_new = false;
       one.was = bytes;
@@ -80,6 +94,7 @@ private:
   struct slot {
     std::optional<Record> record;
     troupe::blob was;
+    record_zxids zxids;
     bool is_new = false;
   };
   std::map<std::string, slot> slots_;

@@ -82,11 +82,11 @@ timer_owner owner_of(std::string_view entry) {
 }
 
 void arm(book& with, const std::string& entry, instant at, std::string& present) {
-  const auto bucket = bucket_of(at, with.now());
+  const auto bucket = bucket_of(at, with.elapsed());
   // An early entry is as good: it is armed again when it comes up.
   if (at != 0 && !present.empty()) {
     const auto now_in = bucket_in(present);
-    if (now_in <= bucket && now_in > with.now()) return;
+    if (now_in <= bucket && now_in > with.elapsed()) return;
     if (now_in == bucket) return;
   }
   const auto folder = with.paths().folder("timers");
@@ -95,11 +95,15 @@ void arm(book& with, const std::string& entry, instant at, std::string& present)
   if (at != 0) present = append(with.tree(), folder + "/" + bucket_name(bucket), entry);
 }
 
+bool is_armed_after(std::string_view present, instant at) {
+  return bucket_in(present) > bucket_of(at, at);
+}
+
 std::vector<std::string> due_timers(book& with, std::size_t most) {
   const auto folder = with.paths().folder("timers");
   std::vector<std::string> found;
   for (const auto& bucket : with.tree().children(folder)) {
-    if (found.size() >= most || number_of(bucket) > with.now()) break;
+    if (found.size() >= most || number_of(bucket) > with.elapsed()) break;
     const auto more = entries_of(with, folder + "/" + bucket, most - found.size());
     found.insert(found.end(), more.begin(), more.end());
   }
@@ -111,7 +115,7 @@ std::optional<instant> next_timer(book& with) {
   for (const auto& bucket : with.tree().children(folder)) {
     const auto when = number_of(bucket);
     // One that is due would come up at once, and again, for ever.
-    if (when > with.now() || !entries_of(with, folder + "/" + bucket, 1).empty()) return when;
+    if (when > with.elapsed() || !entries_of(with, folder + "/" + bucket, 1).empty()) return when;
   }
   return std::nullopt;
 }

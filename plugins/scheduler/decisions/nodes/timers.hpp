@@ -1,4 +1,4 @@
-/// The index of what happens at which time.
+/// The index of what happens at which elapsed time.
 #pragma once
 
 #include <optional>
@@ -36,6 +36,9 @@ timer_owner owner_of(std::string_view entry);
 /// Sees to it that `entry` comes up at `at` or before (0: not at all). `present` is its path, or
 /// empty, and is kept up to date. An entry that comes up too early is armed again.
 void arm(book& with, const std::string& entry, instant at, std::string& present);
+
+/// Whether the entry at the path `present` comes up later than `arm` would have it for `at`.
+bool is_armed_after(std::string_view present, instant at);
 
 /// The paths of at most `most` entries whose bucket is due, earliest first, without what is set
 /// aside.

@@ -103,14 +103,28 @@ std::size_t move_into_history(book& with, const std::string& job, const std::str
   return spent;
 }
 
+/// The end of a run is the last change of its record.
+instant elapsed_end(book& with, const std::string& job, const std::string& run) {
+  const auto ended = with.run(job, run)->ended;
+  return with.tree().elapsed_at(with.run_zxids(job, run).written, {ended}).ms;
+}
+
 void forget_days(book& with, const std::string& job, std::size_t most, compact_reply& reply) {
   const auto* record = with.job(job);
   const auto kept = with.definition(job, record->revision).job.days_kept;
-  const auto oldest = day_of(with.now() - static_cast<duration>(kept) * day);
+  const auto oldest = with.elapsed() - static_cast<duration>(kept) * day;
+  const auto tomorrow = day_of(with.now() + day);
   const auto folder = with.paths().history(job);
+  bool has_kept = false;
   for (const auto& name : with.tree().children(folder)) {
-    if (name >= oldest) return;
+    // The days expire in order, except for those of a clock that was ahead.
+    if (has_kept && name < tomorrow) continue;
     const auto path = folder + "/" + name;
+    const auto offset = with.tree().clock_offset(with.tree().node(path).value().stat.czxid);
+    if (name >= day_of(oldest + offset.count())) {
+      has_kept = true;
+      continue;
+    }
     for (const auto& run : with.tree().children(path)) {
       if (reply.forgotten == most) {
         reply.more = true;
@@ -140,12 +154,12 @@ std::vector<std::uint32_t> definitions_of(book& with, const std::string& job) {
 std::size_t kept_for_history(book& with, const std::string& job,
                              const std::vector<std::uint32_t>& revisions) {
   const auto days = with.definition(job, with.job(job)->revision).job.days_kept;
-  const auto oldest = with.now() - (static_cast<duration>(days) + 1) * day;
+  const auto oldest = with.elapsed() - (static_cast<duration>(days) + 1) * day;
   const auto most = std::min(revisions.size(), most_definitions_kept + 1);
   std::size_t kept = 1;
   for (; kept < most; ++kept) {
     const auto next = with.tree().node(with.paths().definition(job, revisions[kept - 1]));
-    if (!next || next->stat.ctime_ms < oldest) break;
+    if (!next || with.tree().elapsed_at(next->stat.czxid, {next->stat.ctime_ms}).ms < oldest) break;
   }
   return kept;
 }
@@ -232,7 +246,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     const bool has_bulk = with.tree().node(with.paths().bulk(job, *run)).has_value();
     if (has_bulk) reply.bulk_runs.push_back(*run);
     if (record != nullptr && record->state != run_state::active && !has_bulk &&
-        (record->ended < before || surplus > 0)) {
+        (elapsed_end(with, job, *run) < before || surplus > 0)) {
       reply.more = spent > 0 && spent + cost_of_moving(record->tasks) > most;
       if (reply.more) break;
       reply.more = record->tasks > most_together && is_oversized(with, job, *run);
@@ -245,7 +259,9 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
         }
         break;
       }
-      spent += move_into_history(with, job, *run, record->ended);
+      // Searches for a run begin at the day of its fire time.
+      const auto ended = elapsed_end(with, job, *run) + with.clock_offset();
+      spent += move_into_history(with, job, *run, std::max(ended, record->due));
       ++reply.compacted;
       if (surplus > 0) --surplus;
     } else if (record != nullptr) {

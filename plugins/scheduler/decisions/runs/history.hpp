@@ -40,6 +40,7 @@ inline constexpr std::size_t most_definitions_kept = 100;
 /// nothing is to be replaced, forgets days that the job does not keep, and then definitions that no
 /// run has and that were replaced before those days. All this in about `most` accesses, beside the
 /// names of runs and definitions. A run goes as a whole, unless it has thousands of tasks.
+/// `before` is elapsed time.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {});
 

@@ -63,6 +63,15 @@ std::string task_lines(const task_outcome& task, outcome_form form) {
   return text;
 }
 
+/// With the offset of the task's last change, so that a later clock step moves no date.
+void convert_to_dates(task_outcome& task, troupe::milliseconds offset) {
+  const auto convert = [offset](instant& time) { time += time == 0 ? 0 : offset.count(); };
+  convert(task.first_ready);
+  for (auto& attempt : task.attempts)
+    for (auto* const time : {&attempt.assigned, &attempt.started, &attempt.ended})
+      convert(*time);
+}
+
 run_outcome outcome_from_records(book& with, const std::string& job, const std::string& run,
                                  outcome_form form) {
   const auto* const record = with.run(job, run);
@@ -76,6 +85,8 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
     if (task == nullptr) continue;
     outcome.tasks.push_back({name->task, task->state, task->why, task->first_ready, task->attempt,
                              task->overdue, task->attempts});
+    const auto offset = with.tree().clock_offset(with.task_zxids(*name).written);
+    convert_to_dates(outcome.tasks.back(), offset);
     for (auto& attempt : outcome.tasks.back().attempts)
       for (auto* const text : {&attempt.error, &attempt.log, &attempt.explanation})
         text->resize(std::min(text->size(), max_quoted_bytes));

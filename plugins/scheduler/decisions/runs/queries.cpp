@@ -150,11 +150,13 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
     accesses += 1 + names.size();
     std::size_t scheduled = 0, keyed = 0;
     for (auto name = names.rbegin(); name != names.rend(); ++name) {
+      // A run from a clock that was ahead must not hide the runs that came after it.
+      if (due_of(*name).value_or(0) > with.now()) continue;
       if (due_of(*name) ? ++scheduled > count : ++keyed > most_looked_at) continue;
       ++accesses;
       const auto node = with.tree().node(parent + "/" + *name);
-      if (auto run = node ? read(records, *name, node->data.view()) : std::nullopt)
-        runs.push_back(std::move(*run));
+      auto run = node ? read(records, *name, node->data.view()) : std::nullopt;
+      if (run && run->begun <= with.now()) runs.push_back(std::move(*run));
     }
   };
   add(with.paths().runs(job), true);

@@ -27,6 +27,9 @@ constexpr std::size_t most_looked_at = 2'000;
 constexpr duration look_again = 1'000;
 /// At jobs that can begin nothing because all are paused; these are many.
 constexpr duration look_at_paused = 10'000;
+/// A decision leaves the fire times beyond this value of `history_checks` to the next one.
+constexpr std::size_t max_history_checks = 4'000;
+constexpr duration one_day = 86'400'000;
 
 /// What becomes of something that could begin a run now.
 enum class admission : std::uint8_t { start, wait, drop };
@@ -94,10 +97,31 @@ void begin_or_not(book& with, const std::string& job, instant due, const overlap
   }
 }
 
+/// Whether the run of an instant is history. It is in the folder of a day on which it ended.
+/// @param days folders of the job's history; those that are looked at are added to `spent`.
+bool was_run(book& with, const std::string& job, instant due, const std::vector<std::string>& days,
+             std::size_t& spent) {
+  const auto run = "/" + run_of(due);
+  for (auto one = std::lower_bound(days.begin(), days.end(), day_of(due)); one != days.end();
+       ++one, ++spent)
+    if (with.tree().node(with.paths().history(job) + "/" + *one + run)) return true;
+  return false;
+}
+
+/// After a step backwards, the schedule goes on from the time of the step. The fire times that come
+/// again start runs unless they have one.
+void rewind_schedule(book& with, trigger_record& trigger) {
+  const auto now = with.now();
+  if (trigger.last <= now) return;
+  trigger.last = now - step_notice_time;
+  std::erase_if(trigger.queued, [&](instant due) { return due > trigger.last; });
+  trigger.backfill_until = std::min(trigger.backfill_until, trigger.last);
+}
+
 /// Begins what is due by the schedule, as far as there is room.
 void begin_due(book& with, const std::string& job, const job_definition& definition) {
   const auto when = schedule_of(with, definition);
-  if (!when) return;
+  if (!when || with.history_checks >= max_history_checks) return;
   auto& trigger = trigger_of(with, job);
   auto rules = definition.misfire;
   // What the job's own jitter delays is not late.
@@ -110,9 +134,18 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
     note_dropped(with, job, {first, last, 0, reason_of(rules, last, with.now()), ""});
   }
   auto newest = due.newest.value_or(trigger.last);
+  // The history's folders from the first fire time's day on. '~' sorts after every suffix.
+  const auto days = due.fire.empty()
+                        ? std::vector<std::string>{}
+                        : with.tree().children_after(with.paths().history(job),
+                                                     day_of(due.fire.front() - one_day) + "~",
+                                                     max_history_checks);
+  with.history_checks += days.size();
   for (const auto one : due.fire) {
-    const bool later = one + jitter(job, one, definition.spread) > with.now();
+    const bool later = one + jitter(job, one, definition.spread) > with.now() ||
+                       (one != due.fire.front() && with.history_checks >= max_history_checks);
     if (with.run(job, run_of(one)) != nullptr) continue;
+    if (!later && was_run(with, job, one, days, with.history_checks)) continue;
     if (later || !make_room(with, job, definition.overlap)) {
       newest = one - 1;  // not yet, and what comes after it has to wait, too
       break;
@@ -129,17 +162,6 @@ std::size_t active_backfills(book& with, const std::string& job) {
 /// So many runs of the backfill may be active together.
 std::size_t most_backfills(const trigger_record& trigger, const overlap_rules& rules) {
   return std::min(trigger.backfill_active, rules.most_active);
-}
-
-/// Whether the run of an instant is history. It is in the folder of a day on which it ended.
-/// @param days all folders of the job's history; those that are looked at are added to `spent`.
-bool was_run(book& with, const std::string& job, instant due, const std::vector<std::string>& days,
-             std::size_t& spent) {
-  const auto run = "/" + run_of(due);
-  for (auto one = std::lower_bound(days.begin(), days.end(), day_of(due)); one != days.end();
-       ++one, ++spent)
-    if (with.tree().node(with.paths().history(job) + "/" + *one + run)) return true;
-  return false;
 }
 
 /// Begins runs of a range that is made up for, up to its limit.
@@ -218,7 +240,8 @@ void begin_by_events(book& with, const std::string& job, const job_definition& d
         with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
       continue;
     }
-    if (begin_run(with, job, run, facts->stat.ctime_ms, run_cause::event) &&
+    const auto created = with.tree().elapsed_at(facts->stat.czxid, {facts->stat.ctime_ms});
+    if (begin_run(with, job, run, created.ms + with.clock_offset(), run_cause::event) &&
         !facts->data.view().empty()) {
       with.create_later(with.paths().run(job, run) + "/~params", std::string{facts->data.view()});
       with.copied += facts->data.size();
@@ -321,12 +344,22 @@ void arm_trigger(book& with, const std::string& job) {
   if (waits(with, job, definition)) at = with.now();
   if (at != 0 && is_full(with, job)) at = std::max(at, with.now() + look_again);
   if (at != 0 && all_are_paused(with)) at = std::max(at, with.now() + look_at_paused);
-  arm(with, timer_of(job), at, trigger.timer);
+  arm(with, timer_of(job), at == 0 ? 0 : at - with.clock_offset(), trigger.timer);
+}
+
+bool is_off_schedule(book& with, const std::string& job) {
+  const auto* trigger = with.trigger(job);
+  if (trigger == nullptr) return false;
+  if (trigger->last > with.now()) return true;
+  if (trigger->next == 0 || trigger->timer.empty()) return false;
+  const auto at = trigger->next + jitter(job, trigger->next, newest_definition(with, job).spread);
+  return is_armed_after(trigger->timer, at - with.clock_offset());
 }
 
 void fire(book& with, const std::string& job) {
   const auto* record = with.job(job);
   if (record == nullptr || record->revision == 0) return;
+  rewind_schedule(with, trigger_of(with, job));
   if (!record->paused && !record->deleted && !all_are_paused(with)) {
     const auto& definition = newest_definition(with, job);
     begin_due(with, job, definition);
@@ -376,7 +409,7 @@ void run_ended(book& with, const std::string& job, const std::string& run) {
   std::erase(trigger.active, run);
   const auto* record = with.job(job);
   if (!record->paused && !record->deleted && waits(with, job, newest_definition(with, job))) {
-    arm(with, timer_of(job), with.now(), trigger.timer);
+    arm(with, timer_of(job), with.elapsed(), trigger.timer);
   }
   tell_followers(with, job, run);
 }

@@ -27,6 +27,12 @@ bool all_are_paused(book& with);
 /// Arms a job's trigger for its next instant, or for now if something waits that could begin.
 void arm_trigger(book& with, const std::string& job);
 
+/// The leader notices a clock step within this time.
+inline constexpr duration step_notice_time = 5'000;
+
+/// Whether the job needs `fire` because calendar time has stepped since its timer was set.
+bool is_off_schedule(book& with, const std::string& job);
+
 /// Makes up for the past instants of [from, until] that are due by the schedule and have had no
 /// run, `at_a_time` runs together. Refuses while another backfill of the job goes on.
 void backfill(book& with, const std::string& job, instant from, instant until,

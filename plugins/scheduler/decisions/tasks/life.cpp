@@ -71,7 +71,7 @@ const char* advice_for(task_state from, reason why) {
 /// The worker has the task no longer.
 void release(book& with, const task_name& name, task_record& task, reason why) {
   auto& attempt = task.attempts.back();
-  attempt.ended = with.now();
+  attempt.ended = with.elapsed();
   attempt.why = why;
   const auto& definition = with.definition(name, task);
   const auto path = with.paths().assignment(attempt.worker, name);
@@ -112,8 +112,8 @@ void rearm(book& with, const task_name& name, task_record& task) {
   auto at = next ? next->at : 0;
   const auto not_after = [&](instant when) { at = at == 0 ? when : std::min(at, when); };
   if (const auto late = late_at(task, definition.promise)) not_after(*late);
-  if (is_outside(task)) not_after(next_try(task, with.now()));
-  if (task.behind) not_after(with.now());
+  if (is_outside(task)) not_after(next_try(task, with.elapsed()));
+  if (task.behind) not_after(with.elapsed());
   arm(with, timer_of(name), at, task.timer);
 }
 
@@ -131,7 +131,7 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   task.state = to;
   task.why = why;
   if (to == task_state::ready) {
-    task.ready = with.now();
+    task.ready = with.elapsed();
     if (task.first_ready == 0) task.first_ready = task.ready;
     task.place = add_ready(with, name, task);
   }
@@ -145,7 +145,7 @@ void cancel(book& with, const task_name& name, task_record& task, reason why) {
   const auto& job = with.definition(name.job, with.run(name.job, name.run)->revision).job;
   const bool has_worker = task.state == task_state::assigned || task.state == task_state::running;
   if (has_worker) with.copied += task.item.size() + with.definition(name, task).payload.size();
-  task.until = with.now() + job.cancel_grace;
+  task.until = with.elapsed() + job.cancel_grace;
   move(with, name, task, has_worker ? task_state::cancelling : task_state::cancelled, why);
 }
 
@@ -163,7 +163,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   attempt.number = task.attempt;
   attempt.fence = task.fence;
   attempt.worker = worker;
-  attempt.assigned = with.now();
+  attempt.assigned = with.elapsed();
   attempt.explanation = explanation;
   task.attempts.push_back(std::move(attempt));
   if (task.attempts.size() > most_attempts_kept) task.attempts.erase(task.attempts.begin());
@@ -179,7 +179,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   count_in_pool(with, definition.needs.pool, true);
   count_in_pool(with, std::string{all_tasks}, true);
   with.copied += definition.payload.size() + task.item.size();
-  with.seen.waited.push_back(std::max<duration>(with.now() - task.ready, 0));  // clocks jump
+  with.seen.waited.push_back(std::max<duration>(with.elapsed() - task.ready, 0));
 
   move(with, name, task, task_state::assigned, reason::assigned);
   create_node(with.tree(), with.paths().assignment(worker, name),
@@ -200,9 +200,9 @@ void after_failed_attempt(book& with, const task_name& name, task_record& task, 
                           std::string_view error_class) {
   const auto& definition = with.definition(name, task);
   const auto next = after_failure(task, definition.retry, definition.limits, ended, error_class,
-                                  with.now(), with.random());
+                                  with.elapsed(), with.random());
   if (next.again) {
-    task.until = with.now() + next.wait;
+    task.until = with.elapsed() + next.wait;
     move(with, name, task, task_state::retry_wait, next.why);
   } else {
     move(with, name, task, task_state::dead, next.why);

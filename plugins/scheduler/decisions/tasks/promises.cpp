@@ -10,26 +10,29 @@ namespace scheduler {
 namespace {
 
 /// When a run is later than promised; nothing if nothing was promised, or it was told of.
-std::optional<instant> late_at(book& with, const std::string& job, const run_record& record) {
+std::optional<instant> late_at(book& with, const std::string& job, const std::string& run,
+                               const run_record& record) {
   const auto promise = with.definition(job, record.revision).job.promise;
   if (promise == 0 || record.overdue) return std::nullopt;
   // A backfill stands for instants that were over long ago.
-  return (record.cause == run_cause::backfill ? record.begun : record.due) + promise;
+  const auto from = record.cause == run_cause::backfill ? record.begun : record.due;
+  return with.tree().elapsed_at(with.run_zxids(job, run).created, {from}).ms + promise;
 }
 
 }  // namespace
 
 void arm_promise(book& with, const std::string& job, const std::string& run, run_record& record) {
-  if (const auto at = late_at(with, job, record)) arm(with, timer_of(job, run), *at, record.timer);
+  if (const auto at = late_at(with, job, run, record))
+    arm(with, timer_of(job, run), *at, record.timer);
 }
 
 void check_promise(book& with, const std::string& job, const std::string& run, run_record& record) {
   arm(with, timer_of(job, run), 0, record.timer);
-  const auto at = late_at(with, job, record);
-  if (!at || with.now() < *at) return;
+  const auto at = late_at(with, job, run, record);
+  if (!at || with.elapsed() < *at) return;
   record.overdue = true;
   ++with.seen.runs_overdue;
-  const auto why = "the run has missed its SLA at " + run_of(*at) + "; " +
+  const auto why = "the run has missed its SLA at " + run_of(*at + with.clock_offset()) + "; " +
                    std::to_string(record.over) + " of " + std::to_string(record.tasks) +
                    " tasks have ended; see `troupe tasks explain " + job + " " + run + "`";
   with.seen.notices.push_back({"scheduler_overdue", job, run, "", why});
@@ -37,10 +40,10 @@ void check_promise(book& with, const std::string& job, const std::string& run, r
 
 void check_promise(book& with, const task_name& name, task_record& task) {
   const auto at = late_at(task, with.definition(name, task).promise);
-  if (!at || with.now() < *at) return;
+  if (!at || with.elapsed() < *at) return;
   task.overdue = true;
   ++with.seen.overdue;
-  auto why = "the task has missed its SLA at " + run_of(*at) + "; it is " +
+  auto why = "the task has missed its SLA at " + run_of(*at + with.clock_offset()) + "; it is " +
              std::string{to_string(task.state)};
   if (is_held(task.state)) why += " on " + task.attempts.back().worker;
   why += "; see `troupe tasks explain " + name.job + " " + name.run + "`";

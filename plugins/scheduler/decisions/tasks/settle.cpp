@@ -199,7 +199,7 @@ void reconsider(book& with, const task_name& name, task_record& task) {
   } else if (many) {
     expand(with, name, task);
   } else if (definition.delay > 0) {
-    task.until = with.now() + definition.delay;
+    task.until = with.elapsed() + definition.delay;
     move(with, name, task, task_state::scheduled, reason::upstream_done);
   } else {
     move(with, name, task, task_state::ready, reason::upstream_done);

@@ -16,7 +16,7 @@ task_record* claimed(book& with, const task_name& name, const claim& by) {
   if (task == nullptr || !is_live(*task, by)) return nullptr;
   if (task->state == task_state::lost) {
     const bool started = task->attempts.back().started != 0;
-    task->heartbeat = with.now();
+    task->heartbeat = with.elapsed();
     move(with, name, *task, started ? task_state::running : task_state::assigned,
          reason::reclaimed);
   }
@@ -27,7 +27,7 @@ task_record* claimed(book& with, const task_name& name, const claim& by) {
 task_record* begun(book& with, const task_name& name, const claim& by) {
   auto* task = claimed(with, name, by);
   if (task == nullptr || task->state != task_state::assigned) return task;
-  task->attempts.back().started = task->heartbeat = with.now();
+  task->attempts.back().started = task->heartbeat = with.elapsed();
   move(with, name, *task, task_state::running, reason::claimed);
   return task;
 }
@@ -83,7 +83,7 @@ void fail_now(book& with, const task_name& name, task_record& task, reason why,
 void give_back(book& with, const task_name& name, task_record& task) {
   ++task.forgiven;
   const auto pause = pause_after_return(task, with.definition(name, task).retry);
-  task.until = with.now() + pause;
+  task.until = with.elapsed() + pause;
   move(with, name, task, pause > 0 ? task_state::retry_wait : task_state::ready, reason::withdrawn);
 }
 
@@ -128,7 +128,7 @@ hearing begin(book& with, const task_name& name, const claim& by) {
 hearing heartbeat(book& with, const task_name& name, const claim& by, std::string_view progress) {
   auto* task = announced(with, name, by);
   if (task == nullptr) return hearing::stale;
-  task->heartbeat = with.now();
+  task->heartbeat = with.elapsed();
   if (!progress.empty()) task->progress = shortened(progress, most_words);
   rearm(with, name, *task);
   return answer(*task);

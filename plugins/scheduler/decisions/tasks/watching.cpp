@@ -31,7 +31,7 @@ duration grace_of(book& with, const task_name& name) {
 }
 
 void lose(book& with, const task_name& name, task_record& task, reason why) {
-  task.until = with.now() + grace_of(with, name);
+  task.until = with.elapsed() + grace_of(with, name);
   move(with, name, task, task_state::lost, why);
 }
 
@@ -61,7 +61,7 @@ bool is_held_back(book& with, const task_name& name, const task_record& task) {
 /// Nobody has begun it in time. Where nobody could, the time begins anew.
 void be_too_late(book& with, const task_name& name, task_record& task, reason why) {
   if (!is_held_back(with, name, task)) return move(with, name, task, task_state::dead, why);
-  task.ready = with.now();
+  task.ready = with.elapsed();
   rearm(with, name, task);
 }
 
@@ -95,7 +95,7 @@ void ring_task(book& with, const task_name& name, const std::string& entry) {
   if (is_outside(*task)) task->place = add_ready(with, name, *task);
   check_promise(with, name, *task);
   const auto what = next_alarm(*task, with.definition(name, *task).limits);
-  if (what && what->at <= with.now()) {
+  if (what && what->at <= with.elapsed()) {
     ring(with, name, *task, what->why);
   } else {
     rearm(with, name, *task);

@@ -113,7 +113,8 @@ std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class
   for (const auto& one : classes) {
     for (const auto& head : one.first)
       all.push_back({&one, &head,
-                     importance_of(head.priority, with.now() - head.since, with.common().growth)});
+                     importance_of(head.priority, with.elapsed() - head.since,
+                                   with.common().growth)});
   }
   std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return a.matters != b.matters ? a.matters > b.matters : a.which->since < b.which->since;

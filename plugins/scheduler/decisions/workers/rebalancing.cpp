@@ -49,7 +49,7 @@ private:
   [[nodiscard]] bool may_move(const held_task& one) {
     const auto& task = *one.record;
     if (task.state != task_state::assigned ||
-        with_.now() - task.attempts.back().assigned < limits_.patience) {
+        with_.elapsed() - task.attempts.back().assigned < limits_.patience) {
       return false;
     }
     const auto& definition = with_.definition(one.name, task);

@@ -96,7 +96,7 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   const auto& job = with_.definition(name.job, with_.run(name.job, name.run)->revision).job;
   if (with_.aside().has(with_.paths().pool(definition.needs.pool))) return;
   const auto matters =
-      importance_of(task->priority, with_.now() - task->ready, with_.common().growth);
+      importance_of(task->priority, with_.elapsed() - task->ready, with_.common().growth);
   into.push_back({name, task, {matters, definition.weight, &definition.needs, job.name}});
 }
 

@@ -23,6 +23,9 @@ public:
   virtual void decide(std::string name, work what, completion then) = 0;
   [[nodiscard]] virtual timer start_timer(nanoseconds delay, std::function<void()> callback) = 0;
   [[nodiscard]] virtual sdk::ports& ports() = 0;
+  /// The times of `txn::now` and `txn::elapsed`, outside a transaction.
+  [[nodiscard]] virtual wall_time calendar_now() { return ports().clock.wall(); }
+  [[nodiscard]] virtual wall_time elapsed_now() { return ports().clock.wall(); }
 
 protected:
   ~leader_context() = default;

@@ -392,6 +392,9 @@ public:
   [[nodiscard]] const access_policy& policy() const override { return whole_.policy(); }
   [[nodiscard]] zxid next_zxid() const override { return whole_.next_zxid(); }
   [[nodiscard]] wall_time now() const override { return whole_.now(); }
+  [[nodiscard]] milliseconds clock_offset(zxid at) const override {
+    return whole_.clock_offset(at);
+  }
   created create(create_op op, session_id owner) override;
   error_code remove(std::string_view path, std::int32_t version) override;
   error_code set_data(std::string_view path, blob data, std::int32_t version) override;

@@ -93,7 +93,19 @@ public:
   [[nodiscard]] session_id session() const noexcept { return session_; }
   /// The caller's identities. Null in handlers of timers and changes, which act as the server.
   [[nodiscard]] const identities& caller() const noexcept { return caller_; }
+  /// Calendar time, for dates. It steps when the servers' clocks are set.
   [[nodiscard]] wall_time now() const { return tree_.now(); }
+  /// Calendar time without its steps. Use it for stored deadlines and for ages.
+  [[nodiscard]] wall_time elapsed() const { return tree_.elapsed(); }
+  /// Converts the time of transaction `at`, such as a znode's `ctime` and `czxid`.
+  [[nodiscard]] wall_time elapsed_at(zxid at, wall_time time) const {
+    return tree_.elapsed_at(at, time);
+  }
+  /// These convert with the steps so far: a caller's date to a deadline, and a deadline to a date.
+  [[nodiscard]] wall_time to_elapsed(wall_time date) const { return tree_.to_elapsed(date); }
+  [[nodiscard]] wall_time to_calendar(wall_time deadline) const {
+    return tree_.to_calendar(deadline);
+  }
   /// The zxid that this transaction gets if it changes something. It can serve as a fencing token.
   [[nodiscard]] zxid id() const { return tree_.next_zxid(); }
 
@@ -217,9 +229,12 @@ public:
   /// changes, also at a new leader. The handler must therefore find what its earlier runs did. When
   /// the call's time is over, or if it may not wait, the caller gets the results of the last run.
   void wait_for(const znode& node, wake how = wake::all) { wait_ = {node.path(), how}; }
-  /// Stores a timer for the handler `on_timer(name)`, which commits exactly once, not before `at`.
-  /// Returns an id for `cancel_timer`.
+  /// Stores a timer for the handler `on_timer(name)`, which commits exactly once, after the time
+  /// from `now()` to `at` has elapsed. A clock step does not move the timer. Returns an id for
+  /// `cancel_timer`.
   std::string set_timer(std::string_view name, std::string_view key, wall_time at);
+  /// The same for a deadline on the scale of `elapsed`.
+  std::string set_elapsed_timer(std::string_view name, std::string_view key, wall_time deadline);
   /// Returns false if the timer has fired or was cancelled.
   bool cancel_timer(std::string_view id);
   /// Starts the handler `on_batch(name)`, which runs step by step until it is done.

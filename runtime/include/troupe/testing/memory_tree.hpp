@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/clock_steps.hpp>
 #include <troupe/base/decision.hpp>
 
 namespace troupe::testing {
@@ -59,6 +60,7 @@ public:
   bool allows(std::string_view path, std::int32_t wanted, const identities& who) override;
   [[nodiscard]] zxid next_zxid() const override { return {now_.last_zxid + 1}; }
   [[nodiscard]] wall_time now() const override { return time_; }
+  [[nodiscard]] milliseconds clock_offset(zxid at) const override { return steps_.offset(at); }
   created create(create_op op, session_id owner) override;
   error_code remove(std::string_view path, std::int32_t version) override;
   error_code set_data(std::string_view path, blob data, std::int32_t version) override;
@@ -95,7 +97,10 @@ public:
   std::string put_sequential(const std::string& prefix, session_id owner = {});
   /// Deletes a node of any version, as one transaction.
   error_code erase(std::string_view path);
+  /// Sets `now`. Elapsed time moves by the same amount.
   void set_time(wall_time now) noexcept { time_ = now; }
+  /// Steps `now` in a transaction of its own. Elapsed time stays as it is.
+  void step_calendar(milliseconds by);
 
   /// Reading the state costs no budget. Restoring a copy of it loses the later transactions.
   [[nodiscard]] const state& contents() const noexcept { return now_; }
@@ -138,6 +143,7 @@ private:
   bool lingers_ = false;
   std::uint64_t next_session_ = 1;
   wall_time time_{1'000'000};
+  clock_steps steps_;
 };
 
 }  // namespace troupe::testing

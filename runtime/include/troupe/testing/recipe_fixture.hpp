@@ -115,6 +115,10 @@ public:
 
   /// Runs the world, and meanwhile repeats the calls that have lost their leader.
   void run_for(nanoseconds length);
+  /// The ensemble follows a step of its members' wall clocks within this time.
+  static constexpr std::chrono::seconds step_time{70};
+  /// Steps all wall clocks by more than a second, and runs the world for `step_time`.
+  void step_calendar(milliseconds by);
 
 private:
   struct tracked_call {

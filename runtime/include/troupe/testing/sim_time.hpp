@@ -38,13 +38,20 @@ public:
 
   [[nodiscard]] monotonic_time now() const override;
   [[nodiscard]] wall_time wall() const override;
+  [[nodiscard]] monotonic_time uptime() const override { return now() + suspended_; }
 
   /// Moves the wall clock, as an operator or NTP may do at any time.
   void jump_wall(milliseconds by) { wall_offset_ += by; }
+  /// Lets time pass that `now` and timers do not count, as on a suspended machine.
+  void suspend(milliseconds length) {
+    suspended_ += length;
+    wall_offset_ += length;
+  }
 
 private:
   kj::Timer& timer_;
   milliseconds wall_offset_{1'700'000'000'000};
+  milliseconds suspended_{0};
 };
 
 /// Random numbers and "secrets" from the seed.
