@@ -412,7 +412,7 @@ void local_actor::report_status(std::uint64_t token) {
   supervisor_.send(role::component::status_report{
       token,
       number_,
-      {{"mode", phase_ == phase::serving ? "standalone" : "starting"},
+      {{"mode", serving().serving ? "standalone" : "starting"},
        {"epoch", std::to_string(epochs_.current)},
        {"last_proposed_zxid", to_string(order_.last_proposed())},
        {"committed_zxid", to_string(order_.committed())},

@@ -118,6 +118,8 @@ member_status::entries member_status::report(const role::broadcast::inspection& 
     add("phase", view.phase);
     if (!view.waiting_for.empty()) add("waiting_for", view.waiting_for);
     add("logging", bool_text(overview.logs));
+    add("space_available", bool_text(overview.has_space));
+    add("commit_pending_ms", std::to_string(whole_ms(overview.commit_pending).count()));
     add("leader", view.leader ? std::to_string(view.leader->value) : "none");
     add("leader_for_ms", std::to_string(view.leader_for.count()));
     add("leader_silence_ms", std::to_string(view.leader_silence.count()));

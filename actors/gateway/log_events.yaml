@@ -9,6 +9,9 @@ sections:
         recipe calls. An administrative request shows as `admin` on `/`. Each case appears once, until the policy
         changes.
       action: Add the grant before you enable access control.
+    client_ahead:
+      meaning: The server refused a client that has seen a newer zxid than the server has.
+      action: If the server's data was erased or restored, restart the client. A member that lags needs no action.
     connection_closed:
       meaning: The server closed a connection. A normal end has the level debug.
       action: Follow `reason`.

@@ -381,6 +381,8 @@ void peer_actor::report_status(std::uint64_t token) {
        {"accepts_failed", std::to_string(counted_.accepts_failed)}}};
   if (!authenticates() && !sdk::is_loopback(listen_))
     report.facts.emplace_back("open_port", sdk::to_string(listen_));
+  for (const auto& [server, reason] : guard_.survey().waiting())
+    report.facts.emplace_back("member_waiting:" + std::to_string(server.value), reason);
   if (guard_.has_alarm()) report.facts.emplace_back("alarm", guard_.verdict().reason);
   report.facts = listener_.with_tls_status(std::move(report.facts));
   supervisor_.send(std::move(report));

@@ -26,7 +26,7 @@ sections:
       action: See [full tree](../operate/troubleshooting.md#full-tree).
     tree_nearly_full:
       meaning: The tree has reached 80 % of `max_bytes`.
-      action: Delete znodes, or add memory.
+      action: Delete znodes, above all in `largest_subtree`, or add memory.
     write_refused_by_mount:
       meaning: A client tried to write a znode that a recipe owns or a [lock](../recipes/locks.md) guards.
       action: Fix the client.

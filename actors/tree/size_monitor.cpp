@@ -4,18 +4,21 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/tree/core/state/largest_subtree.hpp"
+
 namespace troupe::tree {
 
 size_monitor::size_monitor(std::uint64_t limit, sdk::metrics& metrics)
     : limit_(limit), metrics_(metrics) {}
 
-void size_monitor::observe(std::uint64_t size) {
-  size_ = size;
+void size_monitor::observe(const state& committed) {
+  size_ = committed.size_bytes();
   if (size_ < limit_ / 10 * 7) logged_ = false;
   if (!is_nearly_full() || std::exchange(logged_, true)) return;
   sdk::log::warning("tree_nearly_full",
                     {{"size_bytes", size_},
                      {"max_bytes", limit_},
+                     {"largest_subtree", largest_subtree(committed.nodes())},
                      {"do", "delete znodes, or raise max_bytes if memory allows"}});
 }
 
@@ -34,6 +37,8 @@ void size_monitor::report(const tree& of,
   set("troupe_tree_max_bytes", "Limit of troupe_tree_size_bytes; 0 if there is none.", limit_);
   set("troupe_tree_nearly_full", "1 if the tree has reached 80 percent of its limit.",
       is_nearly_full());
+  if (is_nearly_full())
+    facts.emplace_back("largest_subtree", largest_subtree(of.committed().nodes()));
   warn("the tree takes", size_, limit_,
        "(max_bytes); at the limit, writes that make it grow are refused, so delete znodes or raise "
        "the limit");

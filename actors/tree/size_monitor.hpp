@@ -20,7 +20,7 @@ public:
 
   void set_limit(std::uint64_t limit) noexcept { limit_ = limit; }
   /// Call whenever the size may have changed. Logs when it passes 80 % of the limit.
-  void observe(std::uint64_t size);
+  void observe(const state& committed);
   /// Sets the metrics, and adds status facts. Those named `warning` appear on the health page.
   void report(const tree& of, std::vector<std::pair<std::string, std::string>>& facts) const;
 

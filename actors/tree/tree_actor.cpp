@@ -452,7 +452,7 @@ feature_level tree_actor::shown_level() const {
 void tree_actor::flush() {
   if (ready_ && !loader_) time_.publish_steps();
   publish_quarantines();
-  size_.observe(tree_.committed().size_bytes());
+  size_.observe(tree_.committed());
   auto outputs = new_outputs();
   auto effects = tree_.take_effects();
   outputs.expect(effects.size());

@@ -6,6 +6,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "actors/tree/change_reader.hpp"
+#include "actors/tree/core/state/largest_subtree.hpp"
 #include "actors/tree/tree_actor.hpp"
 
 namespace troupe::tree {
@@ -86,6 +87,7 @@ void tree_actor::tell_complaints() {
       sdk::log::error("tree_full", {{"session", to_string(one.session)},
                                     {"size_bytes", tree_.committed().size_bytes()},
                                     {"max_bytes", tree_.options().max_bytes},
+                                    {"largest_subtree", largest_subtree(tree_.committed().nodes())},
                                     {"effect", "writes that make the tree grow are refused"},
                                     {"do", "delete znodes, or raise max_bytes if memory allows"},
                                     {"not_told", *left_out}});
@@ -185,6 +187,8 @@ void tree_actor::report_status(std::uint64_t token) {
        {"proposals_in_flight", std::to_string(own_.size())},
        {"snapshot_in_progress", snapshot_ ? "true" : "false"},
        {"last_snapshot_zxid", to_string(last_snapshot_)}}};
+  if (const auto& policy = publisher_.published())
+    report.facts.emplace_back("access_control", to_string(policy->mode()));
   if (const auto level = shown_level(); level != feature_level::none)
     report.facts.emplace_back("feature_level", to_string(level));
   if (const auto status = preparing.level().status();

@@ -1,5 +1,8 @@
 # Prometheus alert rules for Troupe's /metrics. Scrape each ensemble as a job of its own, with
 # "troupe" in the job's name. After a change, run `promtool test rules alerts_test.yaml`.
+#
+# An alert with the label `finding` covers that finding of docs/operate/health.md. Most such rules
+# read its gauge. The others read a metric whose labels name the component, mount or member.
 
 groups:
   - name: troupe
@@ -41,7 +44,7 @@ groups:
           description: The event no_leader in a member's log names the missing members.
 
       - alert: TroupeMemberNotServing
-        expr: troupe_broadcast_serving == 0
+        expr: troupe_health_finding{finding="not_serving"} == 1
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -49,17 +52,42 @@ groups:
           description: Check its links to the other members.
 
       - alert: TroupeVoterMissing
-        expr: >-
-          troupe_broadcast_synced_followers + 1 < troupe_broadcast_voters
-          and troupe_broadcast_leading == 1
+        expr: troupe_health_finding{finding="voter_missing"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "A voter of {{ $labels.job }} does not follow the leader."
           description: Repair it before you restart another member.
 
+      - alert: TroupeWritesStalled
+        expr: max by (job, finding) (troupe_health_finding{finding="writes_stalled"}) == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Writes to {{ $labels.job }} hang."
+          description: Run `troupe doctor`, which names the voters that do not acknowledge.
+
+      # A member that is down or out of the quorum has its own alert.
+      - alert: TroupeLinkDown
+        expr: >-
+          max by (job, finding) (troupe_health_finding{finding="link_down"}) == 1 unless on (job)
+          (up == 0 or troupe_health_finding{finding=~"voter_missing|not_serving"} == 1)
+        for: 5m
+        labels: { severity: warning, finding: link_down }
+        annotations:
+          summary: "Two members of {{ $labels.job }} have no link."
+          description: Run `troupe doctor` against each member, and check the network.
+
+      - alert: TroupeLevelBlocked
+        expr: max by (job, finding) (troupe_health_finding{finding="level_blocked"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "An absent member holds back the feature level of {{ $labels.job }}."
+          description: Run `troupe doctor`. Start that member, or remove it.
+
       - alert: TroupeHistoryConflict
-        expr: troupe_peer_history_conflict == 1
+        expr: troupe_health_finding{finding="history_conflict"} == 1
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} sees a second ensemble, or a member with other data."
@@ -75,21 +103,25 @@ groups:
       - alert: TroupeMemberLagging
         expr: troupe_broadcast_learner_lag_transactions > 1e5
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: member_lagging }
         annotations:
           summary: "Member {{ $labels.server }} of {{ $labels.job }} is falling behind."
           description: Check its disk and its network.
 
       - alert: TroupeNotWritable
-        expr: troupe_broadcast_writable == 0
+        expr: >-
+          troupe_health_finding{finding=~"disk_full|disk_stalled"} == 1 and on (job, instance)
+          troupe_broadcast_writable
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The single server {{ $labels.instance }} refuses writes."
-          description: Free space on its disk, unless it is still starting.
+          summary: "The disk of the single server {{ $labels.instance }} is full or hangs."
+          description: The server accepts no writes until its disk works. GET /health says what to do.
 
       - alert: TroupeMemberNotLogging
-        expr: troupe_broadcast_logging == 0
+        expr: >-
+          troupe_health_finding{finding=~"disk_full|disk_stalled"} == 1 and on (job, instance)
+          troupe_broadcast_logging
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -97,33 +129,58 @@ groups:
           description: The member does not count towards the quorum until its disk works.
 
       - alert: TroupeDiskNearlyFull
-        expr: troupe_storage_free_bytes < 1e9
+        expr: troupe_health_finding{finding="disk_low"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has less than 1 GB of free disk space."
-          description: A snapshot and two log segments must fit.
+          summary: "{{ $labels.instance }} is running out of disk space."
+          description: Free space. Run `troupe doctor` to see how much the next snapshot needs.
 
       - alert: TroupeSlowDisk
-        expr: histogram_quantile(0.99, rate(troupe_storage_sync_seconds_bucket[5m])) > 0.1
+        expr: >-
+          max by (job, instance) (troupe_health_finding{finding="disk_slow"} == 1 or
+          histogram_quantile(0.99, rate(troupe_storage_sync_seconds_bucket[5m])) > 0.1)
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: disk_slow }
         annotations:
           summary: "Syncs of the log on {{ $labels.instance }} take more than 100 ms."
           description: Give the data directory a disk of its own.
 
+      - alert: TroupeMemoryLow
+        expr: troupe_health_finding{finding="memory_low"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 80 % of its memory."
+          description: Give it more memory. Run `troupe top` to find the busiest clients.
+
+      - alert: TroupeClockSkew
+        expr: troupe_health_finding{finding="clock_skew"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is over 5 s off."
+          description: Correct the machine's clock, and check its time synchronisation.
+
+      - alert: TroupeClockStepped
+        expr: max by (job, finding) (troupe_health_finding{finding="clock_stepped"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The time of {{ $labels.job }} has followed a step of the clocks."
+          description: Check that the clocks are right now. Schedules follow the new time.
+
       - alert: TroupeTreeNearlyFull
-        expr: troupe_tree_nearly_full == 1
+        expr: troupe_health_finding{finding="tree_nearly_full"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The tree of {{ $labels.instance }} has reached 80 % of its limit."
-          description: Delete znodes, or raise tree.max_bytes.
+          description: Run `troupe doctor` to find the largest subtree, or raise tree.max_bytes.
 
       - alert: TroupeComponentDown
         expr: troupe_component_ready{type!="gateway.http"} == 0
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: component_down }
         annotations:
           summary: "{{ $labels.component }} on {{ $labels.instance }} is not ready."
           description: GET /health gives the reason.
@@ -140,10 +197,18 @@ groups:
           troupe_component_answer_seconds > 0.5
           or troupe_component_answer_seconds != troupe_component_answer_seconds
         for: 2m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: component_stalled }
         annotations:
           summary: "{{ $labels.component }} on {{ $labels.instance }} answers slowly or not at all."
           description: Check the load and the CPU limit.
+
+      - alert: TroupeComponentWarning
+        expr: troupe_health_finding{finding="component_warning"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A component on {{ $labels.instance }} reports a warning."
+          description: GET /health gives the warning.
 
       - alert: TroupeSlowRequests
         expr: >-
@@ -171,6 +236,20 @@ groups:
           summary: "{{ $labels.instance }} rejects clients: {{ $labels.reason }}."
           description: Raise the limit, or repair the client.
 
+      - alert: TroupeWatchesRefused
+        expr: troupe_health_finding{finding="watches_refused"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses watches."
+          description: Run `troupe doctor`, which names the client.
+
+      - alert: TroupeWaitingRefused
+        expr: troupe_health_finding{finding="waiting_refused"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses waiting HTTP requests."
+          description: Run `troupe doctor`, which names the client.
+
       - alert: TroupeBusyClient
         expr: >-
           troupe_busiest_client_requests_per_second > 10000
@@ -184,13 +263,13 @@ groups:
       - alert: TroupeMountNearlyFull
         expr: troupe_mount_bytes / (troupe_mount_max_bytes > 0) > 0.8
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: mount_nearly_full }
         annotations:
           summary: "{{ $labels.mount }} on {{ $labels.instance }} approaches max_mount_bytes."
           description: Consume or delete its data, or raise the limit.
 
       - alert: TroupeBulkDataNearlyFull
-        expr: troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0) > 0.8
+        expr: troupe_health_finding{finding="bulk_nearly_full"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -198,7 +277,7 @@ groups:
           description: Run `troupe top` to find the largest mount, and consume or delete its data.
 
       - alert: TroupeFileDescriptorsLow
-        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) troupe_build_info
+        expr: troupe_health_finding{finding="files_low"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -208,20 +287,38 @@ groups:
       - alert: TroupeMembersDiffer
         expr: max by (job, kind) (troupe_member_differences) > 0
         for: 30m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: members_differ }
         annotations:
           summary: "The members of {{ $labels.job }} differ: {{ $labels.kind }}."
           description: Run troupe doctor, which names each difference, and finish the rollout.
 
+      - alert: TroupeDeploymentInvalid
+        expr: troupe_health_finding{finding="deployment_invalid"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The deployment file of {{ $labels.instance }} is invalid."
+          description: Correct it and run `troupe reload`. The server could not restart now.
+
+      - alert: TroupeUnsafeSetup
+        expr: >-
+          max by (job, finding)
+          (troupe_health_finding{finding=~"open_port|open_acl|zookeeper_package"}) == 1
+        for: 10m
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.job }} has the finding {{ $labels.finding }}."
+          description: Run `troupe doctor`, which says what to do. Silence this if it is intended.
+
       - alert: TroupeCertificateExpiring
-        expr: troupe_tls_expiry_seconds < 7 * 86400
+        expr: troupe_health_finding{finding="certificate_expiring"} == 1
         labels: { severity: warning }
         annotations:
           summary: "A TLS file of {{ $labels.instance }} expires within a week."
           description: Renew the certificate, the CA or the revocation list.
 
       - alert: TroupeTlsReloadFailing
-        expr: troupe_tls_reload_failing == 1
+        expr: troupe_health_finding{finding="tls_reload_failing"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -236,22 +333,24 @@ groups:
           description: Check the disk of the audit log.
 
       - alert: TroupeLogLinesDropped
-        expr: increase(troupe_log_lines_dropped_total[10m]) > 0
+        expr: troupe_health_finding{finding="log_stalled"} == 1
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has dropped lines of its log."
+          summary: "The log of {{ $labels.instance }} has stalled or dropped lines."
           description: Check the program that reads its standard error.
 
       # Only the leader reports a recipe's state, so these rules combine the members' series.
       - alert: TroupeRecipeQuarantined
         expr: max by (job, component) (troupe_recipe_quarantines) > 0
-        labels: { severity: warning }
+        labels: { severity: warning, finding: quarantine }
         annotations:
           summary: "{{ $labels.component }} of {{ $labels.job }} has a quarantined handler."
           description: Run `troupe recipe list` for the reason, and then `troupe recipe resume`.
 
       - alert: TroupeQueueDeadLetters
-        expr: max by (job, component) (queue_messages{job=~".*troupe.*", state="dead"}) > 0
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{finding="queue_dead_letters"}) ==
+          1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -259,7 +358,9 @@ groups:
           description: Run `troupe queue list`, and then redrive or purge them.
 
       - alert: TroupeTopicGroupBehindRetention
-        expr: max by (job, component) (topic_groups_behind_retention{job=~".*troupe.*"}) > 0
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{finding="topic_groups_behind"}) ==
+          1
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -267,7 +368,9 @@ groups:
           description: Run `troupe topic show`. Add consumers, or raise the topic's retention.
 
       - alert: TroupeTriggerDeadLetters
-        expr: max by (job, component) (trigger_dead_letters{job=~".*troupe.*"}) > 0
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{finding="trigger_dead_letters"})
+          == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -286,22 +389,26 @@ groups:
 
       - alert: TroupeRunsFailed
         expr: >-
-          sum by (job, component)
-          (increase(scheduler_runs_total{job=~".*troupe.*", ended="failed"}[1h])) > 0
+          max by (job, component, finding) (troupe_health_finding{finding="scheduler_runs_failed"})
+          == 1
         labels: { severity: warning }
         annotations:
           summary: "A run in {{ $labels.component }} of {{ $labels.job }} has failed."
           description: Run `troupe tasks runs --state failed`.
 
       - alert: TroupeRunsMissed
-        expr: sum by (job, component) (increase(scheduler_missed_total{job=~".*troupe.*"}[1h])) > 0
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{finding="scheduler_runs_missed"})
+          == 1
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.component }} of {{ $labels.job }} has skipped fire times."
           description: Run `troupe tasks jobs`, and backfill the runs that you need.
 
       - alert: TroupeJobQuarantined
-        expr: max by (job, component) (scheduler_set_aside{job=~".*troupe.*"}) > 0
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{finding="scheduler_quarantined"})
+          == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -309,9 +416,22 @@ groups:
           description: The event scheduler_set_aside gives the reason.
 
       - alert: TroupeGroupMemberExcluded
-        expr: max by (job, component) (group_members_excluded{job=~".*troupe.*"}) > 0
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{finding="group_members_excluded"})
+          == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "A group in {{ $labels.component }} of {{ $labels.job }} excludes a member."
           description: Run `troupe group show`. Correct the member's name, or raise the limit.
+
+      # The findings of other plugins.
+      - alert: TroupeRecipeFinding
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{component!="",
+          finding!~"(queue|topic|trigger|group|scheduler)_.*"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} has the finding {{ $labels.finding }}."
+          description: Run `troupe doctor`, which says what to do.

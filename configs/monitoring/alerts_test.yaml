@@ -9,14 +9,8 @@ tests:
     input_series:
       - series: 'up{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_broadcast_serving{job="troupe", instance="a"}'
-        values: 1x18 0 1
-      - series: 'troupe_broadcast_voters{job="troupe", instance="a"}'
-        values: 3x20
       - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="a"}'
-        values: 2x20
       - series: 'troupe_broadcast_epoch{job="troupe", instance="a"}'
         values: 1x10 2x9
       - series: 'troupe_broadcast_learner_lag_transactions{job="troupe", instance="a", server="2"}'
@@ -25,10 +19,6 @@ tests:
         values: 1x20
       - series: 'troupe_broadcast_logging{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_storage_free_bytes{job="troupe", instance="a"}'
-        values: 5e9x20
-      - series: 'troupe_tree_nearly_full{job="troupe", instance="a"}'
-        values: 0x20
       - series: 'troupe_component_ready{job="troupe", instance="a", type="tree.znode"}'
         values: 1x20
       - series: 'troupe_component_restarts_total{job="troupe", instance="a"}'
@@ -39,16 +29,6 @@ tests:
         values: 0+6x20
       - series: 'troupe_zookeeper_rejected_total{job="troupe", instance="a"}'
         values: 5x20
-      - series: 'troupe_build_info{job="troupe", instance="a"}'
-        values: 1x20
-      - series: 'process_max_fds{job="troupe", instance="a"}'
-        values: 1000x20
-      - series: 'process_open_fds{job="troupe", instance="a"}'
-        values: 100x20
-      - series: 'troupe_tls_expiry_seconds{job="troupe", instance="a"}'
-        values: 5000000x20
-      - series: 'troupe_tls_reload_failing{job="troupe", instance="a"}'
-        values: 0x20
       - series: 'troupe_audit_lines_lost_total{job="troupe", instance="a"}'
         values: 3x20
       - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="0.05"}'
@@ -65,16 +45,14 @@ tests:
         values: 0+60x20
       - series: 'troupe_broadcast_leading{job="troupe", instance="b"}'
         values: 0x20
-      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="b"}'
-        values: 0x20
-      - series: 'troupe_broadcast_voters{job="troupe", instance="b"}'
-        values: 3x20
       - series: 'up{job="other", instance="x"}'
         values: 0x20
-      - series: 'process_max_fds{job="other", instance="x"}'
-        values: 1000x20
-      - series: 'process_open_fds{job="other", instance="x"}'
-        values: 999x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="not_serving"}'
+        values: 0x18 1 0
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_full"}'
+        values: 0x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="clock_skew"}'
+        values: 0x17 1 1 0
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -85,13 +63,7 @@ tests:
     input_series:
       - series: 'up{job="troupe", instance="a"}'
         values: 0x20
-      - series: 'troupe_broadcast_serving{job="troupe", instance="a"}'
-        values: 0x20
-      - series: 'troupe_broadcast_voters{job="troupe", instance="a"}'
-        values: 3x20
       - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
-        values: 1x20
-      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="a"}'
         values: 1x20
       - series: 'troupe_broadcast_epoch{job="troupe", instance="a"}'
         values: 1+1x20
@@ -101,10 +73,6 @@ tests:
         values: 0x20
       - series: 'troupe_broadcast_logging{job="troupe", instance="a"}'
         values: 0x20
-      - series: 'troupe_storage_free_bytes{job="troupe", instance="a"}'
-        values: 5e8x20
-      - series: 'troupe_tree_nearly_full{job="troupe", instance="a"}'
-        values: 1x20
       - series: 'troupe_component_ready{job="troupe", instance="a", type="tree.znode"}'
         values: 0x20
       - series: 'troupe_component_restarts_total{job="troupe", instance="a"}'
@@ -115,21 +83,7 @@ tests:
         values: 0+120x20
       - series: 'troupe_zookeeper_rejected_total{job="troupe", instance="a"}'
         values: 0+1x20
-      - series: 'troupe_build_info{job="troupe", instance="a"}'
-        values: 1x20
-      - series: 'process_max_fds{job="troupe", instance="a"}'
-        values: 1000x20
-      - series: 'process_open_fds{job="troupe", instance="a"}'
-        values: 900x20
-      - series: 'troupe_tls_expiry_seconds{job="troupe", instance="a"}'
-        values: 86400x20
-      - series: 'troupe_tls_reload_failing{job="troupe", instance="a"}'
-        values: 1x20
-      - series: 'troupe_peer_history_conflict{job="troupe", instance="a"}'
-        values: 1x20
       - series: 'troupe_audit_lines_lost_total{job="troupe", instance="a"}'
-        values: 0+1x20
-      - series: 'troupe_log_lines_dropped_total{job="troupe", instance="a"}'
         values: 0+1x20
       - series: 'troupe_storage_sync_seconds_bucket{job="troupe", instance="a", le="0.05"}'
         values: 0+30x20
@@ -143,6 +97,28 @@ tests:
         values: 0+60x20
       - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="+Inf"}'
         values: 0+60x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="not_serving"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="voter_missing"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="history_conflict"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_full"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_slow"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_low"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="tree_nearly_full"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="files_low"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="certificate_expiring"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="tls_reload_failing"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="log_stalled"}'
+        values: 1x20
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -228,18 +204,8 @@ tests:
         values: 90x20
       - series: 'troupe_mount_max_bytes{job="troupe", instance="c"}'
         values: 1000x20
-      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="a"}'
-        values: 90x20
-      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="a"}'
-        values: 100x20
-      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="b"}'
-        values: 90x20
-      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="b"}'
-        values: 0x20
-      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="c"}'
-        values: 90x20
-      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="c"}'
-        values: 1000x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="bulk_nearly_full"}'
+        values: 1x20
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -296,31 +262,35 @@ tests:
         values: 1x17 0 0 0
       - series: 'troupe_recipe_quarantines{job="troupe", instance="b"}'
         values: 0x17 1 1 1
-      - series: 'queue_messages{job="troupe", instance="a", state="dead"}'
-        values: 1x17 0 0 0
-      - series: 'queue_messages{job="troupe", instance="b", state="dead"}'
-        values: 0x17 1 1 1
-      - series: 'topic_groups_behind_retention{job="troupe", instance="a"}'
-        values: 1x17 0 0 0
-      - series: 'topic_groups_behind_retention{job="troupe", instance="b"}'
-        values: 0x17 1 1 1
-      - series: 'trigger_dead_letters{job="troupe", instance="a"}'
-        values: 1x17 0 0 0
-      - series: 'trigger_dead_letters{job="troupe", instance="b"}'
-        values: 0x17 1 1 1
       - series: 'trigger_events_total{job="troupe", instance="a", event="gap"}'
         values: 0x10 1x9
-      - series: 'scheduler_runs_total{job="troupe", instance="a", ended="failed"}'
-        values: 0x10 1x9
-      - series: 'scheduler_missed_total{job="troupe", instance="a"}'
-        values: 0x10 1x9
-      - series: 'scheduler_set_aside{job="troupe", instance="a"}'
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_dead_letters"}'
         values: 1x17 0 0 0
-      - series: 'scheduler_set_aside{job="troupe", instance="b"}'
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="queue_dead_letters"}'
         values: 0x17 1 1 1
-      - series: 'group_members_excluded{job="troupe", instance="a"}'
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="topic_groups_behind"}'
         values: 1x17 0 0 0
-      - series: 'group_members_excluded{job="troupe", instance="b"}'
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="topic_groups_behind"}'
+        values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="trigger_dead_letters"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="trigger_dead_letters"}'
+        values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_runs_failed"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_runs_failed"}'
+        values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_runs_missed"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_runs_missed"}'
+        values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_quarantined"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_quarantined"}'
+        values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="group_members_excluded"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="group_members_excluded"}'
         values: 0x17 1 1 1
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -336,24 +306,95 @@ tests:
           - { labels: '{alertname="TroupeJobQuarantined"}', value: 1 }
           - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
 
-  - name: working recipes, and other programs' series of the same name, raise nothing
+  - name: working recipes raise nothing
     interval: 1m
     input_series:
       - series: 'up{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'queue_messages{job="troupe", instance="a", state="ready"}'
-        values: 500x20
-      - series: 'queue_messages{job="troupe", instance="a", state="dead"}'
-        values: 0x20
-      - series: 'queue_messages{job="other", instance="x", state="dead"}'
-        values: 7x20
       - series: 'trigger_events_total{job="troupe", instance="a", event="failed"}'
         values: 0+1x20
-      - series: 'scheduler_runs_total{job="troupe", instance="a", ended="succeeded"}'
-        values: 0+1x20
-      - series: 'scheduler_runs_total{job="troupe", instance="a", ended="failed"}'
-        values: 3x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_dead_letters"}'
+        values: 0x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="shop_late"}'
+        values: 0x20
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+
+  - name: each finding raises one alert, also if several members have it
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="writes_stalled"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="link_down"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="level_blocked"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="memory_low"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="clock_skew"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="clock_stepped"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_slow"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="component_warning"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="watches_refused"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="waiting_refused"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="deployment_invalid"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="open_port"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_stalled"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="b", finding="writes_stalled"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="b", finding="link_down"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="b", finding="clock_stepped"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="shop_late"}'
+        values: 1x70
+      - series: 'troupe_broadcast_logging{job="troupe", instance="a"}'
+        values: 1x70
+    promql_expr_test:
+      - expr: count by (alertname, finding) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="TroupeWritesStalled", finding="writes_stalled"}', value: 1 }
+          - { labels: '{alertname="TroupeLinkDown", finding="link_down"}', value: 1 }
+          - { labels: '{alertname="TroupeLevelBlocked", finding="level_blocked"}', value: 1 }
+          - { labels: '{alertname="TroupeMemoryLow", finding="memory_low"}', value: 1 }
+          - { labels: '{alertname="TroupeClockSkew", finding="clock_skew"}', value: 1 }
+          - { labels: '{alertname="TroupeClockStepped", finding="clock_stepped"}', value: 1 }
+          - { labels: '{alertname="TroupeSlowDisk", finding="disk_slow"}', value: 1 }
+          - { labels: '{alertname="TroupeComponentWarning", finding="component_warning"}', value: 1 }
+          - { labels: '{alertname="TroupeWatchesRefused", finding="watches_refused"}', value: 1 }
+          - { labels: '{alertname="TroupeWaitingRefused", finding="waiting_refused"}', value: 1 }
+          - { labels: '{alertname="TroupeDeploymentInvalid", finding="deployment_invalid"}', value: 1 }
+          - { labels: '{alertname="TroupeUnsafeSetup", finding="open_port"}', value: 1 }
+          - { labels: '{alertname="TroupeMemberNotLogging", finding="disk_stalled"}', value: 1 }
+          - { labels: '{alertname="TroupeRecipeFinding", finding="shop_late"}', value: 1 }
+
+  - name: a missing voter is not also a missing link
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="link_down"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="b", finding="link_down"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="voter_missing"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (alertname, finding) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeVoterMissing", finding="voter_missing"}', value: 1 }

@@ -89,22 +89,25 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
     return metrics.gauge("group_partitions", "Partitions of all groups, by state.",
                          {{"state", state}});
   };
-  recipe.measure(
-      {metrics.gauge("group_members", "Members in the current views of all groups."),
-       metrics.gauge("group_members_excluded",
-                     "Member znodes that a limit or an invalid name keeps out of views."),
-       partitions("owned"), partitions("revoked"), partitions("unowned")},
-      [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
-        const group_store group{txn, *options, name};
-        values[0] += static_cast<double>(group.members().size());
-        values[1] += static_cast<double>(group.excluded());
-        for (const auto& partition : group.partitions()) {
-          if (partition.owner == no_member)
-            ++values[4];
-          else
-            ++values[partition.is_revoked() ? 3 : 2];
-        }
-      });
+  const auto excluded =
+      metrics.gauge("group_members_excluded",
+                    "Member znodes that a limit or an invalid name keeps out of views.");
+  recipe.report_finding({"group_members_excluded", "members that their groups exclude",
+                         "run `troupe group show`. Correct the member's name, or raise the limit"},
+                        excluded);
+  recipe.measure({metrics.gauge("group_members", "Members in the current views of all groups."),
+                  excluded, partitions("owned"), partitions("revoked"), partitions("unowned")},
+                 [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
+                   const group_store group{txn, *options, name};
+                   values[0] += static_cast<double>(group.members().size());
+                   values[1] += static_cast<double>(group.excluded());
+                   for (const auto& partition : group.partitions()) {
+                     if (partition.owner == no_member)
+                       ++values[4];
+                     else
+                       ++values[partition.is_revoked() ? 3 : 2];
+                   }
+                 });
 }
 
 void define(sdk::recipe& recipe) {

@@ -179,6 +179,9 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   for (const auto* name : {"ready", "in_flight", "delayed", "blocked", "dead"})
     gauges.push_back(recipe.metrics().gauge("queue_messages", "Messages in all queues, by state.",
                                             {{"state", name}}));
+  recipe.report_finding({"queue_dead_letters", "dead letters",
+                         "run `troupe queue list`, and then redrive or purge them"},
+                        gauges.back());
   gauges.push_back(recipe.metrics().gauge(
       "queue_next_age_seconds", "Age of the next ready message; the maximum over all queues."));
   const auto open_queues = recipe.metrics().gauge(

@@ -69,7 +69,7 @@ private:
   void poll(const planned_call& planned);
 
   /// Counts what a decision did, and logs what people should hear of.
-  void tell(const tally& seen) const;
+  void tell(const tally& seen);
   /// Logs what is tried again several times a second: once, as long as the reason stays the same.
   void complain(const char* event, troupe::error_code error, std::string why);
   [[nodiscard]] std::shared_ptr<const settings> common();
@@ -151,6 +151,7 @@ private:
   std::map<std::uint64_t, waiting_poll> polls_;
   troupe::sdk::timer timer_, compacting_, balancing_, preempting_, measuring_, retry_, looking_;
   const numbers numbers_;
+  recent_count failed_runs_, missed_runs_;
   std::unique_ptr<alert_sender> alerts_;  ///< null if nobody wants to be told
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <troupe/base/health.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "alerts.hpp"
@@ -9,8 +10,11 @@
 
 namespace scheduler {
 
-void scheduler_actor::tell(const tally& seen) const {
+void scheduler_actor::tell(const tally& seen) {
   numbers_.count(seen);
+  const auto counted_at = context().ports.clock.now();
+  failed_runs_.add(seen.runs_failed, counted_at);
+  missed_runs_.add(seen.missed, counted_at);
   for (const auto& one : seen.notices) {
     troupe::sdk::log::warning(one.event, {{"mount", mount()},
                                           {"job", one.job},
@@ -36,6 +40,20 @@ void scheduler_actor::add_facts(std::vector<std::pair<std::string, std::string>>
     facts.emplace_back("set_aside", one);
   if (!ready_ && !complaint_.empty()) facts.emplace_back("warning", complaint_);
   facts.emplace_back("reports_waiting", std::to_string(reports_.size()));
+  using troupe::health::add_finding;
+  const auto reported_at = context().ports.clock.now();
+  add_finding(facts,
+              {"scheduler_runs_failed", "recently failed runs",
+               "run `troupe tasks runs --state failed`"},
+              failed_runs_.at(reported_at));
+  add_finding(facts,
+              {"scheduler_runs_missed", "recently skipped fire times",
+               "run `troupe tasks jobs`, and backfill the runs that you need"},
+              missed_runs_.at(reported_at));
+  add_finding(facts,
+              {"scheduler_quarantined", "quarantined jobs, runs or workers",
+               "the event `scheduler_set_aside` in the log gives the reason"},
+              aside_.size());
 }
 
 }  // namespace scheduler

@@ -69,13 +69,16 @@ shared_settings settings_of(sdk::recipe& recipe) {
 
 void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   auto& metrics = recipe.metrics();
+  const auto behind = metrics.gauge(
+      "topic_groups_behind_retention",
+      "Consumer groups whose first uncommitted message was deleted by a retention limit.");
+  recipe.report_finding({"topic_groups_behind", "consumer groups that have missed messages",
+                         "run `troupe topic show`. Add consumers, or raise the topic's retention"},
+                        behind);
   recipe.measure(
       {metrics.gauge("topic_messages", "Messages that all topics keep."),
        metrics.gauge("topic_bytes", "Bytes of data that all topics keep."),
-       metrics.gauge("topic_max_lag", "The highest lag of a consumer group, in messages."),
-       metrics.gauge(
-           "topic_groups_behind_retention",
-           "Consumer groups whose first uncommitted message was deleted by a retention limit.")},
+       metrics.gauge("topic_max_lag", "The highest lag of a consumer group, in messages."), behind},
       [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
         topic_store topic{txn, *options, name};
         values[0] += static_cast<double>(topic.next() - topic.first());

@@ -156,17 +156,22 @@ void define(sdk::recipe& recipe) {
     return "this znode holds the ACL of a rule; use `troupe trigger delete`";
   });
   auto& metrics = recipe.metrics();
-  recipe.measure(
-      {metrics.gauge("trigger_pending_events", "Events that wait for their action."),
-       metrics.gauge("trigger_dead_letters", "Events whose action has failed max_attempts times."),
-       metrics.gauge("trigger_paused_rules", "Rules that are paused.")},
-      [](sdk::txn& txn, const std::string& name, std::span<double> values) {
-        const auto measured = find_rule(txn, name);
-        if (!measured) return;
-        values[0] += static_cast<double>(txn.child_count(pending_events(txn, *measured)));
-        values[1] += static_cast<double>(txn.child_count(dead_letters(txn, *measured)));
-        values[2] += measured->paused.empty() ? 0 : 1;
-      });
+  const auto dead =
+      metrics.gauge("trigger_dead_letters", "Events whose action has failed max_attempts times.");
+  recipe.report_finding(
+      {"trigger_dead_letters", "undelivered events",
+       "run `troupe trigger dead-letters`, repair the receiver, and redrive them"},
+      dead);
+  recipe.measure({metrics.gauge("trigger_pending_events", "Events that wait for their action."),
+                  dead, metrics.gauge("trigger_paused_rules", "Rules that are paused.")},
+                 [](sdk::txn& txn, const std::string& name, std::span<double> values) {
+                   const auto measured = find_rule(txn, name);
+                   if (!measured) return;
+                   values[0] +=
+                       static_cast<double>(txn.child_count(pending_events(txn, *measured)));
+                   values[1] += static_cast<double>(txn.child_count(dead_letters(txn, *measured)));
+                   values[2] += measured->paused.empty() ? 0 : 1;
+                 });
 }
 
 }  // namespace

@@ -24,6 +24,7 @@
 #include <troupe/embed/deployment.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/sockets.hpp>
 
 #include "runtime/base/exit_deadline.hpp"
 #include "runtime/cli/block_cache.hpp"
@@ -243,6 +244,9 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
     for (auto& value : observe::log_output_status())
       status.push_back(std::move(value));
     status.insert(status.end(), risks.begin(), risks.end());
+    const auto max_files = sdk::file_limit();
+    for (auto& fact : observe::file_status(max_files - sdk::reserved_files(max_files)))
+      status.push_back(std::move(fact));
     return status;
   };
   system_config config;

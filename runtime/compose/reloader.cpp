@@ -154,6 +154,10 @@ void reloader::begin_next() {
 void reloader::compare(load_result edited) {
   auto& reload = *current_;
   reload.report.diagnostics = with_reload_summary(edited.errors);
+  if (own_file_ && !reload.wanted.dry_run) {
+    const auto errors = edited.value ? "" : without_excerpts(edited.errors);
+    file_errors_ = errors.substr(0, errors.find('\n'));
+  }
   if (!edited.value) {
     reload.report.outcome = reload_report::status::invalid;
     return finish();

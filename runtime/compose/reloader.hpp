@@ -63,6 +63,9 @@ public:
   void started(const std::string& component);
   void failed(const std::string& component, const std::string& reason);
 
+  /// Empty unless the last reload found the deployment's own file invalid.
+  [[nodiscard]] const std::string& file_errors() const noexcept { return file_errors_; }
+
 private:
   enum class stage : std::uint8_t { reading, stopping, starting, settling };
   struct running_reload {
@@ -89,6 +92,7 @@ private:
   std::optional<std::uint32_t> lane_;  ///< Made for the first reload.
   std::deque<reload_request> waiting_;
   std::shared_ptr<running_reload> current_;  ///< Callbacks hold it weakly.
+  std::string file_errors_;
   bool open_ = false;
   bool closed_ = false;
 };

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "runtime/compose/describe.hpp"
+#include "runtime/compose/health/own_verdict.hpp"
 #include "runtime/compose/port_status.hpp"
 #include "runtime/compose/supervisor.hpp"
 #include "runtime/compose/versions.hpp"
@@ -140,7 +141,11 @@ void supervisor::answer(std::uint64_t token) {
 void supervisor::give_overview(const role::overview::request& request) {
   collect([this, request](const std::vector<component_status>& statuses) {
     auto report = overview(request.token, statuses);
-    if (request.metrics) report.metrics = metrics_text();
+    report.verdict = own_verdict(report);
+    if (request.metrics) {
+      publish_findings(report, metrics_);
+      report.metrics = metrics_text();
+    }
     request.to.send(std::move(report));
   });
 }
@@ -187,6 +192,9 @@ role::overview::report supervisor::overview(std::uint64_t token,
   }
   add_port_status(all, plan_, metrics_);
   if (owner_.process_status) all.status = owner_.process_status();
+  reports_.add_status(all.status);
+  if (const auto& errors = reloader_.file_errors(); !errors.empty())
+    all.status.emplace_back("deployment_errors", errors);
   return all;
 }
 

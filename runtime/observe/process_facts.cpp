@@ -84,6 +84,16 @@ std::vector<sample> process_facts() {
   return all;
 }
 
+std::vector<std::pair<std::string, std::string>> file_status(std::uint64_t usable) {
+  std::ifstream file{"/proc/self/status"};
+  std::string word;
+  while (file >> word && word != "FDSize:") {
+  }
+  if (std::uint64_t table_size = 0; !(file >> table_size) || table_size < usable / 2) return {};
+  return {{"open_files", std::to_string(static_cast<std::uint64_t>(open_files()))},
+          {"usable_files", std::to_string(usable)}};
+}
+
 std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std::uint64_t> limit) {
   std::vector<std::pair<std::string, std::string>> status;
   std::ifstream pages{"/proc/self/statm"};

@@ -14,6 +14,10 @@ namespace troupe::observe {
 /// name them. What the system does not tell is left out.
 std::vector<sample> process_facts();
 
+/// Returns the status values `open_files` and `usable_files`. Counting takes long, so it returns
+/// nothing while the table of descriptors shows that less than half of `usable` can be open.
+std::vector<std::pair<std::string, std::string>> file_status(std::uint64_t usable);
+
 /// Returns the status values `memory_resident_bytes` and `memory_limit_bytes`, as far as they are
 /// known. It reads one small file in /proc.
 std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std::uint64_t> limit);

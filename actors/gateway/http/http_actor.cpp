@@ -80,7 +80,6 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
   // These keep a foreign page from loading a znode as a script or an image.
   api_headers_.add("X-Content-Type-Options", "nosniff");
   api_headers_.add("Cross-Origin-Resource-Policy", "same-origin");
-  health_.has_broadcast = static_cast<bool>(broadcast_);
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
   held_bytes_ = metrics_->gauge("troupe_http_held_bytes",
                                 "Bytes of request bodies and unsent output that count towards "
@@ -98,7 +97,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
 }
 
 caf::behavior http_actor::make_behavior() {
-  return handlers<role::component::actor, role::broadcast::listener, role::overview::asker,
+  return handlers<role::component::actor, role::overview::asker,
                   role::admin::asker, role::recipe::caller, role::api::client,
                   role::broadcast::asker, role::access::follower>(
       [this](role::access::changed& m) { take_policy(m); },
@@ -116,7 +115,6 @@ caf::behavior http_actor::make_behavior() {
         page_made(m.token, page{200, std::move(m.media_type), std::move(m.body)});
       },
       [this](const role::recipe::answered& m) { page_made(m.call, recipe_page(m)); },
-      [this](const role::broadcast::serving_changed& m) { health_.serving = m; },
       [this](const role::broadcast::inspection& m) {
         if (!gateways::quorum_probe::found_no_quorum(m)) return;
         clients_.clear();
@@ -186,9 +184,6 @@ void http_actor::start() {
     role::reload::actor{overview_.pointer()}.send(
         role::reload::subscribe{number_, self<role::reload::listener>()});
   }
-  if (broadcast_) {
-    broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
-  }
   policy_source_ = role::access::source_of(recipes_ ? recipes_.pointer() : admin_.pointer());
   if (!policy_source_) return listen();
   awaits_policy_ = true;
@@ -240,7 +235,6 @@ void http_actor::take_options(const sdk::option_values& options) {
 
 void http_actor::stop() {
   if (std::exchange(stopping_, true)) return;
-  health_.stopping = true;
   listener_.stop();
   std::erase_if(clients_, [](const auto& one) { return !one.second->busy(); });
   if (api_) api_->host.end_watches();

@@ -131,7 +131,6 @@ private:
   const std::shared_ptr<sdk::auditor> audit_;  ///< Null without an audit log.
   access_control access_;
   sdk::client_usage usage_;
-  health_facts health_;
   bool stopping_ = false;
   bool answer_is_last_ = false;
   std::uint64_t next_number_ = 1;

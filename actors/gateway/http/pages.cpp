@@ -22,23 +22,6 @@ document object_of(const role::overview::values& from) {
   return made;
 }
 
-std::string_view mode_name(role::broadcast::server_mode mode) {
-  using role::broadcast::server_mode;
-  switch (mode) {
-  case server_mode::standalone:
-    return "standalone";
-  case server_mode::leader:
-    return "leader";
-  case server_mode::follower:
-    return "follower";
-  case server_mode::observer:
-    return "observer";
-  case server_mode::starting:
-    break;
-  }
-  return "starting";
-}
-
 /// A fact of the first component with this role; empty if there is none.
 std::string fact_of(const role::overview::report& all, std::string_view role,
                     std::string_view name) {
@@ -72,45 +55,15 @@ document component_document(const role::overview::component& one) {
   return shown;
 }
 
-/// Names each component that has failed and is not ready again, with the reason, and adds the
-/// components' alarms; empty if there are none.
-std::string failures_in(const role::overview::report& all) {
-  std::string text;
-  for (const auto& one : all.components) {
-    for (const auto& [key, reason] : one.facts) {
-      if (key == "alarm" || key == "tls_expired") text += (text.empty() ? "" : "; ") + reason;
-      if (one.ready || key != "last_failure") continue;
-      if (!text.empty()) text += "; ";
-      text += "component '" + one.name + "' (" + one.type + ") is down: " + reason +
-              " (see the event component_failed in the log)";
-    }
-  }
-  return text;
-}
-
-/// State and reason in one word and one sentence; the state is "serving" if all is well.
-std::pair<std::string, std::string> judge(const role::overview::report& all,
-                                          const health_facts& facts) {
-  if (facts.stopping || all.stopping) return {"stopping", "the server is stopping"};
-  for (const auto& one : all.components) {
-    if (!one.needed || one.ready) continue;
-    return {one.restarts > 0 ? "degraded" : "starting",
-            "component '" + one.name + "' (" + one.type + ") is not ready; wait, or check the log"};
-  }
-  for (const auto& one : all.components) {
-    if (!one.needed || one.answered) continue;
-    return {"unresponsive", "component '" + one.name + "' (" + one.type +
-                                ") does not answer; it is stuck or overloaded, so check the log"};
-  }
-  if (facts.has_broadcast && !facts.serving.serving) {
-    return {"starting", "the server is recovering its data or has no leader; check the log"};
-  }
-  if (facts.has_broadcast && !facts.serving.writable) {
-    return {"read_only", "no space for the transaction log in " + all.data_dir +
-                             ": reads are served, but writes are refused until you free space; "
-                             "the event no_space in the server's log has the details"};
-  }
-  return {"serving", ""};
+/// The page is open to all clients, so it leaves out the finding's detail.
+document finding_document(const health::finding& found) {
+  const auto subject =
+      found.member.value == 0 ? "" : "member " + std::to_string(found.member.value) + " ";
+  return {{"name", found.name},
+          {"severity", health::name_of(found.level)},
+          {"check", found.check},
+          {"message", subject + found.message},
+          {"advice", found.advice}};
 }
 
 }  // namespace
@@ -159,7 +112,7 @@ page index_page(const role::overview::report& all) {
   document shown = {
       {"/metrics", "metrics in Prometheus's text format"},
       {"/metrics/zookeeper", "the metrics of mntr, with ZooKeeper's names"},
-      {"/health", "200 if the server is ready and has no failure or alarm, else 503"},
+      {"/health", "the findings; 200 if reads and writes work here, else 503"},
       {"/health/live", "200 as long as the process answers"},
       {"/health/ready", "200 if the server is ready for clients, else 503 with the reason"},
       {"/status", "the deployment, its components and versions"},
@@ -237,27 +190,28 @@ page status_page(const role::overview::report& all) {
   return json_page(200, shown);
 }
 
-page health_page(const role::overview::report& all, const health_facts& facts, health_probe probe) {
-  auto [state, reason] = judge(all, facts);
-  const bool serves = state == "serving";
-  if (const auto failures = failures_in(all); !failures.empty()) {
-    reason = serves ? failures : reason + "; " + failures;
-    if (serves) state = "degraded";
-  }
-  const bool well = state == "serving";
+page health_page(const role::overview::report& all, health_probe probe) {
+  const auto& verdict = all.verdict;
+  const bool well = verdict.status == "serving";
   document shown;
-  shown["status"] = state;
-  shown["reason"] = well ? document{} : document(reason);
+  shown["status"] = verdict.status;
+  shown["reason"] = well ? document{} : document(verdict.reason);
   for (const auto& one : all.components) {
     for (const auto& [fact, text] : one.facts)
       if (fact == "warning") shown["warnings"].push_back(text);
   }
-  if (facts.has_broadcast) shown["mode"] = mode_name(facts.serving.mode);
+  for (const auto& one : all.components) {
+    if (one.role != role::broadcast::name) continue;
+    shown["mode"] = one.answered ? fact_of(all, one.role, "mode") : "starting";
+  }
+  shown["findings"] = document::array();
+  for (const auto& found : verdict.findings)
+    shown["findings"].push_back(finding_document(found));
   auto components = document::object();
   for (const auto& one : all.components)
     components[one.name] = state_of(one);
   shown["components"] = std::move(components);
-  return json_page((probe == health_probe::readiness ? serves : well) ? 200 : 503, shown);
+  return json_page((probe == health_probe::readiness ? verdict.ready : well) ? 200 : 503, shown);
 }
 
 page live_page() { return json_page(200, {{"status", "alive"}}); }

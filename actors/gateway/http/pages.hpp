@@ -36,19 +36,11 @@ page recipe_page(const role::recipe::answered& answer);
 /// Composition, components and versions.
 page status_page(const role::overview::report& all);
 
-/// What decides about health besides the components.
-struct health_facts {
-  bool has_broadcast = false;  ///< without one, only the components count
-  role::broadcast::serving_changed serving;
-  bool stopping = false;
-};
 /// A failed component that the server does not need, such as a recipe, fails only `everything`: it
 /// must not make a load balancer take the tree away from its clients.
 enum class health_probe { everything, readiness };
-/// 200 if reads and writes are served and every needed component works and answers, else 503 with
-/// the reason.
-page health_page(const role::overview::report& all, const health_facts& facts,
-                 health_probe probe = health_probe::everything);
+/// Shows the overview's verdict, with status 200 or 503.
+page health_page(const role::overview::report& all, health_probe probe = health_probe::everything);
 /// 200: whoever can send this lives.
 page live_page();
 

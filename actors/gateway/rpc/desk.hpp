@@ -28,6 +28,7 @@
 #include "actors/gateway/rpc/core/listing_scan.hpp"
 #include "actors/gateway/rpc/streams.hpp"
 #include "actors/gateway/sessions/admin_policy.hpp"
+#include "actors/gateway/sessions/client_ahead_log.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 
 namespace troupe::rpc {
@@ -285,6 +286,7 @@ private:
   const std::function<void()> work_;
   gateways::session_core core_;
   monotonic_time now_;
+  gateways::client_ahead_log clients_ahead_;
 
   // Ordered where it is walked through, so that equal input gives equal effects.
   absl::btree_map<std::uint64_t, std::unique_ptr<member>> members_;

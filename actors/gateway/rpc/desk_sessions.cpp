@@ -9,6 +9,7 @@ namespace troupe::rpc {
 
 void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   if (wish.seen > core_.applied()) {
+    clients_ahead_.refused(wish.client_name, wish.seen, core_.applied(), now_);
     problem behind;
     behind.what = problem::kind::behind;
     behind.limit = core_.applied().value;

@@ -235,10 +235,16 @@ void switchboard::connect(connection& from, connect_request request) {
   arrivals_.push_back({from.number(), std::move(request)});
 }
 
+bool switchboard::refuse_if_ahead(connection& from, const connect_request& request, zxid applied) {
+  if (request.last_zxid_seen <= static_cast<std::int64_t>(applied.value)) return false;
+  clients_ahead_.refused(from.peer(), zxid{static_cast<std::uint64_t>(request.last_zxid_seen)},
+                         applied, now_);
+  from.close("the client has seen a later state than this server has");
+  return true;
+}
+
 void switchboard::admit(connection& from, const connect_request& request) {
-  if (request.last_zxid_seen > static_cast<std::int64_t>(core_.applied().value)) {
-    return from.close("the client has seen a later state than this server has");
-  }
+  if (refuse_if_ahead(from, request, core_.applied())) return;
   const milliseconds timeout{request.timeout_ms};
   if (!request.session) {
     core_.open(from, timeout);
@@ -262,8 +268,7 @@ void switchboard::resume_if_logged_in(connection& from) {
 void switchboard::admit_read_only(connection& from, const connect_request& request) {
   if (!request.read_only)
     return from.close("this server is read-only, and the client does not accept read-only mode");
-  if (request.last_zxid_seen > static_cast<std::int64_t>(read_only_.tree_zxid().value))
-    return from.close("the client has seen a later state than this server has");
+  if (refuse_if_ahead(from, request, read_only_.tree_zxid())) return;
   from.make_read_only();
   if (request.session && !read_only_mode::is_local(request.session)) {
     read_only_resumes_.emplace(from.number(), request);

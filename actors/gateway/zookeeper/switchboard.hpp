@@ -21,6 +21,7 @@
 #include <troupe/roles/tree.hpp>
 
 #include "actors/gateway/sessions/admin_use_log.hpp"
+#include "actors/gateway/sessions/client_ahead_log.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 #include "actors/gateway/zookeeper/core/read_only_mode.hpp"
@@ -189,6 +190,8 @@ private:
   void admit(connection& from, const connect_request& request);
   void resume_if_logged_in(connection& from);
   void admit_arrivals();
+  /// Closes the connection of a client that has seen a newer zxid, and returns whether it did.
+  bool refuse_if_ahead(connection& from, const connect_request& request, zxid applied);
   void admit_read_only(connection& from, const connect_request& request);
   void resume_read_only(connection& from, const read_result& listed);
   void close_read_only(std::string_view reason);
@@ -242,6 +245,7 @@ private:
   std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
   gateway_counters counters_;
   gateways::admin_use_log admin_uses_;
+  gateways::client_ahead_log clients_ahead_;
   std::uint64_t trace_mask_ = 306;  ///< ZooKeeper's default; it can be read and set, no more
 
   gateway_turn turn_;  ///< Without the core's part.

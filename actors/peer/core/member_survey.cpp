@@ -30,6 +30,7 @@ void member_survey::record(const sighting& seen) {
 
 void member_survey::unlink(server_id server, bool keep_history) {
   if (!is_linked(server)) return;
+  members_.at(server).link_lost = true;
   auto& known = members_.at(server).member;
   known.contact = contact::answered;
   if (!keep_history) known.history.reset();
@@ -59,6 +60,22 @@ std::vector<evidence::member> member_survey::findings() const {
     all.push_back(known.member);
   for (const auto& [server, visitor] : visitors_)
     all.push_back(visitor.seen.member);
+  return all;
+}
+
+std::map<server_id, std::string> member_survey::waiting() const {
+  std::map<server_id, std::string> all;
+  for (const auto& [server, known] : members_) {
+    if (known.member.contact == contact::linked) continue;
+    const auto visitor = visitors_.find(server);
+    const auto& seen = visitor != visitors_.end() ? visitor->second.seen : known;
+    if (seen.member.contact == contact::loading) {
+      all[server] = "is still reading its data";
+    } else if (seen.member.contact == contact::answered && !seen.link_lost && seen.member.history) {
+      all[server] = seen.member.history->empty ? "has an empty data directory and waits for data"
+                                               : "has not passed the check of the histories";
+    }
+  }
   return all;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 #include <troupe/base/history_verdict.hpp>
@@ -18,6 +19,7 @@ public:
   struct sighting {
     evidence::member member;
     std::uint64_t instance = 0;  ///< Of the other process; 0 if unknown.
+    bool link_lost = false;      ///< The process may have ended with its link.
   };
 
   /// Keeps what is known about the servers that remain members.
@@ -36,6 +38,8 @@ public:
   [[nodiscard]] bool is_linked(server_id server) const;
   /// The members in the order of their ids, and then the visitors.
   [[nodiscard]] std::vector<evidence::member> findings() const;
+  /// The members that answer probes but make no link, each with the reason as a predicate.
+  [[nodiscard]] std::map<server_id, std::string> waiting() const;
 
 private:
   struct visit {

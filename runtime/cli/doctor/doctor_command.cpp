@@ -34,11 +34,13 @@ std::string diagnosis_json(const diagnosis& result) {
     auto members = json::array();
     for (const auto member : problem.members)
       members.push_back(member.value);
-    findings.push_back({{"severity", name_of(problem.level)},
-                        {"check", name_of(problem.source)},
-                        {"members", members},
-                        {"message", problem.message},
-                        {"advice", problem.advice}});
+    findings.push_back(
+        {{"severity", name_of(problem.level)},
+         {"check", name_of(problem.source)},
+         {"name", problem.name.empty() ? name_of(problem.source) : std::string_view{problem.name}},
+         {"members", members},
+         {"message", problem.message},
+         {"advice", problem.advice}});
   }
   json document{
       {"status", name_of(result.level)}, {"summary", result.summary}, {"findings", findings}};

@@ -97,10 +97,17 @@ void list_members(workplace& at, const member_arguments& /*arguments*/) {
   std::map<std::string, std::string> facts;
   for (const auto& [name, value] : at.with.server_facts())
     facts[name] = value;
-  if (facts["mode"] == "standalone")
+  if (facts["mode"] == "standalone") {
     at.show.lines("members", columns, {{facts["server"], "standalone", "synced", "0", "", ""}});
-  else
-    at.show.lines("members", columns, member_rows(at));
+    return;
+  }
+  const auto rows = member_rows(at);
+  at.show.lines("members", columns, rows);
+  for (const auto& row : rows) {
+    if (row.at(state_column) != "unreachable") continue;
+    at.err << "troupe: server " << row.at(id_column) << " has not joined the leader; `troupe "
+           << "doctor` says whether it is down or waits for data\n";
+  }
 }
 
 void add_member(workplace& at, const member_arguments& arguments) {

@@ -133,6 +133,15 @@ void member_board::on(const role::members::request& message) {
   refresh();
 }
 
+void member_board::add_status(role::overview::values& status) const {
+  for (const auto& [member, state] : exchanges_) {
+    if (member != self_ && state.link == 0)
+      status.emplace_back("member_unlinked:" + std::to_string(member.value), "true");
+  }
+  if (!differences_.empty())
+    status.emplace_back("member_differences", std::to_string(differences_.size()));
+}
+
 void member_board::close() {
   carrier_.reset();
   askers_.clear();

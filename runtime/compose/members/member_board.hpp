@@ -32,6 +32,8 @@ public:
   void on(const role::members::links& message);
   void on(role::members::received& message);
   void on(const role::members::request& message);
+  /// Adds the missing links and the number of differences to the status of the process.
+  void add_status(role::overview::values& status) const;
   /// Releases the handles and timers, which would keep a cycle of actors alive.
   void close();
 

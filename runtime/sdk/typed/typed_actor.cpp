@@ -357,6 +357,9 @@ void typed_actor::on_change(const recipe_change& change) {
 
 void typed_actor::add_facts(std::vector<std::pair<std::string, std::string>>& facts) {
   if (handlers_->status) handlers_->status(facts);
+  for (const auto& [kind, count] : handlers_->findings)
+    health::add_finding(facts, kind,
+                        count.value() >= 1 ? static_cast<std::uint64_t>(count.value()) : 0);
 }
 
 void typed_actor::on_quarantine_change() {

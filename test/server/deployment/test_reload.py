@@ -272,6 +272,12 @@ class OneServer(Commands):
         self.assertNotIn("counters", self.troupe("call").stdout)
         self.assertRegex(self.server.log(), "error reload_failed .*max_conections")
         self.assertNotIn("hidden", self.server.log())
+        self.assertRegex(self.troupe("doctor", "--ignore", "open_port", code=1).stdout,
+                         r"warning \[deployment\] .*max_conections")
+        self.assertNotIn("max_conections", self.http.get("/health")[2])
+        self.file.write_text(DEPLOYMENT)
+        self.reload()
+        self.assertNotIn("deployment_invalid", self.http.get("/health")[2])
         self.file.write_text(DEPLOYMENT + COUNTERS)
         self.assertIn('needs the plugin "sync"', self.troupe("reload", code=2).stderr)
         libraries = pathlib.Path(f"/proc/{self.server.pid}/maps").read_text()

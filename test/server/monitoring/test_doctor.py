@@ -8,7 +8,7 @@ import socket
 import tempfile
 import unittest
 
-from support import servers
+from support import servers, wire
 from support.api import Api
 from support.case import main
 from support.commands import DEADLINE_S
@@ -44,6 +44,12 @@ class SingleServer(DoctorCase):
                          f"^CRITICAL: no session at {self.native}: Connection refused\n")
         self.troupe("recipe", "list", code=4)
 
+    def test_the_log_names_a_client_that_has_seen_a_newer_zxid(self):
+        server = self.serve()
+        with self.assertRaises(wire.Closed):
+            wire.Wire.open(server.address, last_zxid=1 << 50)
+        servers.wait_until(lambda: "warning client_ahead" in server.log(), "the log line")
+
     def test_each_source_of_facts_reaches_the_findings(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         if shutil.disk_usage(folder).free >= 1 << 40:
@@ -62,7 +68,7 @@ class SingleServer(DoctorCase):
                              "warning budget 1", "warning open_port 1"])
         self.assertIn("Address already in use", texts["component"])
         self.assertIn("component clients expires in 2 days", texts["certificate"])
-        self.assertIn("of 100.0KiB", texts["budget"])
+        self.assertRegex(texts["budget"], r"of 100\.0KiB.*the largest subtree is /large\.")
         self.assertRegex(texts["open_port"], r"0\.0\.0\.0:\d+ \(native\)")
         lines = self.troupe("doctor", "--ignore", "disk", "--ignore", "component",
                             code=1).stdout.splitlines()

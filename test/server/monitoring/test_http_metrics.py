@@ -21,6 +21,7 @@ class Metrics(HttpCase):
         for name, (_, _, samples) in self.http.metrics().items():
             if name.startswith("process_") or name in ("troupe_build_info", "troupe_uptime_seconds",
                                                        "troupe_member_differences",
+                                                       "troupe_health_finding",
                                                        "troupe_log_lines_dropped_total"):
                 continue
             for _, labels in samples:

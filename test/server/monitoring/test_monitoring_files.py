@@ -35,6 +35,14 @@ def metric_names(query):
     return set(re.findall(r"\b[a-z_]\w*\b(?!\()", bare)) - {"and", "or", "unless", "up"}
 
 
+def covered_findings(rule):
+    """The values that the label `finding` of this rule's alerts can have."""
+    if "finding" in rule["labels"]:
+        return {rule["labels"]["finding"]}
+    return {name for label, operator, value in MATCHER.findall(rule["expr"])
+            if label == "finding" and operator != "!=" for name in value.split("|")}
+
+
 def scrape(http):
     """The label sets of each series name."""
     found = {}
@@ -84,8 +92,24 @@ class RealMetrics(unittest.TestCase):
             servers.wait_until(lambda: Http(port).answers("/health"), "a healthy server")
             return {**scrape(Http(port)), **scrape(ensemble.http(leader))}
 
-    def test_every_metric_and_label_exists(self):
+    def test_the_rules_and_the_dashboard_fit_the_metrics(self):
         exported = self.exported_series()
+        self.check_that_every_metric_and_label_exists(exported)
+        self.check_that_every_finding_has_one_rule(exported)
+
+    def check_that_every_finding_has_one_rule(self, exported):
+        findings = {labels["finding"] for labels in exported["troupe_health_finding"]}
+        self.assertLessEqual({"disk_full", "queue_dead_letters", "scheduler_runs_failed"}, findings)
+        manual = (servers.ROOT / "docs/operate/health.md").read_text()
+        for finding in findings:
+            with self.subTest(finding):
+                rules = [rule for rule in GROUP["rules"] if finding in covered_findings(rule)]
+                # A single server and a member each have their own rule for the disk.
+                self.assertEqual(len(rules), 2 if finding in ("disk_full", "disk_stalled") else 1)
+                self.assertTrue(all(rule["annotations"]["description"] for rule in rules))
+                self.assertIn(f"`{finding}`", manual)
+
+    def check_that_every_metric_and_label_exists(self, exported):
         uses = [(query, "") for query in VARIABLE_QUERIES]
         uses += [(rule["expr"], rule["annotations"]["summary"]) for rule in GROUP["rules"]]
         uses += zip(PANEL_QUERIES, (target.get("legendFormat", "") for panel in DASHBOARD["panels"]
@@ -102,7 +126,7 @@ class RealMetrics(unittest.TestCase):
                 for label, _, value in MATCHER.findall(query):
                     if label not in TARGET_LABELS:
                         self.assertLessEqual(set(value.split("|")),
-                                             {labels.get(label) for labels in series})
+                                             {labels.get(label, "") for labels in series})
 
 
 if __name__ == "__main__":

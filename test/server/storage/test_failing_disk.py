@@ -186,6 +186,8 @@ class FailingDisk(ServerCase):
         self.assertEqual(ensemble.ended(), [])
         other = ensemble.native_ports[first % 3 + 1]
         wait_until(lambda: f"critical disk {first}" in diagnose(other), "the doctor's finding")
+        self.assertEqual(ensemble.http(first).get("/health/ready")[0], 503)
+        self.assertEqual(ensemble.http(first).get("/health/live")[0], 200)
 
         full.unlink()
         ensemble.wait()
@@ -195,6 +197,23 @@ class FailingDisk(ServerCase):
         self.assertNotIn("history_damaged", ensemble.log_path(first).read_text())
         self.address = ensemble.address(first)
         self.assertEqual(self.there(), writer.acknowledged)
+
+    def test_no_member_is_healthy_while_two_full_disks_hold_a_write(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        for number in ensemble.ports:
+            ensemble.environment[number] = {
+                "LD_PRELOAD": self.preloaded, "ASAN_OPTIONS": asan, "COPY_ON_WRITE": "1",
+                "FULL_WHILE": f"{ensemble.folder}/full-{number}"}
+        leader = ensemble.start_all()
+        writer = Writer(ensemble.address(leader))
+        self.addCleanup(writer.wire.drop)
+        for number in set(ensemble.ports) - {leader}:
+            pathlib.Path(ensemble.folder, f"full-{number}").touch()
+        writer.send()
+        wait_until(lambda: all(ensemble.http(number).get("/health")[0] == 503
+                               for number in ensemble.ports), "503 on all members", poll_s=0.2)
 
     def _full_disk(self, **faults):
         full = pathlib.Path(self._directory) / "full"

@@ -168,6 +168,18 @@ TEST_CASE("doctor judges the quorum", "[doctor]") {
          p.session_gap = gap{};
        },
        "critical quorum; critical disk 2 3", "not a quorum"},
+      {"most disks hang", 3,
+       [](patient& p) {
+         p.set(2, "storage", "sync_pending_ms", "6000");
+         p.set(3, "storage", "sync_pending_ms", "7000");
+       },
+       "critical quorum; critical disk 2 3", "not a quorum"},
+      {"a member waits for data", 5,
+       [](patient& p) {
+         p.stop(3);
+         p.set(1, "peer", "member_waiting:3", "waits for data");
+       },
+       "warning member 3", "runs, but waits for data"},
       {"a member synchronises", 5, [](patient& p) { p.set(2, "broadcast", "serving", "false"); },
        "warning member 2"},
       {"the largest tolerated lag", 3,
@@ -188,6 +200,14 @@ TEST_CASE("doctor judges each member's report", "[doctor]") {
        "critical disk 2"},
       {"a full single server", 1, [](patient& p) { p.asked = {{1}, "standalone", false}; },
        "critical disk 1"},
+      {"a full single server that also reports it", 1,
+       [](patient& p) {
+         p.asked = {{1}, "standalone", false};
+         p.set(1, "broadcast", "space_available", "false");
+       },
+       "critical disk 1"},
+      {"a wrong clock", 3, [](patient& p) { p.set(2, "tree", "clock_skew_ms", "31536000000"); },
+       "warning clock 2", "365 days ahead"},
       {"much memory", 3,
        [](patient& p) { put_value(p.members[2].report->status, "memory_resident_bytes", "800"); },
        "warning memory 3", "800B of 1000B"},
@@ -298,6 +318,21 @@ TEST_CASE("doctor shows the feature level, and names a member that blocks it", "
   CHECK_THAT(outline(diagnose(state)), !Contains("level"));
   state.set(1, "tree", "level_awaits", "5");
   CHECK_THAT(outline(diagnose(state)), Contains("warning level 5"));
+}
+
+TEST_CASE("doctor shows an application's trouble, and stays ok", "[doctor]") {
+  patient state;
+  health::add_finding(state.part(1, "recipe").status, {"lock_stuck", "stuck locks", "look"}, 2);
+  const auto result = diagnose(state);
+  CHECK(outline(result) == "info recipe 1");
+  CHECK(result.level == severity::ok);
+  CHECK(result.findings.at(0).name == "lock_stuck");
+}
+
+TEST_CASE("doctor does not blame TLS if the server closes the connection", "[doctor]") {
+  ensemble_state state;
+  state.session_gap = {gap::cause::failed, "no session at db-1:2190: Peer disconnected"};
+  CHECK_THAT(diagnose(state).findings.at(0).advice, Contains("open files") && !Contains("TLS"));
 }
 
 TEST_CASE("doctor advises no restart while a voter is missing", "[doctor]") {

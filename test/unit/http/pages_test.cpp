@@ -23,58 +23,30 @@ struct server {
     all.data_dir = "/data";
     all.components = {component("tree"), component("http")};
     all.components[1].needed = false;
-    facts.has_broadcast = true;
-    facts.serving.serving = facts.serving.writable = true;
-    facts.serving.mode = role::broadcast::server_mode::standalone;
-  }
-  /// Status code and state of its health.
-  [[nodiscard]] std::pair<unsigned, std::string> health() const {
-    const auto page = http::health_page(all, facts);
-    const auto body = json::parse(page.body);
-    CHECK(body["reason"].is_null() == (page.status == 200));
-    return {page.status, body["status"]};
   }
   role::overview::report all;
-  http::health_facts facts;
 };
-
-using health = std::pair<unsigned, std::string>;
 
 }  // namespace
 
-TEST_CASE("http health: 200 only if reads and writes are served") {
+TEST_CASE("http health: the routes show the verdict, but no detail of a finding") {
   server one;
-  CHECK(one.health() == health{200, "serving"});
-  SECTION("no space") {
-    one.facts.serving.writable = false;
-    CHECK(one.health() == health{503, "read_only"});
-  }
-  SECTION("nobody leads") {
-    one.facts.serving.serving = false;
-    CHECK(one.health() == health{503, "starting"});
-  }
-  SECTION("a component starts, or starts again") {
-    one.all.components[0].ready = false;
-    CHECK(one.health() == health{503, "starting"});
-    one.all.components[0].restarts = 1;
-    CHECK(one.health() == health{503, "degraded"});
-  }
-  SECTION("a component is stuck") {
-    one.all.components[0].answered = false;
-    CHECK(one.health() == health{503, "unresponsive"});
-  }
-  SECTION("one that nobody needs does not count") {
-    one.all.components[1].ready = one.all.components[1].answered = false;
-    CHECK(one.health() == health{200, "serving"});
-  }
-  SECTION("it stops") {
-    one.facts.stopping = true;
-    CHECK(one.health() == health{503, "stopping"});
-  }
-  SECTION("without a broadcast only the components count") {
-    one.facts = {};
-    CHECK(one.health() == health{200, "serving"});
-  }
+  const auto codes = [&] {
+    return std::pair{http::health_page(one.all).status,
+                     http::health_page(one.all, http::health_probe::readiness).status};
+  };
+  CHECK(codes() == std::pair{200U, 200U});
+  CHECK(json::parse(http::health_page(one.all).body)["reason"].is_null());
+  one.all.verdict = {"degraded", "the cause", true};
+  CHECK(codes() == std::pair{503U, 200U});
+  one.all.verdict.ready = false;
+  CHECK(codes() == std::pair{503U, 503U});
+  one.all.verdict.findings.push_back(
+      {"link_down", "member", health::severity::warning, "is gone", "start it", "/secret", {2}});
+  const auto body = json::parse(http::health_page(one.all).body);
+  CHECK(body["reason"] == "the cause");
+  CHECK(body["findings"] == json::parse(R"([{"name": "link_down", "severity": "warning",
+      "check": "member", "message": "member 2 is gone", "advice": "start it"}])"));
 }
 
 TEST_CASE("http metrics: the numbers of mntr have ZooKeeper's names") {

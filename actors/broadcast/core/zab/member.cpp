@@ -434,6 +434,8 @@ void member::digested(zxid at, std::uint64_t digest) {
 void member::tick() {
   refuse_joins_that_waited();
   watch_disk();
+  const bool advanced = std::exchange(committed_at_tick_, log_.committed()) != log_.committed();
+  if (advanced || !serves() || log_.committed() >= log_.last()) commits_flowed_at_ = now_;
   with<follower>([](follower& one) { return one.tick(); });
   with<leader>([](leader& one) { return one.tick(); });
   if (for_good_ && *for_good_ != fixed_.self)
@@ -452,6 +454,10 @@ overview member::look_around() const {
   all.epoch = epochs_.current;
   all.pinned_leader = for_good_;
   all.logs = has_space_ && !disk_lags_;
+  all.has_space = has_space_;
+  const auto committed = log_.committed();
+  if (commits_flowed_at_ && committed == committed_at_tick_ && committed < log_.last())
+    all.commit_pending = now_ - *commits_flowed_at_;
   if (const auto* const one = std::get_if<leader>(&role_)) one->describe(all);
   if (const auto* const one = std::get_if<follower>(&role_)) one->describe(all);
   return all;

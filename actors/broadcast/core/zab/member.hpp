@@ -166,6 +166,9 @@ private:
   std::size_t writes_ = 0;              ///< of epochs, and cuts, that are not durable yet
   epoch_write_watch epoch_write_{fixed_};
   bool has_space_ = true;
+  zxid committed_at_tick_;
+  /// The last tick at which a commit had come, or none was due.
+  std::optional<monotonic_time> commits_flowed_at_;
   bool stands_ = false;         ///< the election offers this server, or says that it leads
   monotonic_time withdraw_at_;  ///< if the disk still holds this server up then
   bool successor_is_unelectable_ = false;  ///< An election would only undo the succession.

@@ -55,6 +55,8 @@ struct overview {
   proposal_sizes sizes;
   std::vector<learner_overview> learners;  ///< by id
   std::optional<server_id> pinned_leader;  ///< Set if the election never chooses another.
+  bool has_space = true;
+  nanoseconds commit_pending{0};  ///< How long this member has had proposals, but no commit.
 };
 
 /// How many transactions a history with these `ends` has after `from` and up to `to`. In an epoch

@@ -61,6 +61,22 @@ void node_store::release_long_blocks() noexcept {
 
 // ------------------------------------------------------------------- links
 
+std::vector<const node*> node_store::sample(std::size_t count) const {
+  std::vector<const node*> found;
+  if (count_ <= count) {
+    for (const node* at = next_in_preorder(*root_); at != nullptr; at = next_in_preorder(*at))
+      found.push_back(at);
+    return found;
+  }
+  // The table does not shrink, so most buckets can be empty.
+  const auto buckets = std::min(buckets_.size(), 256 * count);
+  for (std::size_t bucket = 0; bucket < buckets && found.size() < count; ++bucket) {
+    for (const node* at = node_at(buckets_[bucket]); at; at = node_at(at->next_in_bucket_))
+      found.push_back(at);
+  }
+  return found;
+}
+
 std::string node_store::path_of(const node& which) const {
   if (&which == root_) return "/";
   std::size_t size = 0;

@@ -44,6 +44,8 @@ public:
   /// The next node in preorder (a parent before its children), or null after the last. With `top`
   /// given, stays within that node's subtree.
   [[nodiscard]] node* next_in_preorder(const node& at, const node* top = nullptr) const noexcept;
+  /// About `count` nodes in the order of their hashes, or all if there are fewer. Never the root.
+  [[nodiscard]] std::vector<const node*> sample(std::size_t count) const;
   /// The full path.
   [[nodiscard]] std::string path_of(const node& which) const;
 

@@ -31,7 +31,28 @@ finding unchecked(check source, const std::string& subject, const gap& missing) 
           advice_by_cause.at(static_cast<std::size_t>(missing.why))};
 }
 
-finding no_session(const gap& missing) {
+/// A server closes a connection that is over one of its limits, and sends nothing.
+bool was_closed_by_server(const std::string& reason) {
+  constexpr std::array texts{"Peer disconnected", "Connection reset by peer", "Broken pipe"};
+  return std::ranges::any_of(
+      texts, [&](const char* text) { return reason.find(text) != std::string::npos; });
+}
+
+const char* connection_advice(const gap& missing, bool has_answered) {
+  if (has_answered) {
+    return "the server answers, but opening a session is a write. See the other findings, or its "
+           "/health";
+  }
+  if (was_closed_by_server(missing.reason)) {
+    return "the server closes new connections, as it does at its limit of open files or at "
+           "`max_connections`. `connection_refused` in its log names the limit, and its /health "
+           "still answers. List all members in --server, so that another one can answer";
+  }
+  return "check that the server runs, and that --server and the TLS options match its "
+         "`gateway.rpc`. List all members in --server, so that another one can answer";
+}
+
+finding no_session(const gap& missing, bool has_answered) {
   if (missing.why == gap::cause::not_permitted) {
     return {severity::unknown,
             check::connection,
@@ -43,8 +64,7 @@ finding no_session(const gap& missing) {
           check::connection,
           {},
           missing.reason,
-          "check that the server runs, and that --server and the TLS options match its "
-          "`gateway.rpc`. List all members in --server, so that another one can answer"};
+          connection_advice(missing, has_answered)};
 }
 
 finding missing_report(const member_state& member) {
@@ -82,21 +102,6 @@ finding quarantine_finding(const quarantine& entry) {
           advice + ". See docs/extend/plugin-faults.md"};
 }
 
-/// An older release or an option holds the level on purpose. An absent member may be forgotten.
-void check_level(const ensemble_state& state, std::vector<finding>& findings) {
-  const auto* const leader = state.leader();
-  const auto* const tree = leader != nullptr ? leader->component("tree") : nullptr;
-  const auto absent = tree != nullptr ? number_in(tree->status, "level_awaits") : std::nullopt;
-  if (!absent) return;
-  findings.push_back(
-      {severity::warning,
-       check::level,
-       {server_id{static_cast<std::uint32_t>(*absent)}},
-       "is absent, and keeps the feature level at " + text_in(tree->status, "feature_level"),
-       "start it with the release of the other members, or remove it from the "
-       "ensemble. See docs/operate/operations.md#feature-level"});
-}
-
 /// A leader of an older release reports no level, but its newer followers do.
 void add_level(const ensemble_state& state, diagnosis& result) {
   const auto* const leader = state.leader();
@@ -121,7 +126,7 @@ bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings)
     if (asked.mode == "standalone" && !asked.writable)
       findings.push_back(unwritable_log(asked.id));
     else if (state.session_gap)
-      findings.push_back(no_session(*state.session_gap));
+      findings.push_back(no_session(*state.session_gap, true));
   }
   if (state.members_gap) {
     findings.push_back(unchecked(check::report,
@@ -135,8 +140,8 @@ bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings)
       findings.push_back(missing_report(member));
   }
   for (const auto& [message, advice] : state.differences)
-    findings.push_back({severity::warning, check::difference, {}, message, advice, true});
-  check_level(state, findings);
+    findings.push_back(
+        {severity::warning, check::difference, {}, message, advice, true, "members_differ"});
   if (state.quarantines_gap)
     findings.push_back(unchecked(check::quarantine, "quarantines", *state.quarantines_gap));
   for (const auto& entry : state.quarantines)
@@ -153,7 +158,7 @@ std::vector<finding> merge_members(std::vector<finding> findings) {
     });
     if (same == merged.end())
       merged.push_back(std::move(next));
-    else
+    else if (same->members != next.members)
       same->members.insert(same->members.end(), next.members.begin(), next.members.end());
   }
   return merged;
@@ -179,7 +184,7 @@ std::string summary_without_findings(const ensemble_state& state,
 diagnosis diagnose(const ensemble_state& state, const std::vector<std::string>& ignored) {
   std::vector<finding> findings;
   if (!state.asked) {
-    findings.push_back(no_session(state.session_gap.value_or(gap{})));
+    findings.push_back(no_session(state.session_gap.value_or(gap{}), false));
   } else if (!check_ensemble(state, findings)) {
     for (auto& problem : findings)
       if (problem.needs_restart) problem.advice.insert(0, "wait until all voters work. Then ");
@@ -200,20 +205,15 @@ diagnosis diagnose(const ensemble_state& state, const std::vector<std::string>& 
   result.summary = headline_of(findings.front());
   if (findings.size() > 1)
     result.summary += " (and " + count_text(std::ssize(findings) - 1, "more finding") + ")";
-  result.level = findings.front().level;
+  if (findings.front().level != severity::info) result.level = findings.front().level;
   result.findings = std::move(findings);
   return result;
-}
-
-std::string_view name_of(severity level) {
-  constexpr std::array names{"ok", "unknown", "warning", "critical"};
-  return names.at(static_cast<std::size_t>(level));
 }
 
 std::string_view name_of(check source) { return check_names.at(static_cast<std::size_t>(source)); }
 
 int exit_code_of(severity level) {
-  constexpr std::array codes{0, 3, 1, 2};
+  constexpr std::array codes{0, 0, 3, 1, 2};
   return codes.at(static_cast<std::size_t>(level));
 }
 

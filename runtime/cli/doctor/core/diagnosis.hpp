@@ -13,9 +13,9 @@
 namespace troupe::cli::doctor {
 
 struct diagnosis {
-  severity level = severity::ok;                    ///< The highest of the findings.
-  std::string summary;                              ///< One line, without the level.
-  std::vector<finding> findings;                    ///< The most severe first.
+  severity level = severity::ok;  ///< The highest of the findings, but never `info`.
+  std::string summary;            ///< One line, without the level.
+  std::vector<finding> findings;  ///< The most severe first.
   std::optional<std::int64_t> ensemble_level = {};  ///< Empty unless a member has reported it.
   std::string level_text = {};  ///< That level and what holds it back, or empty.
 };
@@ -25,7 +25,6 @@ struct diagnosis {
 /// @param ignored the names of the checks whose findings are left out.
 diagnosis diagnose(const ensemble_state& state, const std::vector<std::string>& ignored = {});
 
-std::string_view name_of(severity level);
 std::string_view name_of(check source);
 /// The exit code of a Nagios plugin.
 int exit_code_of(severity level);

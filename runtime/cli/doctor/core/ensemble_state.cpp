@@ -1,22 +1,8 @@
 #include "runtime/cli/doctor/core/ensemble_state.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace troupe::cli::doctor {
-
-std::string text_in(const member_report::values& values, std::string_view name) {
-  const auto found = std::ranges::find(values, name, &member_report::values::value_type::first);
-  return found == values.end() ? std::string{} : found->second;
-}
-
-std::optional<std::int64_t> number_in(const member_report::values& values, std::string_view name) {
-  const auto text = text_in(values, name);
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 const member_report::component* member_state::component(std::string_view role) const {
   if (!report) return nullptr;

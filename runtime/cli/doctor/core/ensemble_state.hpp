@@ -11,7 +11,12 @@
 #include <troupe/base/member_report.hpp>
 #include <troupe/base/time.hpp>
 
+#include "runtime/compose/health/wording.hpp"
+
 namespace troupe::cli::doctor {
+
+using health::number_in;
+using health::text_in;
 
 /// An older measurement of the free space counts as none.
 inline constexpr milliseconds max_disk_measurement_age{10'000};
@@ -84,10 +89,5 @@ struct ensemble_state {
   /// Returns the serving leader or single server, or null if none has sent a report.
   [[nodiscard]] const member_state* leader() const;
 };
-
-/// Returns an empty text if there is no such value.
-std::string text_in(const member_report::values& values, std::string_view name);
-/// Returns nothing unless the value is a whole number.
-std::optional<std::int64_t> number_in(const member_report::values& values, std::string_view name);
 
 }  // namespace troupe::cli::doctor

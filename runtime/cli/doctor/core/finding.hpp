@@ -2,17 +2,18 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/health.hpp>
 #include <troupe/base/ids.hpp>
 
 namespace troupe::cli::doctor {
 
-/// Ascending. A known problem outranks one that could not be checked, as in Nagios's plugins.
-enum class severity : std::uint8_t { ok, unknown, warning, critical };
+using health::severity;
 
 /// Within one severity, findings appear in this order, so causes precede their effects.
 enum class check : std::uint8_t {
@@ -22,10 +23,14 @@ enum class check : std::uint8_t {
   history,
   disk,
   memory,
+  files,
+  clock,
   certificate,
   component,
   quarantine,
   budget,
+  log,
+  deployment,
   lag,
   difference,
   level,
@@ -34,26 +39,19 @@ enum class check : std::uint8_t {
   open_acl,
   zookeeper_package,
   report,
+  recipe,
 };
 /// The names in the output and for `--ignore`, in the order of `check`.
-inline constexpr std::array<std::string_view, 18> check_names{"connection",
-                                                              "quorum",
-                                                              "member",
-                                                              "history",
-                                                              "disk",
-                                                              "memory",
-                                                              "certificate",
-                                                              "component",
-                                                              "quarantine",
-                                                              "budget",
-                                                              "lag",
-                                                              "difference",
-                                                              "level",
-                                                              "voters",
-                                                              "open_port",
-                                                              "open_acl",
-                                                              "zookeeper_package",
-                                                              "report"};
+inline constexpr auto check_names =
+    std::to_array<std::string_view>({"connection", "quorum",     "member",
+                                     "history",    "disk",       "memory",
+                                     "files",      "clock",      "certificate",
+                                     "component",  "quarantine", "budget",
+                                     "log",        "deployment", "lag",
+                                     "difference", "level",      "voters",
+                                     "open_port",  "open_acl",   "zookeeper_package",
+                                     "report",     "recipe"});
+static_assert(check_names.size() == static_cast<std::size_t>(check::recipe) + 1);
 
 struct finding {
   severity level = severity::unknown;
@@ -62,6 +60,7 @@ struct finding {
   std::string message;
   std::string advice;
   bool needs_restart = false;  ///< The advice may restart a member that works.
+  std::string name = {};       ///< As in `/health`. Empty if the name of the check says it all.
 };
 
 }  // namespace troupe::cli::doctor

@@ -8,12 +8,10 @@
 #include <troupe/base/membership.hpp>
 
 #include "runtime/cli/doctor/core/wording.hpp"
+#include "runtime/compose/health/judge.hpp"
 
 namespace troupe::cli::doctor {
 namespace {
-
-/// The threshold of the alert rule `TroupeMemberLagging`.
-constexpr std::int64_t max_lag_transactions = 100'000;
 
 class quorum_judge {
 public:
@@ -54,8 +52,9 @@ public:
 
 private:
   void add(severity level, check source, std::vector<server_id> members, std::string message,
-           std::string advice) {
-    findings_.push_back({level, source, std::move(members), std::move(message), std::move(advice)});
+           std::string advice, const char* name = "") {
+    findings_.push_back(
+        {level, source, std::move(members), std::move(message), std::move(advice), false, name});
   }
 
   static std::string key_of(const char* name, server_id member) {
@@ -80,7 +79,8 @@ private:
         "if it is still starting, wait. Otherwise start the members that are down. If all run, ask "
         "each with --server, and look for `no_leader` in their logs. Do not delete any data "
         "directory. See "
-        "docs/operate/troubleshooting.md#no-leader");
+        "docs/operate/troubleshooting.md#no-leader",
+        "not_serving");
   }
 
   /// Returns whether the member acknowledges writes, as far as is known.
@@ -91,15 +91,14 @@ private:
       return is_synced;
     }
     if (!has_leader) return false;
-    check_lag(member);
     const bool reports = member.component("broadcast") != nullptr;
     // Only the leader knows about a member without a report.
     if (reports ? member.status("broadcast", "serving") == "true" : is_synced || leader_ == nullptr)
-      return member.status("broadcast", "logging") != "false";
+      return !member.report || health::can_store(*member.report);
     const auto awaited = member.status("broadcast", "waiting_for");
     add(severity::warning, check::member, {member.id},
         "runs, but accepts no writes" + (awaited.empty() ? "" : ", and waits for " + awaited),
-        "let it catch up. If this lasts, read its log");
+        "let it catch up. If this lasts, read its log", "not_serving");
     return false;
   }
 
@@ -109,7 +108,8 @@ private:
                       (address.empty() ? "" : " at " + address);
     if (follows_leader) {
       add(severity::warning, check::member, {member.id}, "follows the leader, but " + link,
-          "check the network between these two members; an election may need that link");
+          "check the network between these two members; an election may need that link",
+          "link_down");
       add(severity::unknown, check::report, {member.id},
           "was not checked, because the queried member has no link to it",
           "run `troupe doctor --server` with the leader's address");
@@ -120,22 +120,25 @@ private:
       add(severity::warning, check::member, {member.id},
           "has stalled in " + handler_text(*stall) + " (" + plugin_text(*stall) + "), so " + link,
           "wait: it rejoins when the handler returns. If its process has ended, start it with its "
-          "own data directory");
+          "own data directory",
+          "link_down");
+      return;
+    }
+    const auto* const asked = state_.find(state_.asked->id);
+    const auto awaited =
+        asked != nullptr
+            ? asked->status("peer", "member_waiting:" + std::to_string(member.id.value))
+            : "";
+    if (!awaited.empty()) {
+      add(severity::warning, check::member, {member.id}, "runs, but " + awaited + ", so " + link,
+          "read its /health or its log, which say what it needs. Do not delete any data directory",
+          "member_waiting");
       return;
     }
     add(severity::warning, check::member, {member.id}, "is down or cut off: " + link,
         "start it with its own data directory. If it runs, check the network, and look for "
-        "`peer_not_reached` and `peer_refused` in the logs of both members. A member with an empty "
-        "data directory may also have no links while it waits for data; its log then says what to "
-        "do");
-  }
-
-  void check_lag(const member_state& member) {
-    const auto lag = number_in(view_, key_of("learner_lag", member.id)).value_or(0);
-    if (lag <= max_lag_transactions) return;
-    add(severity::warning, check::lag, {member.id},
-        "is " + count_text(lag, "transaction") + " behind the leader",
-        "check its disk and its network; `slow_sync` in its log points to the disk");
+        "`peer_not_reached` and `peer_refused` in the logs of both members",
+        "link_down");
   }
 
   /// Returns the members of `working` without which the others are no quorum.
@@ -160,11 +163,12 @@ private:
     const auto advice =
         "return " + members_text(missing) + " to service before you stop any other member";
     if (!quorum.is_quorum(working)) {
-      add(severity::critical, check::quorum, {}, share + ", which is not a quorum", advice);
+      add(severity::critical, check::quorum, {}, share + ", which is not a quorum", advice,
+          "voter_missing");
     } else if (!indispensable(quorum, working).empty()) {
       add(severity::warning, check::quorum, {},
           share + " (not " + members_text(missing) + "); one more failure can stop the ensemble",
-          advice);
+          advice, "voter_missing");
     }
   }
 

@@ -1,4 +1,4 @@
-/// Judges the resources and the components of one member.
+/// Turns the health verdict on one member into findings of `troupe doctor`.
 #pragma once
 
 #include <vector>

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/health.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/roles/handle.hpp>
@@ -51,6 +52,7 @@ struct report {
   std::vector<overview::component> components;
   std::string metrics;  ///< Prometheus's text format, if asked for
   values status = {};   ///< Facts about the whole process, for the members' reports.
+  health::verdict verdict = {};  ///< On all of the above.
 };
 using asker = handle<report>;
 

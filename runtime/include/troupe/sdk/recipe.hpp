@@ -178,6 +178,7 @@ protected:
   /// Users, roles, grants, tokens or the mode of access control have changed.
   virtual void on_policy_change() {}
   /// For the status of the component, beside what is told of every recipe.
+  /// `health::add_finding` (<troupe/base/health.hpp>) adds a finding to them.
   virtual void add_facts(std::vector<std::pair<std::string, std::string>>& /*facts*/) {}
 
   /// Has `f` run by the leader (see <troupe/base/decision.hpp>: it owns what it needs, and may run

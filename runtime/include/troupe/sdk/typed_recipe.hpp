@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/health.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/leader_task.hpp>
 #include <troupe/sdk/recipe_codec.hpp>
@@ -170,6 +171,10 @@ public:
   using status_facts = std::vector<std::pair<std::string, std::string>>;
   /// Adds to the component's facts in `/status`. It runs on the recipe's thread.
   void report_status(std::function<void(status_facts&)> add) { handlers_.status = std::move(add); }
+  /// Reports a finding while `count` is above zero. `measure` can keep that gauge up to date.
+  void report_finding(health::recipe_finding kind, gauge count) {
+    handlers_.findings.emplace_back(std::move(kind), std::move(count));
+  }
 
   /// Starts a task whenever this server becomes the leader.
   void while_leading(std::function<std::unique_ptr<leader_task>(leader_context&)> start);
@@ -210,6 +215,7 @@ public:
     std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;
     bool bulk = false;
     bool hides_private_znode = false;
+    std::vector<std::pair<health::recipe_finding, gauge>> findings = {};
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 

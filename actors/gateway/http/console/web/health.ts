@@ -4,11 +4,18 @@ import { json } from "./api";
 import { h, redraw } from "./toolkit/dom";
 import { notice } from "./toolkit/widgets";
 
+export interface Finding {
+  name: string;
+  severity: string;
+  message: string;
+  advice: string;
+}
+
 export interface Health {
   status: string;
   reason: string | null;
   mode?: string;
-  warnings?: string[];
+  findings: Finding[];
 }
 
 export const banner = h("div", { class: "banner", "aria-live": "assertive" });

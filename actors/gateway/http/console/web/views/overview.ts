@@ -1,7 +1,7 @@
 // The members of the ensemble, and the health and load of this server.
 import type { Child, Tone } from "troupe/console";
 import { json } from "../api";
-import { Health, loadHealth } from "../health";
+import { Finding, Health, loadHealth } from "../health";
 import { Identity } from "../identity";
 import { ui } from "../toolkit/index";
 import { mono, muted } from "../toolkit/widgets";
@@ -36,16 +36,19 @@ function current(name: string): number | undefined {
   return samples[samples.length - 1].values.get(name);
 }
 
+function findingNotice({ name, severity, message, advice }: Finding): Child {
+  const tone = severity === "critical" ? "bad" : severity === "warning" ? "warn" : "info";
+  return ui.notice(tone, h("strong", null, `${name}:`), ` ${message}. `,
+    name === "members_differ" ? ui.link(href("ensemble"), "Compare the members")
+      : muted(`To do: ${advice}.`));
+}
+
 function summary(health: Health): Child {
   const count = (name: string): string => format.count(current(name) ?? 0);
   const serving = health.status === "serving";
   const started = 1000 * (current("process_start_time_seconds") ?? 0);
-  const differences = current("troupe_member_differences") ?? 0;
   return [
-    health.warnings?.map(warning => ui.notice("warn", warning)),
-    differences > 0 && ui.notice("warn",
-      `The members differ in ${differences === 1 ? "one point" : `${differences} points`}. `,
-      ui.link(href("ensemble"), "Compare the members")),
+    health.findings.map(findingNotice),
     ui.stats([
       ["Health", health.status === "starting" ? "no quorum" : health.status.replace("_", "-"),
         serving ? "good" : "bad"],
