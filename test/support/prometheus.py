@@ -37,11 +37,13 @@ class Prometheus:
     def _members_in(self, query):
         text = programs.try_get(self._port, f"/api/v1/query?query={urllib.parse.quote(query)}")
         result = json.loads(text)["data"]["result"] if text else []
-        return {self._members[series["metric"]["instance"]] for series in result}
+        instances = {series["metric"].get("instance") for series in result}
+        return {number for instance, number in self._members.items()
+                if instances & {instance, None}}
 
     def scraped_members(self):
         return self._members_in("up == 1")
 
     def alerted_members(self, finding):
-        """The members for which the rule of this finding fires."""
+        """The members for which the rule of this finding fires. An ensemble's alert is for all."""
         return self._members_in(f'ALERTS{{alertstate="firing", finding="{finding}"}}')
