@@ -69,6 +69,16 @@ TEST_CASE("after a step backwards, only a fire time with a recorded run is skipp
   CHECK(f.trigger().active.size() == 2);
 }
 
+TEST_CASE("a fire time's cost does not grow with the history's earlier days", "[clock]") {
+  stepping f;
+  for (int folder = 19'000'000; folder < 19'001'000; ++folder)
+    f.put_node("/tasks/eu/history/j/" + std::to_string(folder), "");
+  f.tree.stats.max_accesses = 0;
+  f.pass_minute();
+  CHECK(f.runs().size() == 1);
+  CHECK(f.tree.stats.max_accesses < 500);
+}
+
 TEST_CASE("a fire time that an earlier release stored by mistake is no floor", "[clock]") {
   stepping f;
   f.pass(days_30);

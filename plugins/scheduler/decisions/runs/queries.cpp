@@ -164,8 +164,10 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
     const auto history = with.paths().history(job);
     const auto days = with.tree().children(history);
     accesses += 1 + days.size();
+    // After a step backwards, the folders of later days can hold more names than a decision lists.
+    const auto tomorrow = day_of(with.now() + day);
     for (auto name = days.rbegin(); name != days.rend() && runs.size() < count; ++name)
-      add(history + "/" + *name, false);
+      if (*name < tomorrow) add(history + "/" + *name, false);
   }
   std::stable_sort(runs.begin(), runs.end(), [](const run_facts& left, const run_facts& right) {
     return left.begun > right.begun;

@@ -108,6 +108,21 @@ bool was_run(book& with, const std::string& job, instant due, const std::vector<
   return false;
 }
 
+/// Lists the history's folders from the day of `due` on. A listing costs as many accesses as its
+/// limit allows, even if it returns fewer names, so the pages are small.
+std::vector<std::string> history_days_from(book& with, const std::string& job, instant due) {
+  constexpr std::size_t page_size = 8;
+  std::vector<std::string> days;
+  auto after = day_of(due - one_day) + "~";  // '~' sorts after every suffix.
+  while (days.size() < max_history_checks) {
+    const auto page = with.tree().children_after(with.paths().history(job), after, page_size);
+    days.insert(days.end(), page.begin(), page.end());
+    if (page.size() < page_size) break;
+    after = page.back();
+  }
+  return days;
+}
+
 /// After a step backwards, the schedule goes on from the time of the step. The fire times that come
 /// again start runs unless they have one.
 void rewind_schedule(book& with, trigger_record& trigger) {
@@ -134,12 +149,8 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
     note_dropped(with, job, {first, last, 0, reason_of(rules, last, with.now()), ""});
   }
   auto newest = due.newest.value_or(trigger.last);
-  // The history's folders from the first fire time's day on. '~' sorts after every suffix.
-  const auto days = due.fire.empty()
-                        ? std::vector<std::string>{}
-                        : with.tree().children_after(with.paths().history(job),
-                                                     day_of(due.fire.front() - one_day) + "~",
-                                                     max_history_checks);
+  std::vector<std::string> days;
+  if (!due.fire.empty()) days = history_days_from(with, job, due.fire.front());
   with.history_checks += days.size();
   for (const auto one : due.fire) {
     const bool later = one + jitter(job, one, definition.spread) > with.now() ||
