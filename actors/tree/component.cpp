@@ -96,6 +96,14 @@ std::vector<sdk::option_spec> options() {
           .between(std::int64_t{64} << 10, std::int64_t{1} << 40)
           .for_example("256MiB")
           .reloadable(),
+      sdk::option_spec::bytes("max_watch_bytes",
+                              "Maximum memory for the watches of this server's clients. Near this "
+                              "limit, the clients with the most watches get no more. If left out, "
+                              "an eighth of the memory that the process may use; 0 for no limit.")
+          .not_required()
+          .between(0, std::int64_t{1} << 40)
+          .for_example("256MiB")
+          .reloadable(),
       sdk::option_spec::duration("decision_watchdog",
                                  "Time limit for one recipe decision. If it is exceeded, the "
                                  "server logs the decision and exits, so that another server can "

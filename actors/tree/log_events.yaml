@@ -27,6 +27,10 @@ sections:
     tree_nearly_full:
       meaning: The tree has reached 80 % of `max_bytes`.
       action: Delete znodes, above all in `largest_subtree`, or add memory.
+    watch_refused:
+      meaning: >-
+        `client` has reached its share of the [memory for watches](limits.md#watches). At most one line in ten seconds.
+      action: Make the client set fewer watches, or raise `tree.max_watch_bytes`.
     write_refused_by_mount:
       meaning: A client tried to write a znode that a recipe owns or a [lock](../recipes/locks.md) guards.
       action: Fix the client.

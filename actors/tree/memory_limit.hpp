@@ -15,4 +15,7 @@ constexpr std::uint64_t default_max_bytes(std::uint64_t memory) {
   return std::max({(memory - std::min(memory, fixed_cost)) / 2, memory / 8, mebibyte});
 }
 
+/// The default of `max_watch_bytes` for so much memory.
+constexpr std::uint64_t default_max_watch_bytes(std::uint64_t memory) { return memory / 8; }
+
 }  // namespace troupe::tree

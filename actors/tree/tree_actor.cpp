@@ -48,6 +48,10 @@ tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
     options.max_bytes = values.bytes("max_bytes");
   else if (const auto memory = available_memory(disk))
     options.max_bytes = default_max_bytes(*memory);
+  if (values.has("max_watch_bytes"))
+    options.max_watch_bytes = values.bytes("max_watch_bytes");
+  else if (const auto memory = available_memory(disk))
+    options.max_watch_bytes = default_max_watch_bytes(*memory);
   options.retry_window = values.milliseconds("retry_window");
   if (values.has("max_retry_bytes"))
     options.max_retry_bytes = values.bytes("max_retry_bytes");
@@ -127,6 +131,7 @@ caf::behavior tree_actor::make_behavior() {
         tree_.lane_began(m.number);
         schedule_lists();
         tree_.set_zookeeper_lane(m.number, m.zookeeper_watches);
+        tree_.set_unlimited_lane(m.number, m.unlimited_watches);
         lanes_[m.number] = m.lane;
         if (ready_)
           m.lane.send(role::tree::output{tree_.committed().applied(), {}, publisher_.published(),
@@ -417,6 +422,7 @@ void tree_actor::read(role::tree::read& message) {
     to->items.emplace_back(std::in_place_type<role::tree::read_reply>, std::move(reply));
   }
   outputs.send(false, sessions_);
+  watch_monitor_.observe();
   publisher_.log_missing_grants();
   schedule_lists();
 }
@@ -453,6 +459,7 @@ void tree_actor::flush() {
   if (ready_ && !loader_) time_.publish_steps();
   publish_quarantines();
   size_.observe(tree_.committed());
+  watch_monitor_.observe();
   auto outputs = new_outputs();
   auto effects = tree_.take_effects();
   outputs.expect(effects.size());

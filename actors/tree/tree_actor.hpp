@@ -28,6 +28,7 @@
 #include "actors/tree/size_monitor.hpp"
 #include "actors/tree/time_keeper.hpp"
 #include "actors/tree/tree_metrics.hpp"
+#include "actors/tree/watch_monitor.hpp"
 
 namespace troupe::tree {
 
@@ -152,6 +153,7 @@ private:
   const std::shared_ptr<sdk::metrics> all_metrics_;
   const tree_metrics metrics_;
   size_monitor size_{tree_.options().max_bytes, *all_metrics_};
+  watch_monitor watch_monitor_{tree_.watches().budget(), clock_, *all_metrics_};
   std::uint64_t snapshots_begun_ = 0;
   zxid last_snapshot_;
   wall_time last_snapshot_at_;

@@ -199,6 +199,7 @@ void tree_actor::report_status(std::uint64_t token) {
   }
   size_.report(tree_, report.facts);
   time_.report(report.facts);
+  watch_monitor_.report(report.facts);
   supervisor_.send(std::move(report));
 }
 

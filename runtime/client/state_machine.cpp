@@ -194,8 +194,12 @@ void session::state_machine::settle(const shared_flight& batch, codec::answers&&
       if (of != nullptr && connection_.get() == of) disconnect();
     }));
   }
+  // The flight stays open, so that `watches_seen_` does not pass the changes that it has missed.
+  if (batch->restores && !over() && !closing_ &&
+      answers.each.front().why.what == fault::quota_exceeded)
+    return restoration_refused(answers.each.front().why);
   batch->over = true;
-  if (batch->restores) --restorations_;
+  if (batch->restores && --restorations_ == 0) watches_refused_since_.reset();
   std::erase(flights_, batch);
   for (std::size_t i = 0; i < batch->batch.size(); ++i)
     settle_one(batch->batch[i], kj::mv(batch->to[i]), std::move(answers.each[i]));

@@ -132,7 +132,8 @@ void local_gateway::on_exit() {
 void local_gateway::on_monitors_notified() { clients_.clear(); }
 
 void local_gateway::start() {
-  tree_.send(role::tree::attach_lane{number_, self<role::tree::lane>()});
+  tree_.send(role::tree::attach_lane{
+      .number = number_, .lane = self<role::tree::lane>(), .unlimited_watches = true});
   sessions_.send(role::session::attach_lane{number_, self<role::session::lane>()});
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
   keep_alive();

@@ -43,6 +43,13 @@ problem as_problem(error_code error) {
   return why;
 }
 
+problem problem_of_read(const read_result& failed) {
+  auto why = as_problem(failed.error);
+  why.limit = failed.limit;
+  why.text = failed.limit != 0 ? failed.data.view() : denial_of(failed);
+  return why;
+}
+
 /// Names of a directory that is listed page by page are held until it is sorted, but not without
 /// end.
 constexpr std::uint64_t most_listed_bytes = std::uint64_t{256} << 20;
@@ -145,7 +152,12 @@ void desk::deliver(role::tree::write_reply& item) {
 
 void desk::deliver(role::tree::read_reply& item) {
   auto* const from = find(item.connection);
-  if (!from) return;
+  if (!from) {
+    // A listing cache without its watch notices each change by the directory's Stat.
+    if (item.result.error == error_code::quota_exceeded)
+      streams_.fail(item.connection, problem_of_read(item.result));
+    return;
+  }
   auto expected = take_slot(*from, item.sequence);
   if (item.result.error == error_code::ok && !expected.of->result.plain.empty()) {
     settle_plain(*from, expected, item.zxid, item.result.stat, std::move(item.result.data));
@@ -210,11 +222,7 @@ void desk::complete(member& from, slot&& expected, zxid at, read_result&& result
                   "current state again";
     return settle(from, expected, {at, std::move(behind)});
   }
-  if (result.error != error_code::ok) {
-    auto why = as_problem(result.error);
-    why.text = denial_of(result);
-    return settle(from, expected, {at, std::move(why)});
-  }
+  if (result.error != error_code::ok) return settle(from, expected, {at, problem_of_read(result)});
   if (expected.listed) return listed(from, std::move(expected), at, std::move(result));
   // Results are large: each is moved only once.
   auto& shown = expected.of->result.outcomes[expected.index];

@@ -210,6 +210,17 @@ void streams::fired(std::uint64_t number) {
   advance(*found->second);
 }
 
+void streams::fail(std::uint64_t number, problem error) {
+  const auto found = all_.find(number);
+  if (found == all_.end()) return;
+  auto& one = *found->second;
+  if (one.opened)
+    one.sink->ended({{}, one.position, {}, std::move(error)});
+  else
+    one.sink->refused(std::move(error));
+  remove(number);
+}
+
 void streams::tick(zxid applied) {
   for (auto& [number, one] : all_) {
     if (one->position < applied) one->behind = true;
@@ -240,11 +251,7 @@ void streams::take_answer(role::tree::changes& message) {
     problem denied;
     denied.error = error_code::no_auth;
     denied.text = std::move(message.denial);
-    if (one.opened)
-      one.sink->ended({{}, one.position, {}, std::move(denied)});
-    else
-      one.sink->refused(std::move(denied));
-    return remove(message.token);
+    return fail(message.token, std::move(denied));
   }
   drop_known_skips(one, message.changes);
   if (!one.opened) return begin(one, message);

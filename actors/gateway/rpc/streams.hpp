@@ -64,6 +64,8 @@ public:
 
   // --------------------------------------------------------- from the tree
   void fired(std::uint64_t number);
+  /// Ends or refuses the stream, if it exists, with this error.
+  void fail(std::uint64_t number, problem error);
   void on(role::tree::changes& message);
   /// Called now and then, with how far the tree is.
   void tick(zxid applied);

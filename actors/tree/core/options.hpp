@@ -50,6 +50,8 @@ struct tree_options {
   milliseconds retry_window{120'000};
   /// The memory for retry records.
   std::size_t max_retry_bytes = std::size_t{256} << 20U;
+  /// The memory for the watches of this server's clients. Zero: no limit.
+  std::uint64_t max_watch_bytes = 0;
 };
 
 }  // namespace troupe::tree

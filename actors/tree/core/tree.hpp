@@ -34,6 +34,7 @@ class tree {
 public:
   explicit tree(const tree_options& options) : options_(options) {
     state_.retries().set_max_bytes(options.max_retry_bytes);
+    watches_.set_max_bytes(options.max_watch_bytes);
     if (options.skip_acl) state_.stop_enforcing_acls();
   }
   tree(const tree&) = delete;
@@ -47,6 +48,7 @@ public:
     options_.enforce_quota = changed.enforce_quota;
     state_.retries().set_max_bytes(changed.max_retry_bytes);
     preparer_.budget().set_limit(changed.max_bytes);
+    watches_.set_max_bytes(options_.max_watch_bytes = changed.max_watch_bytes);
   }
   /// Outcomes with an origin of this server and start are ours to answer.
   void set_server(server_id server, std::uint32_t start);
@@ -80,6 +82,9 @@ public:
   }
   void set_zookeeper_lane(std::uint32_t lane, bool is_zookeeper) {
     watches_.set_zookeeper_lane(lane, is_zookeeper);
+  }
+  void set_unlimited_lane(std::uint32_t lane, bool is_unlimited) {
+    watches_.set_unlimited_lane(lane, is_unlimited);
   }
   /// Runs a read, or parks it. The result becomes an effect.
   void read(std::uint32_t lane, read_request request);

@@ -323,6 +323,15 @@ void access_policy::set_role(const std::string& name, std::shared_ptr<const acce
   }
 }
 
+std::string charged_client(const identities& caller) {
+  const auto subjects = subjects_of(caller);
+  for (const std::string_view scheme : {"user", "x509", "sasl", "ip"}) {
+    const auto found = std::ranges::find(subjects, scheme, &identity::scheme);
+    if (found != subjects.end()) return found->scheme + ':' + shown_text(found->id);
+  }
+  return "this server";
+}
+
 std::string_view denial_of(const write_result& result) noexcept {
   const bool has_reason = result.error == error_code::no_auth && !result.path.starts_with('/');
   return has_reason ? result.path : std::string_view{};

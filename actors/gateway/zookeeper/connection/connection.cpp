@@ -207,6 +207,8 @@ void connection::tick(monotonic_time now) {
     }
     return;
   case phase::serving:
+    if (watches_refused_ && slots_.empty() && now - last_heard_ > milliseconds{500})
+      return close_for_refused_watches();
     // While back-pressure holds the client up, its silence is ours.
     if (wants_input() && now - last_heard_ > timeout_) {
       close("the client was silent for its session timeout");

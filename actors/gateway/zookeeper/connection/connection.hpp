@@ -254,6 +254,7 @@ private:
   void add_parts(reply_parts parts, zxid at);
   void answered(const slot& reply, std::int64_t at, monotonic_time now);
   void answer_own(monotonic_time now);
+  void close_for_refused_watches();
   /// Whether a limit, shifted right by `shift`, is reached.
   [[nodiscard]] bool over_limits(unsigned shift) const noexcept;
 
@@ -272,6 +273,10 @@ private:
   bool warns_ = false;
   bool said_goodbye_ = false;
   bool admitted_ = false;  ///< The login policy admits the current identities.
+  /// The tree has refused a setWatches. Clients ignore that error, so the connection must close.
+  /// It first takes the client's remaining setWatches, which fire for the missed changes. It sends
+  /// no further reply, whose zxid would hide later changes from the client's next setWatches.
+  bool watches_refused_ = false;
 
   frame_splitter frames_;
   identity_set identities_;

@@ -91,6 +91,10 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
 }
 
 void connection::pong(monotonic_time now) {
+  if (watches_refused_) {
+    if (slots_.empty()) close_for_refused_watches();
+    return;
+  }
   const auto applied = static_cast<std::int64_t>(host_.applied().value);
   if (const auto at = output_.waits_for()) {
     // Events of what came since wait behind that reply.
@@ -183,6 +187,7 @@ void connection::write_done(std::uint64_t sequence, zxid at, std::span<const wri
                             monotonic_time now) {
   if (phase_ != phase::serving) return;
   const auto reply = take_slot(sequence);
+  if (watches_refused_ && !reply.closes) return close_for_refused_watches();
   for (const auto& one : results) {
     // The client has a newer connection elsewhere; an answer here would only confuse it.
     if (one.error == error_code::session_moved) return close("session moved to another server");
@@ -209,6 +214,9 @@ void connection::read_done(std::uint64_t sequence, zxid at, const read_result& r
   --outstanding_reads_;
   const bool listing = is_listing(reply);
   if (listing) --outstanding_listings_;
+  const bool restores = reply.op == opcode::set_watches || reply.op == opcode::set_watches2;
+  if (restores && result.error == error_code::quota_exceeded) watches_refused_ = true;
+  if (watches_refused_) return restores ? answer_own(now) : close_for_refused_watches();
   const auto wire_zxid = static_cast<std::int64_t>(at.value);
   const reply_to to{reply.xid, reply.op, wire_zxid};
   const auto output_before = output_.size() + output_.missing();
@@ -228,6 +236,12 @@ void connection::read_done(std::uint64_t sequence, zxid at, const read_result& r
                expected_reply_bytes_ - expected_reply_bytes_ / 8);
   answered(reply, wire_zxid, now);
   answer_own(now);
+}
+
+void connection::close_for_refused_watches() {
+  close("setWatches exceeds the client's share of max_watch_bytes of tree.znode; make the client "
+        "set fewer watches, or raise that option",
+        true);
 }
 
 void connection::add_parts(reply_parts parts, zxid at) {

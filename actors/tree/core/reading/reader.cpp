@@ -44,14 +44,15 @@ public:
     const auto or_below = op.needs_read_grant ? 0 : permission_all;
     if (!may(op.path, which, permission_read, or_below)) return denied(op.path);
     // A watch on a node that is not there waits for its creation.
-    if (op.watch) watch(op.path, watch_data);
+    if (op.watch && !watch(op.path, watch_data)) return watch_refusal();
     if (!which) return failed(error_code::no_node);
     return has_grant(op.path, permission_read) ? described(op.path, *which) : read_result{};
   }
 
   read_result operator()(const get_data_op& op) {
     auto result = data_at(op.path);
-    if (result.error == error_code::ok && op.watch) watch(op.path, watch_data);
+    if (result.error == error_code::ok && op.watch && !watch(op.path, watch_data))
+      result = watch_refusal();
     return result;
   }
 
@@ -67,11 +68,7 @@ public:
     return result;
   }
 
-  read_result operator()(const get_children_op& op) {
-    auto result = children_at(op.path, true);
-    if (result.error == error_code::ok && op.watch) watch(op.path, watch_child);
-    return result;
-  }
+  read_result operator()(const get_children_op& op) { return children_at(op.path, true, op.watch); }
 
   read_result operator()(const get_all_children_number_op& op) {
     const node* top = state_.find(op.path);
@@ -167,13 +164,13 @@ public:
       watch(path, watch_persistent);
     for (const auto& path : op.persistent_recursive)
       watch(path, watch_recursive);
-    return {};
+    return is_refused_ ? watch_refusal() : read_result{};
   }
 
   read_result operator()(const add_watch_op& op) {
     if (!may_watch(op.path)) return denied(op.path);
-    watch(op.path, op.mode == watch_mode::persistent ? watch_persistent : watch_recursive);
-    return {};
+    const auto kind = op.mode == watch_mode::persistent ? watch_persistent : watch_recursive;
+    return watch(op.path, kind) ? read_result{} : watch_refusal();
   }
 
   read_result operator()(const check_watches_op& op) {
@@ -235,12 +232,14 @@ private:
     return result;
   }
   /// `alone`: it is all that the read asks for.
-  [[nodiscard]] read_result children_at(const std::string& path, bool alone) {
+  [[nodiscard]] read_result children_at(const std::string& path, bool alone, bool watches = false) {
     const node* which = state_.find(path);
     if (!may(path, which, permission_read)) return denied(path);
     if (!which) return failed(error_code::no_node);
     const auto& nodes = state_.nodes();
     if (nodes.name_bytes(*which) > most_list_bytes) return failed(error_code::system_error);
+    // A list that is opened sends its chunks, so the refusal must come first.
+    if (watches && !watch(path, watch_child)) return watch_refusal();
     auto result = described(path, *which);
     const node* const hidden = hidden_child(path);
     const auto count = static_cast<std::size_t>(result.stat.num_children);
@@ -256,8 +255,16 @@ private:
       if (n != hidden) result.names.push_back(n->name());
     return result;
   }
-  void watch(const std::string& path, watch_kind kind) {
-    watches_.add(asker_.watcher, path, kind, asker_.who);
+  /// After a refusal, set_watches sets no further watch, but still reports the missed changes.
+  bool watch(const std::string& path, watch_kind kind) {
+    is_refused_ = is_refused_ || !watches_.add(asker_.watcher, path, kind, asker_.who);
+    return !is_refused_;
+  }
+  [[nodiscard]] read_result watch_refusal() const {
+    auto result = failed(error_code::quota_exceeded);
+    result.data = blob{std::string_view{watches_.budget().refusal_reason()}};
+    result.limit = watches_.budget().limit();
+    return result;
   }
   void tell(event_kind kind, const std::string& path) {
     effects_.emplace_back(effect::event{kind, path, {}, {asker_.watcher}});
@@ -270,6 +277,7 @@ private:
   const read_asker& asker_;
   const authorizer& access_;
   mutable known_permissions permissions_;
+  bool is_refused_ = false;  ///< The budget has refused a watch of this read.
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <memory>
 #include <new>
 
+#include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
 
 namespace troupe::tree {
@@ -37,6 +38,12 @@ std::uint8_t kinds_of(watch_selector selector) noexcept {
 std::uint64_t entries_of(std::uint8_t kinds) noexcept {
   return ((kinds & watch_data) ? 1 : 0) + ((kinds & watch_child) ? 1 : 0) +
          ((kinds & watch_persistent) ? 2 : 0) + ((kinds & watch_recursive) ? 1 : 0);
+}
+
+/// The budget charges only present watches, so a container must not keep the room of former ones.
+template <class Container>
+bool is_oversized(const Container& entries) noexcept {
+  return entries.capacity() > 4 * entries.size() + 16;
 }
 
 }  // namespace
@@ -106,27 +113,32 @@ std::uint32_t watch_table::number_of(watcher_id watcher) {
   return known->second;
 }
 
-void watch_table::add(watcher_id watcher, std::string_view path, watch_kind kind,
+bool watch_table::add(watcher_id watcher, std::string_view path, watch_kind kind,
                       const identities& who) {
   const auto watchers_before = numbers_.size();
   const auto number = number_of(watcher);
   auto& mine = watchers_[number];
   if (numbers_.size() != watchers_before) mine.who = who;
+  if (!std::exchange(mine.has_added, true) && !unlimited_lanes_.contains(watcher.lane))
+    budget_.open(mine.account, charged_client(who));
   auto where = find(path);
+  const bool is_new = where == slab_memory::none || !mine.places.contains(where);
+  if (is_new && !budget_.charge(mine.account, path.size())) return false;
   if (where == slab_memory::none) where = make_place(path);
   auto& here = at(where).watchers;
   const auto found = std::lower_bound(here.begin(), here.end(), entry{number << kind_bits});
-  if (found == here.end() || *found >> kind_bits != number) {
+  if (is_new) {
     here.insert(found, number << kind_bits | kind);
     if (mine.places.empty()) ++watching_;
     mine.places.insert(where);
   } else if ((*found & kind) != 0) {
-    return;
+    return true;
   } else {
     *found |= kind;
   }
   entries_ += entries_of(kind);
   if (kind == watch_recursive) ++recursive_;
+  return true;
 }
 
 void watch_table::note_dropped(std::uint8_t kinds) noexcept {
@@ -135,9 +147,11 @@ void watch_table::note_dropped(std::uint8_t kinds) noexcept {
 }
 
 void watch_table::left(std::uint32_t number, handle where) {
-  auto& places = watchers_[number].places;
-  places.erase(where);
-  if (places.empty()) --watching_;
+  auto& mine = watchers_[number];
+  budget_.release(mine.account, at(where).path_size);
+  mine.places.erase(where);
+  if (mine.places.empty()) --watching_;
+  if (!mine.is_leaving && is_oversized(mine.places)) mine.places.rehash(0);
 }
 
 std::uint8_t watch_table::drop(handle where, std::uint32_t number, std::uint8_t kinds) {
@@ -150,6 +164,7 @@ std::uint8_t watch_table::drop(handle where, std::uint32_t number, std::uint8_t 
   if ((*found & all_kinds) != 0) return dropped;
   here.erase(found);
   left(number, where);
+  if (is_oversized(here)) here.shrink_to_fit();
   if (here.empty()) remove_place(where);
   return dropped;
 }
@@ -209,6 +224,7 @@ void watch_table::spend_slice() {
     }
     TROUPE_CHECK(places.empty(), "a removed watcher has gained a watch");
     places_to_sweep_.shrink_to_fit();
+    budget_.close(watchers_[number].account);
     watchers_[number] = {};
     free_numbers_.push_back(number);
   }
@@ -243,7 +259,10 @@ std::vector<watcher_id> watch_table::consume(std::string_view path, std::uint8_t
       left(number, where);
   }
   here.erase(kept, here.end());
-  if (here.empty()) remove_place(where);
+  if (here.empty())
+    remove_place(where);
+  else if (is_oversized(here))
+    here.shrink_to_fit();
   std::sort(recipients.begin(), recipients.end());
   return recipients;
 }

@@ -19,6 +19,7 @@
 #include <troupe/base/acl.hpp>
 #include <troupe/base/operation.hpp>
 
+#include "actors/tree/core/reading/watch_budget.hpp"
 #include "actors/tree/core/state/slab_memory.hpp"
 #include "actors/tree/core/state/text_hash.hpp"
 
@@ -49,7 +50,8 @@ public:
   watch_table(const watch_table&) = delete;
   watch_table& operator=(const watch_table&) = delete;
 
-  void add(watcher_id watcher, std::string_view path, watch_kind kind, const identities& who);
+  /// Returns false if the budget refuses the watch. A further kind at a watched path costs nothing.
+  bool add(watcher_id watcher, std::string_view path, watch_kind kind, const identities& who);
   /// Whether the watcher has one of the watches that `selector` selects at this path.
   [[nodiscard]] bool has(watcher_id watcher, std::string_view path, watch_selector selector) const;
   /// Removes them; false if there was none.
@@ -79,6 +81,17 @@ public:
     return zookeeper_lanes_.contains(lane);
   }
 
+  /// Records `role::tree::attach_lane::unlimited_watches` for the lane's future watchers.
+  void set_unlimited_lane(std::uint32_t lane, bool is_unlimited) {
+    if (is_unlimited)
+      unlimited_lanes_.insert(lane);
+    else
+      unlimited_lanes_.erase(lane);
+  }
+  void set_max_bytes(std::uint64_t bytes) noexcept { budget_.set_limit(bytes); }
+  /// The watches of a closed connection count against its client until they are swept.
+  [[nodiscard]] const watch_budget& budget() const noexcept { return budget_; }
+
   /// Watchers that data-table events at `path` go to, recursive ones of its ancestors included;
   /// their one-shot watches are consumed. `reaches` says whether a caller's recursive watch on an
   /// ancestor counts.
@@ -106,6 +119,8 @@ private:
     watcher_id id;
     identities who;
     absl::flat_hash_set<handle> places;
+    watch_budget::account account;
+    bool has_added = false;  ///< The first watch decides which client the account belongs to.
     bool is_leaving = false;
   };
   /// All watches at one path; never empty. The path follows in the same block, or its address.
@@ -165,6 +180,8 @@ private:
   std::vector<handle> places_to_sweep_;
   std::size_t slice_left_ = slice_size;
   absl::flat_hash_set<std::uint32_t> zookeeper_lanes_;
+  absl::flat_hash_set<std::uint32_t> unlimited_lanes_;
+  watch_budget budget_;
   std::uint64_t entries_ = 0;
   std::uint64_t recursive_ = 0;
   std::uint64_t watching_ = 0;

@@ -43,6 +43,11 @@ identities embedded_caller(identities named);
 /// Returns the caller with a `certificate` identity for each of `ids`.
 identities with_certificates(const identities& caller, const std::vector<std::string>& ids);
 
+/// Names the client that the caller's use of a shared resource is charged to: its user, else its
+/// certificate or SASL name, else its address. A digest does not count, because any client can
+/// invent one.
+std::string charged_client(const identities& caller);
+
 /// The permissions of a grant, as bits of `permission`. `admin` includes the other two.
 inline constexpr std::int32_t grant_read = permission_read;
 inline constexpr std::int32_t grant_write =

@@ -356,6 +356,8 @@ struct read_result {
   /// Of a list of names that is made in steps: so many bytes of `names.bytes()` come later, piece
   /// by piece; their number is `stat.num_children`, and `names` is empty. Zero if all is here.
   std::uint64_t names_to_come = 0;
+  /// With `quota_exceeded`: the memory limit that has refused the watch. `data` has the reason.
+  std::uint64_t limit = 0;
 };
 
 // ---------------------------------------------------------------- events

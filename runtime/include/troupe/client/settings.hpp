@@ -60,7 +60,8 @@ std::string_view to_string(session_state state) noexcept;
 struct listener {
   std::function<void(session_state)> on_state = {};
   /// In order, and before the answer to any operation that shows the change. After a loss of the
-  /// connection watches are set again; one-shot watches of what changed meanwhile fire.
+  /// connection watches are set again; one-shot watches of what changed meanwhile fire. If the
+  /// servers refuse that for a session timeout (`max_watch_bytes`), the session is lost.
   std::function<void(const event&)> on_event = {};
 };
 

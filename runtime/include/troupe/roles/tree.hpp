@@ -216,6 +216,8 @@ struct attach_lane {
   /// The lane serves ZooKeeper's protocol. Unless access control is on, its recursive watches also
   /// report readable znodes below a znode that the client may not list.
   bool zookeeper_watches = false;
+  /// The lane serves code inside the process, whose watches `max_watch_bytes` does not limit.
+  bool unlimited_watches = false;
 };
 
 /// A piece of recovered state; answered by `loaded`.
