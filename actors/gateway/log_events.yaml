@@ -29,6 +29,11 @@ sections:
       action: See [no leader](../operate/troubleshooting.md#no-leader).
     rpc_link_end:
       meaning: Closing a native connection raised the exception in `reason`.
+    waiting_refused:
+      meaning: >-
+        All [waiting slots](../use/http-api.md#limits) of the HTTP port are taken, and a watch or call of `client` was
+        refused or ended. At most one line in ten seconds.
+      action: Make the client open fewer watches and waiting calls, or raise `http.max_connections`.
   Recipes and plugins:
     recipe_message_unreadable:
       meaning: A recipe message from another member is unreadable.

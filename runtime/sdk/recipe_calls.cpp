@@ -20,6 +20,10 @@ namespace {
 /// So many are made at a time: each may look at as much of the tree as a decision may, and whoever
 /// reaches a port can ask for them.
 constexpr std::size_t most_pages = 4;
+/// The last eighth of `max_calls` is kept for sessions with fewer unanswered calls than this.
+constexpr std::size_t max_calls_in_reserve = 8;
+/// The calls without a session count as calls of this one.
+constexpr session_id all_sessionless{~std::uint64_t{0}};
 
 /// What was thrown, as text.
 std::string text_of(const std::exception_ptr& thrown) {
@@ -147,6 +151,13 @@ std::optional<recipe_actor::limit_reached> recipe_actor::over_limit(session_id s
     return limit_reached{"too many calls of this session, or without a session, are waiting for "
                          "an answer (max_calls_per_session); retry later",
                          max_calls_per_session_};
+  const bool only_reserve_left = calls_.size() + early_.size() >= max_calls_ - max_calls_ / 8;
+  // Calls without a session come from many clients, and the HTTP gateway bounds each client's.
+  if (only_reserve_left && session != all_sessionless && found != of_session_.end() &&
+      found->second >= max_calls_in_reserve)
+    return limit_reached{"this session has many unanswered calls, and the rest of max_calls is "
+                         "kept for other sessions; retry later",
+                         max_calls_};
   return std::nullopt;
 }
 
@@ -249,7 +260,7 @@ void recipe_actor::serve_page(handler how) {
 /// Calls without a session share one count, apart from that of the pages.
 session_id recipe_actor::counted_as(const role::recipe::call& message) {
   const bool is_page = message.interface_id == role::recipe::page_interface;
-  return message.session.value == 0 && !is_page ? session_id{~std::uint64_t{0}} : message.session;
+  return message.session.value == 0 && !is_page ? all_sessionless : message.session;
 }
 
 void recipe_actor::count_down(session_id session) {

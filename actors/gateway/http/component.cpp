@@ -29,7 +29,7 @@ std::vector<option_spec> options() {
           "max_connections",
           "Maximum number of connections. At the limit, a new one replaces the one that has been "
           "idle the longest, or is refused if all are busy. Watches and waiting calls may use "
-          "three quarters of the limit.")
+          "three quarters of the limit, which clients share fairly.")
           .counted_in("connections")
           .by_default(1024)
           .between(1, 10'000)

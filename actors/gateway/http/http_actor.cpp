@@ -126,6 +126,7 @@ caf::behavior http_actor::make_behavior() {
       },
       [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const role::reload::mount_removed& m) { api_->recipes.remove(m.component); },
+      [this](const local_admins_resolved& m) { take_local_admins(m.users); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
@@ -133,6 +134,7 @@ caf::behavior http_actor::make_behavior() {
 }
 
 void http_actor::on_exit() {
+  alive_.reset();
   stop_timer_.reset();
   quorum_probe_.stop();
   listener_.stop();
@@ -185,9 +187,40 @@ void http_actor::start() {
         role::reload::subscribe{number_, self<role::reload::listener>()});
   }
   policy_source_ = role::access::source_of(recipes_ ? recipes_.pointer() : admin_.pointer());
-  if (!policy_source_) return listen();
+  awaits_admins_ = !access_.local_admins().empty();
+  resolve_local_admins();
+  if (!policy_source_) return listen_if_prepared();
   awaits_policy_ = true;
   policy_source_.send(role::access::follow{number_, self<role::access::follower>()});
+}
+
+void http_actor::listen_if_prepared() {
+  if (!awaits_policy_ && !awaits_admins_ && !stopping_) listen();
+}
+
+void http_actor::resolve_local_admins() {
+  if (access_.local_admins().empty()) return;
+  if (!lookup_lane_) lookup_lane_ = ports_.workers.new_lane("user_names", sdk::priority::normal);
+  const auto users = std::make_shared<local_user_ids>(access_.local_admins());
+  ports_.workers.run(
+      *lookup_lane_, [users] { resolve_local_users(*users); },
+      [this, users, alive = std::weak_ptr{alive_}] {
+        if (alive.expired()) return;
+        self<handle<local_admins_resolved>>().send(local_admins_resolved{*users});
+      });
+}
+
+/// An unknown name does not close the port, which also serves the health checks.
+void http_actor::take_local_admins(const local_user_ids& users) {
+  for (const auto& [name, id] : users) {
+    if (id) continue;
+    sdk::log::warning("local_admin_unknown",
+                      {{"user", name},
+                       {"do", "correct the name in local_admins of gateway.http, or write the "
+                              "user's id"}});
+  }
+  access_.set_user_ids(users);
+  if (std::exchange(awaits_admins_, false)) listen_if_prepared();
 }
 
 /// The native gateway ends watches and waiting calls. Only a backup passes it by.
@@ -195,7 +228,7 @@ void http_actor::take_policy(role::access::changed& message) {
   const gateways::access_change change{access_.state().policy, message.policy};
   access_.use(std::move(message));
   if (api_) api_->bearer_challenge = access_.bearer_challenge();
-  if (std::exchange(awaits_policy_, false) && !stopping_) listen();
+  if (std::exchange(awaits_policy_, false)) listen_if_prepared();
   if (!change.is_restrictive()) return;
   for (const auto& [number, client] : clients_) {
     const auto caller = client->backup_caller();
@@ -221,7 +254,10 @@ void http_actor::take_options(const sdk::option_values& options) {
   // The file was valid a moment ago. Keeping the old tokens could keep a revoked one.
   if (auto error = changed.load_tokens(ports_.disk)) return fail(std::move(error->message));
   changed.use(access_.state());
+  // A removed name loses its rights now, and a new one gains them after its lookup.
+  changed.set_user_ids(access_.local_admins());
   access_ = std::move(changed);
+  resolve_local_admins();
   // A watch, a waiting call or a backup must not outlive its token.
   std::erase_if(clients_, [](const auto& one) { return one.second->uses_withdrawn_token(); });
   most_clients_ = static_cast<std::size_t>(options.integer("max_connections"));
@@ -229,7 +265,7 @@ void http_actor::take_options(const sdk::option_values& options) {
   if (!api_) return;
   const auto settings = api_settings_of(options, ports_.disk);
   api_->settings.limits = settings->limits;
-  api_->settings.max_waiting = settings->max_waiting;
+  api_->waiting.set_limit(api_->settings.max_waiting = settings->max_waiting);
   api_->bearer_challenge = access_.bearer_challenge();
 }
 
@@ -362,7 +398,8 @@ void http_actor::report_status(std::uint64_t token) {
       listener_.with_tls_status({{"listen", sdk::to_string(address_)},
                                  {"port", std::to_string(listener_.bound().port)},
                                  {"connections", std::to_string(clients_.size())},
-                                 {"api_waiting", std::to_string(api_ ? api_->waiting : 0)}});
+                                 {"api_waiting", std::to_string(api_ ? api_->waiting.size() : 0)}});
+  if (api_) api_->waiting.report(facts);
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 

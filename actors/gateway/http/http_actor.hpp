@@ -39,6 +39,11 @@ struct listening_failed {
   std::string reason;
 };
 
+/// To itself: a worker has looked up the names in `local_admins`.
+struct local_admins_resolved {
+  local_user_ids users;
+};
+
 /// Serves HTTP on one address.
 class http_actor final : public sdk::pinned_actor,
                          private client_owner,
@@ -68,6 +73,9 @@ private:
   void stop();
   void take_options(const sdk::option_values& options);
   void take_policy(role::access::changed& message);
+  void resolve_local_admins();
+  void take_local_admins(const local_user_ids& users);
+  void listen_if_prepared();
   kj::Promise<bool> sync_policy() override;
   void finish_if_silent();
   void listen();
@@ -113,6 +121,10 @@ private:
   /// The native gateway, or else the ZooKeeper gateway; empty if the deployment has neither.
   role::access::source policy_source_;
   bool awaits_policy_ = false;  ///< The port opens when the first policy has arrived.
+  bool awaits_admins_ = false;  ///< It also waits for the first lookup of `local_admins`.
+  std::optional<std::uint32_t> lookup_lane_;
+  /// A lookup that ends after the actor's exit finds this expired.
+  std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
   /// The callers of `sync_policy`, by the number of their request.
   std::map<std::uint64_t, kj::Own<kj::PromiseFulfiller<bool>>> syncs_;
   sdk::ports& ports_;
@@ -165,3 +177,4 @@ private:
 
 TROUPE_MESSAGE(troupe::http::client_gone)
 TROUPE_MESSAGE(troupe::http::listening_failed)
+TROUPE_MESSAGE(troupe::http::local_admins_resolved)

@@ -80,6 +80,16 @@ TEST_CASE("recipe: one session does not take the calls of all", "[recipe]") {
   CHECK(w.ask(grows).error == error_code::ok);
 }
 
+TEST_CASE("recipe: the last calls are kept for sessions with few calls", "[recipe]") {
+  scripted_world w{usual(), 1, ", max_calls: 16"};
+  for (int i = 0; i < 14; ++i)
+    (void)w.begin(waits);
+  CHECK(w.ask(grows).error == error_code::throttled);
+  const auto other = w.begin(grows, 1, {2});
+  REQUIRE(w.ensemble.run_until([&] { return w.ensemble.host().ended(other); }));
+  CHECK(w.ensemble.host().find(other)->error == error_code::ok);
+}
+
 TEST_CASE("recipe: those who look at pages do not take the time of all", "[recipe]") {
   auto script = usual();
   script.page = [](auto&, const auto&) { /* for ever */ };

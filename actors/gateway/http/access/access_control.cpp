@@ -10,7 +10,6 @@
 
 #include <troupe/base/identity_set.hpp>
 #include <troupe/sdk/file_option.hpp>
-#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/http/api/access_routes.hpp"
@@ -77,22 +76,6 @@ api_caller connection_caller(const client_identity& client) {
   return caller;
 }
 
-/// An unknown name does not close the port, which also serves the health checks.
-std::vector<std::uint32_t> local_admins_of(const sdk::option_values& options) {
-  std::vector<std::uint32_t> ids{0, sdk::own_user_id()};
-  for (const auto& name : options.list("local_admins")) {
-    if (const auto id = sdk::user_id_of(name)) {
-      ids.push_back(*id);
-      continue;
-    }
-    sdk::log::warning("local_admin_unknown",
-                      {{"user", name},
-                       {"do", "correct the name in local_admins of gateway.http, or write the "
-                              "user's id"}});
-  }
-  return ids;
-}
-
 }  // namespace
 
 std::vector<sdk::option_spec> access_options() {
@@ -147,11 +130,17 @@ std::vector<sdk::option_problem> check_access_options(const sdk::option_values& 
   return problems;
 }
 
+void resolve_local_users(local_user_ids& users) {
+  for (auto& [name, id] : users)
+    id = sdk::user_id_of(name);
+}
+
 access_control::access_control(const sdk::option_values& options,
                                std::shared_ptr<sdk::auditor> audit)
     : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
-      serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)),
-      local_admins_(local_admins_of(options)) {
+      serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)) {
+  for (const auto& name : options.list("local_admins"))
+    local_admins_.try_emplace(name);
   std::vector<identity> listed;
   for (const auto& text : options.list("admins"))
     listed.push_back(parse_identity(text).value());
@@ -173,6 +162,11 @@ std::optional<failure> access_control::load_tokens(sdk::disk& disk) {
   if (!table) return unusable(table.error().message);
   tokens_ = *std::move(table);
   return std::nullopt;
+}
+
+void access_control::set_user_ids(const local_user_ids& users) {
+  for (auto& [name, id] : local_admins_)
+    if (const auto found = users.find(name); found != users.end()) id = found->second;
 }
 
 void access_control::use(role::access::changed state) {
@@ -248,7 +242,9 @@ bool access_control::is_admin(const api_caller& caller) const {
 }
 
 bool access_control::is_local_admin(std::uint32_t user_id) const {
-  return std::ranges::find(local_admins_, user_id) != local_admins_.end();
+  const auto has_id = [&](const auto& admin) { return admin.second == user_id; };
+  return user_id == 0 || user_id == sdk::own_user_id() ||
+         std::ranges::any_of(local_admins_, has_id);
 }
 
 bool access_control::is_admin_address(const std::string& address) const {

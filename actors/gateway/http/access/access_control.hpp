@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,14 +47,24 @@ bool is_recipe_page(std::string_view path);
 /// The challenge for a request with X-Requested-With. `Basic` would open the browser's own prompt.
 inline constexpr const char* script_challenge = R"(Bearer realm="troupe")";
 
+/// The ids of users of this machine, by name. An unknown or unresolved name has none.
+using local_user_ids = std::map<std::string, std::optional<std::uint32_t>>;
+
+/// Looks up all names. It can wait for a name server, so it belongs on a worker thread.
+void resolve_local_users(local_user_ids& users);
+
 class access_control {
 public:
-  /// `options` have passed `check_access_options`. `audit` may be null. Blocks, to look up the
-  /// names in `local_admins`.
+  /// `options` have passed `check_access_options`. `audit` may be null. The names in `local_admins`
+  /// have no effect before `set_user_ids`.
   access_control(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit);
 
   /// Reads `tokens_file`, if it is set. Blocks.
   [[nodiscard]] std::optional<failure> load_tokens(sdk::disk& disk);
+
+  [[nodiscard]] const local_user_ids& local_admins() const noexcept { return local_admins_; }
+  /// Takes the ids of the names that `local_admins` lists, and ignores the others.
+  void set_user_ids(const local_user_ids& users);
 
   void use(role::access::changed state);
   [[nodiscard]] const role::access::changed& state() const noexcept { return state_; }
@@ -114,7 +125,7 @@ private:
   role::access::changed state_;
   gateways::admin_policy policy_;
   token_table tokens_;
-  std::vector<std::uint32_t> local_admins_;  ///< Includes root and the server's user.
+  local_user_ids local_admins_;
 };
 
 }  // namespace troupe::http

@@ -56,9 +56,6 @@ public:
   api_exchange(api_context& context, api_connection& connection, kj::AsyncInputStream& body)
       : context_(context), connection_(connection), body_(body),
         reader_(context, connection, body, request_) {}
-  ~api_exchange() noexcept(false) {
-    if (is_waiting_) --context_.waiting;
-  }
   api_exchange(const api_exchange&) = delete;
   api_exchange& operator=(const api_exchange&) = delete;
 
@@ -161,18 +158,9 @@ private:
     if (plan_.administrative) connection_.require_admin(request_);
     const bool is_watch = std::holds_alternative<role::api::watch>(plan_.action);
     if (is_watch || plan_.wait.count() > 0) {
-      const auto limit = context_.settings.max_waiting;
-      if (context_.waiting >= limit) {
-        throw api_error{429,
-                        "throttled",
-                        "watches and waiting calls have reached their limit, three quarters of "
-                        "max_connections; retry later, or raise that option of gateway.http",
-                        {},
-                        limit,
-                        limit + 1};
-      }
-      ++context_.waiting;
-      is_waiting_ = true;
+      place_.emplace(context_.waiting, request_, plan_, [this](role::api::reply error) {
+        if (call_) call_->abort(std::move(error));
+      });
     }
     auto done = call_host({{},
                            {},
@@ -186,7 +174,7 @@ private:
                            shown_client_name(request_.headers.user_agent.value_or(""))})
                     .then([this] { return guarded([this] { return finish(); }); });
     if (is_watch) call_->on_changes = [this](const auto& changes) { queue_events(changes); };
-    if (!is_waiting_) return done;
+    if (!place_) return done;
     return done.exclusiveJoin(connection_.when_closed().then([]() -> kj::Promise<void> {
       return kj::Exception{kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__};
     }));
@@ -270,6 +258,7 @@ private:
 
   kj::Promise<void> respond(api_response response) {
     call_.reset();
+    place_.reset();
     const auto encode = [&response] { return response.encode(response.source); };
     if (response.source.size() >= sdk::large_payload_bytes)
       return respond_large(response,
@@ -315,11 +304,11 @@ private:
   kj::AsyncInputStream& body_;
   api_request request_;
   bool is_head_ = false;
-  bool is_waiting_ = false;  ///< The request counts in `api_context::waiting`.
   body_reader reader_;
   api_plan plan_;
   std::optional<host_calls::call> call_;
-  std::string sending_;  ///< The bytes of a small write in progress.
+  std::optional<waiting_requests::place> place_;  ///< Of a watch, or of a call that may wait.
+  std::string sending_;                           ///< The bytes of a small write in progress.
   kj::Own<kj::AsyncOutputStream> output_;
   std::optional<output_budget::queue> unsent_;  ///< Set for an open watch or a large response.
   fifo<std::size_t> unacknowledged_;  ///< `changes::bytes` of each batch of events in `unsent_`.
@@ -330,7 +319,8 @@ private:
 api_context::api_context(api_settings configured, sdk::ports& system, host_calls calls,
                          const char* challenge, sdk::metrics& metrics)
     : settings(std::move(configured)), ports(system), host(std::move(calls)),
-      bearer_challenge(challenge), pacer(ports.timers),
+      bearer_challenge(challenge), waiting(settings.max_waiting, ports, metrics),
+      pacer(ports.timers),
       encodings(ports.timers, std::min(settings.max_held_bytes / 4, max_cached_bytes),
                 metrics.counter("troupe_http_payloads_shared_total",
                                 "Events and large responses that reused an earlier encoding.")),

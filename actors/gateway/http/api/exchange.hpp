@@ -17,6 +17,7 @@
 #include "actors/gateway/http/api/message.hpp"
 #include "actors/gateway/http/api/output_budget.hpp"
 #include "actors/gateway/http/api/recipe_catalog.hpp"
+#include "actors/gateway/http/api/waiting_requests.hpp"
 #include "actors/gateway/http/public_url.hpp"
 
 namespace troupe::http {
@@ -40,7 +41,7 @@ struct api_context {
   host_calls host;
   const char* bearer_challenge = nullptr;  ///< For status 401; null if there are no tokens.
   recipe_catalog recipes = {};
-  std::size_t waiting = 0;  ///< The watches and blocking calls in progress.
+  waiting_requests waiting;
   sdk::pacer pacer;
   encoding_cache encodings;
   input_budget input;

@@ -15,7 +15,7 @@ host_calls::call::call(host_calls& owner, role::api::request request)
 
 host_calls::call::~call() {
   owner_.calls_.erase(key_.number);
-  if (is_watch_ || !reply) owner_.host_.send(role::api::cancel{key_});
+  if (is_watch_ || is_aborted_ || !reply) owner_.host_.send(role::api::cancel{key_});
 }
 
 kj::Promise<void> host_calls::call::ready(sdk::timers& timers, nanoseconds timeout) {
@@ -30,6 +30,13 @@ void host_calls::call::acknowledge(std::size_t bytes) {
   if (bytes > 0) owner_.host_.send(role::api::changes_sent{key_, bytes});
 }
 
+void host_calls::call::abort(role::api::reply error) {
+  if (reply) return;
+  is_aborted_ = true;
+  error.number = key_.number;
+  owner_.on(error);
+}
+
 void host_calls::on(role::api::reply& message) {
   const auto found = calls_.find(message.number);
   if (found == calls_.end() || found->second->reply) return;
@@ -39,7 +46,7 @@ void host_calls::on(role::api::reply& message) {
 
 void host_calls::on(role::api::changes& message) {
   const auto found = calls_.find(message.number);
-  if (found == calls_.end()) return;
+  if (found == calls_.end() || found->second->is_aborted_) return;
   found->second->on_changes(message);
   if (found->second->waiter_.get()) found->second->waiter_->fulfill();
 }

@@ -29,6 +29,8 @@ public:
     /// Resolves when `reply` has a value, after the next call of `on_changes`, or after `timeout`.
     kj::Promise<void> ready(sdk::timers& timers, nanoseconds timeout);
     void acknowledge(std::size_t bytes);
+    /// Takes `error` as the reply, unless the host has answered. Destruction still cancels.
+    void abort(role::api::reply error);
 
     std::optional<role::api::reply> reply;
     /// A watch must set it. The host pauses a watch whose changes are unacknowledged.
@@ -39,6 +41,7 @@ public:
     host_calls& owner_;
     const role::api::request_key key_;
     const bool is_watch_;
+    bool is_aborted_ = false;
     kj::Own<kj::PromiseFulfiller<void>> waiter_;
     sdk::timer timeout_;  ///< Fulfils `waiter_`.
   };
