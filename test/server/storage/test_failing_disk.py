@@ -186,8 +186,6 @@ class FailingDisk(ServerCase):
         self.assertEqual(ensemble.ended(), [])
         other = ensemble.native_ports[first % 3 + 1]
         wait_until(lambda: f"critical disk {first}" in diagnose(other), "the doctor's finding")
-        self.assertEqual(ensemble.http(first).get("/health/ready")[0], 503)
-        self.assertEqual(ensemble.http(first).get("/health/live")[0], 200)
 
         full.unlink()
         ensemble.wait()
@@ -214,6 +212,9 @@ class FailingDisk(ServerCase):
         writer.send()
         wait_until(lambda: all(ensemble.http(number).get("/health")[0] == 503
                                for number in ensemble.ports), "503 on all members", poll_s=0.2)
+        for number in set(ensemble.ports) - {leader}:
+            self.assertEqual(ensemble.http(number).get("/health/ready")[0], 503)
+            self.assertEqual(ensemble.http(number).get("/health/live")[0], 200)
 
     def _full_disk(self, **faults):
         full = pathlib.Path(self._directory) / "full"
