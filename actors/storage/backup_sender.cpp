@@ -122,7 +122,7 @@ void backup_sender::open(role::backup::open& message, std::shared_ptr<housekeepe
   client_ = std::move(message.from);
   token_ = message.token;
   file_ = std::make_shared<held_file>(held_file{std::move(keeper), message.history});
-  file_->opened = ports_.clock.wall();
+  file_->opened = host_.calendar_now();
   at_least_ = message.at_least;
   if (!message.history || host_.durable() >= at_least_) return search();
   // A quorum of other members has committed the transaction before this disk has it.

@@ -28,6 +28,7 @@ public:
     std::function<zxid()> durable;
     /// Describes the log. The sender adds the request and the newest transaction.
     std::function<history_query()> query;
+    std::function<wall_time()> calendar_now;
   };
 
   backup_sender(sdk::ports& ports, host actor) : ports_(ports), host_(std::move(actor)) {}

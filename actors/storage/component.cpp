@@ -21,7 +21,7 @@ std::vector<sdk::option_spec> wal_options() {
   using spec = sdk::option_spec;
   return {
       spec::bytes("segment_bytes", "Usual size of a log segment. Segments are preallocated and "
-                                   "reused.")
+                                   "reused. A small volume lowers it.")
           .by_default(64 * mebibyte)
           .between(4 * kibibyte, 4 * gibibyte),
       spec::bytes("first_segment_bytes",
@@ -33,7 +33,7 @@ std::vector<sdk::option_spec> wal_options() {
           "snapshot_log_bytes",
           "Log size between snapshots. A snapshot is due at a random point between half and all "
           "of it, or earlier by snapshot_transactions, but not before the new log has half the "
-          "uncompressed size of the last snapshot.")
+          "uncompressed size of the last snapshot. A small volume lowers both sizes.")
           .by_default(128 * mebibyte)
           .between(4 * kibibyte, 1024 * gibibyte),
       spec::integer(
@@ -66,10 +66,10 @@ std::vector<sdk::option_spec> wal_options() {
           .between(1ms, 1h),
       spec::duration(
           "reactor_sync",
-          "While disk syncs take less than this time, the serving thread syncs small batches "
-          "itself instead of waking a worker. This applies only if all active clients write, or "
-          "only one is active. 0s disables it.")
-          .by_default(2ms)
+          "While disk syncs take less than this time, the serving thread polls for the result of "
+          "a small batch, for at most this time, instead of going to sleep. This applies only if "
+          "all active clients write, or only one is active. 0s disables it.")
+          .by_default(1ms)
           .between(0s, 10ms),
       spec::boolean("direct_writes", "Bypass the page cache (O_DIRECT) for log writes where the "
                                      "file system allows it. Every batch is synced either way.")
@@ -131,16 +131,18 @@ sdk::declarations declare_memory(const sdk::option_values& /*options*/, server_i
   return {.traits = {sdk::trait::volatile_storage}};
 }
 
-wal_settings settings_of(const sdk::option_values& options) {
+wal_settings settings_of(const sdk::component_context& context) {
+  const auto& options = context.options;
   wal_settings settings;
+  settings.time = context.deployment.time;
   settings.journal.segment_bytes = options.bytes("segment_bytes");
   settings.journal.first_segment_bytes = options.bytes("first_segment_bytes");
   settings.journal.snapshot_log_bytes = options.bytes("snapshot_log_bytes");
   settings.journal.snapshot_transactions =
       static_cast<std::uint64_t>(options.integer("snapshot_transactions"));
   settings.snapshots_kept = static_cast<std::size_t>(options.integer("snapshots_kept"));
-  settings.retention = {options.duration("retain"), options.bytes("retain_bytes"),
-                        settings.journal.snapshot_log_bytes + 2 * settings.journal.segment_bytes};
+  const log_sizes sizes{settings.journal.segment_bytes, settings.journal.snapshot_log_bytes};
+  settings.retention = {options.duration("retain"), options.bytes("retain_bytes"), sizes.reserve()};
   settings.slow_sync = options.duration("slow_sync");
   settings.reactor_sync = options.duration("reactor_sync");
   settings.direct_writes = options.boolean("direct_writes");
@@ -166,7 +168,7 @@ sdk::component_type wal_type() {
               [](sdk::component_context& context) {
                 return sdk::component_instance{sdk::spawn_pinned<wal_actor>(
                     context.unit, context.number, context.supervisor, context.ports,
-                    settings_of(context.options), context.deployment.server, context.metrics)};
+                    settings_of(context), context.deployment.server, context.metrics)};
               },
           .check = check_wal,
           .declare = declare_wal};

@@ -48,6 +48,10 @@ sections:
     log_not_readable:
       meaning: The server found corruption while reading its log for another member.
       action: Check the disk.
+    log_resized:
+      meaning: >-
+        The server has [fitted its log](../operate/operations.md#disk-space) to the `room_bytes` that the volume has for
+        it.
     no_space:
       meaning: The disk is full, or file descriptors ran out.
       action: >-
@@ -76,6 +80,9 @@ sections:
       meaning: The disk has space again.
     storage_opened:
       meaning: The server recovered up to `last_zxid`. `clean_shutdown` is false after a crash and at the first start.
+    volume_too_small:
+      meaning: The volume has `room_bytes` for the log and the snapshots, which need at least `min_bytes`.
+      action: Enlarge the volume, or free space.
     waiting_for_space:
       meaning: This member started on a full disk and waits.
       action: Free space.

@@ -4,17 +4,28 @@
 
 namespace troupe::storage {
 
-sdk::io_status release_guard::store() {
-  auto next = stored_;
-  next.required_level = wanted_;
+sdk::io_status release_guard::update() {
+  const std::lock_guard lock{storing_};
+  const auto level = wanted_.load();
+  return level != required_level() ? store(level) : sdk::io_status{};
+}
+
+sdk::io_status release_guard::catch_up() {
+  const std::lock_guard lock{storing_};
+  const auto level = wanted_.load();
+  return level > required_level() ? store(level) : sdk::io_status{};
+}
+
+sdk::io_status release_guard::store(feature_level level) {
+  auto next = identity_;
+  next.required_level = level;
   if (auto bad = write_identity(disk_, next)) return bad;
-  stored_ = next;
-  if (wanted_ > feature_level::v0_3) {
-    sdk::log::info(
-        "downgrade_blocked",
-        {{"reason", "the feature level is " + to_string(wanted_) + ", whose data releases before " +
-                        first_release_of(wanted_) + " cannot read"}});
-  } else if (wanted_ == feature_level::v0_3) {
+  stored_ = level;
+  if (level > feature_level::v0_3) {
+    sdk::log::info("downgrade_blocked", {{"reason", "the feature level is " + to_string(level) +
+                                                        ", whose data releases before " +
+                                                        first_release_of(level) + " cannot read"}});
+  } else if (level == feature_level::v0_3) {
     sdk::log::info(
         "downgrade_blocked",
         {{"reason", "releases before 0.3.0 cannot read the results that this release stores for "

@@ -1,41 +1,41 @@
 /// Keeps programs of a lower feature level from opening a history that they would misread.
 #pragma once
 
+#include <atomic>
+#include <mutex>
+
 #include <troupe/sdk/disk.hpp>
 
 #include "actors/storage/files/server_files.hpp"
 
 namespace troupe::storage {
 
-/// Owns the version of the file `identity`, which every release checks at its start. The version
-/// changes only at an upgrade or a downgrade, so the write happens on the calling thread, and no
-/// transaction can overtake it.
+/// Owns the version of the file `identity`, which every release checks at its start. The actor
+/// names the level, and workers store it. Every job that adds to the history calls `catch_up`
+/// first, so no transaction can overtake a higher level.
 class release_guard {
 public:
   release_guard(sdk::disk& disk, const directory_identity& stored)
-      : disk_(disk), stored_(stored), wanted_(stored.required_level) {}
+      : disk_(disk), identity_(stored), stored_(stored.required_level),
+        wanted_(stored.required_level) {}
 
-  /// Returns an error that must stop the server. After a lack of space, the next call tries again.
-  [[nodiscard]] sdk::io_status require(feature_level level) {
-    wanted_ = level;
-    if (level == stored_.required_level) [[likely]]
-      return {};
-    const auto error = store();
-    return error && error->may_pass() ? sdk::io_status{} : error;
-  }
-  /// Stores a higher level for which there was no space. After an error, the caller must not add
-  /// to the history.
-  [[nodiscard]] sdk::io_status catch_up() {
-    return wanted_ > stored_.required_level ? store() : sdk::io_status{};
-  }
-  [[nodiscard]] feature_level required_level() const noexcept { return stored_.required_level; }
+  /// Never blocks. Returns whether `level` differs from that of the previous call.
+  bool require(feature_level level) noexcept { return wanted_.exchange(level) != level; }
+  /// Stores the required level, whether it is higher or lower than the stored one.
+  [[nodiscard]] sdk::io_status update();
+  /// Stores only a higher level. After an error, the caller must not add to the history.
+  [[nodiscard]] sdk::io_status catch_up();
+  /// The stored level. Never blocks.
+  [[nodiscard]] feature_level required_level() const noexcept { return stored_; }
 
 private:
-  sdk::io_status store();
+  sdk::io_status store(feature_level level);
 
   sdk::disk& disk_;
-  directory_identity stored_;
-  feature_level wanted_;
+  const directory_identity identity_;
+  std::mutex storing_;  ///< Only workers take it.
+  std::atomic<feature_level> stored_;
+  std::atomic<feature_level> wanted_;
 };
 
 }  // namespace troupe::storage

@@ -114,7 +114,7 @@ void wal_actor::on_open(std::shared_ptr<recovery> source) {
 messages::recovery::end wal_actor::recovery_end() const {
   const auto& epochs = parts_->epochs.stored();
   auto history = parts_->ranges.description(0);
-  const auto required = parts_->appender.releases().required_level();
+  const auto required = parts_->appender.releases()->required_level();
   return {.epochs = {epochs.accepted, epochs.current, epochs.member, epochs.shared,
                      epochs.offered},
           .last = history.last.zxid,
@@ -166,7 +166,8 @@ backup_sender::host wal_actor::backup_host() {
           .request_snapshot = [this] { context_.request_snapshot(); },
           .self = [this] { return self<handle<role::backup::read, role::backup::close>>(); },
           .durable = [this] { return parts_->directory.log.durable(); },
-          .query = [this] { return log_query(); }};
+          .query = [this] { return log_query(); },
+          .calendar_now = [this] { return context_.calendar_now(); }};
 }
 
 history_query wal_actor::log_query() const {
@@ -174,7 +175,7 @@ history_query wal_actor::log_query() const {
   const auto& format = directory.format;
   history_query query;
   query.durable_end = directory.log.durable_end();
-  query.now = context_.ports.clock.wall();
+  query.now = context_.read_clock();
   query.instance = directory.instance;
   query.keys = format.keys;
   if (format.keys) query.nonce = random_nonce(format.random(nonce_size));
@@ -193,7 +194,7 @@ void wal_actor::report(std::uint64_t token) {
   status_fields fields;
   if (parts_) {
     const auto& log = parts_->directory.log;
-    const bool excluded = parts_->appender.releases().required_level() != feature_level::none;
+    const bool excluded = parts_->appender.releases()->required_level() != feature_level::none;
     fields = {{"last_zxid", to_text(log.appended())},
               {"durable_zxid", to_text(log.durable())},
               {"committed_zxid", to_text(log.committed())},
@@ -207,6 +208,12 @@ void wal_actor::report(std::uint64_t token) {
   add("syncs", statistics.syncs);
   add("reactor_syncs", statistics.reactor_syncs);
   add("slowest_sync_us", statistics.slowest / std::chrono::microseconds{1});
+  // The jobs of a recovery take long on a healthy disk too.
+  if (parts_ && replay_.has_ended()) {
+    add("sync_pending_ms", parts_->appender.pending_time() / milliseconds{1});
+    if (const auto slow = parts_->appender.recent_slow_sync())
+      add("last_slow_sync_ms", *slow / milliseconds{1});
+  }
   add("start_number", parts_ ? parts_->epochs.stored().start_number : 0);
   add("log_format", opener_.format().segment_version());
   monitor_.report_encryption(fields);

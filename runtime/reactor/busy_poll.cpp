@@ -6,15 +6,6 @@
 #include <utility>
 
 namespace troupe::reactor {
-namespace {
-
-// Files belong to no thread: the same one is written by a reactor now and by a worker then.
-thread_local busy_poll* of_this_thread = nullptr;
-
-/// Beside a longer wait for the disk, the time to wake up is nothing.
-constexpr nanoseconds longest_poll_for_disk = std::chrono::milliseconds{1};
-
-}  // namespace
 
 void poll_policy::stirred() noexcept {
   if (std::exchange(polling_, false)) next_rest_ = 0;
@@ -43,26 +34,16 @@ void spare_processor::gave_way(monotonic_time begin, monotonic_time end) noexcep
   back_at_ = end + absence_;
 }
 
-busy_poll::busy_poll(kj::UnixEventPort& port, sdk::clock& clock, nanoseconds window, bool io_uring)
-    : port_(port), clock_(clock), wanted_(window.count() > 0),
-      ring_(wanted_ && io_uring ? io_ring::make() : nullptr), policy_(window) {
-  if (ring_) of_this_thread = this;
+bool spare_processor::give_way(const sdk::clock& clock) {
+  const auto begin = clock.now();
+  if (!is_there(begin)) return false;
+  ::sched_yield();
+  gave_way(begin, clock.now());
+  return true;
 }
 
-busy_poll::~busy_poll() noexcept { of_this_thread = nullptr; }
-
-busy_poll* busy_poll::for_the_disk() noexcept {
-  auto* const own = of_this_thread;
-  return own && own->processor_.is_there(own->clock_.now()) ? own : nullptr;
-}
-
-std::optional<long> busy_poll::write_and_sync(int file, std::uint64_t offset,
-                                              std::span<const std::byte> bytes) {
-  const auto until = clock_.now() + longest_poll_for_disk;
-  // Threads of the kernel have a part in it, and may need this processor.
-  return ring_->write_and_sync(file, offset, bytes,
-                               [&] { return clock_.now() < until && give_way(); });
-}
+busy_poll::busy_poll(kj::UnixEventPort& port, sdk::clock& clock, nanoseconds window)
+    : port_(port), clock_(clock), wanted_(window.count() > 0), policy_(window) {}
 
 void busy_poll::stirred() {
   if (!wanted_) return;
@@ -71,19 +52,11 @@ void busy_poll::stirred() {
 }
 
 void busy_poll::poll() {
-  if (!policy_.polls(clock_.now()) || !give_way()) return;
+  if (!policy_.polls(clock_.now()) || !processor_.give_way(clock_)) return;
   idle_.arm_last();
   // Only the loop's own poll looks at what other threads have left for KJ, so it has to be told
   // too.
   if (port_.poll()) port_.wake();
-}
-
-bool busy_poll::give_way() {
-  const auto begin = clock_.now();
-  if (!processor_.is_there(begin)) return false;
-  ::sched_yield();
-  processor_.gave_way(begin, clock_.now());
-  return true;
 }
 
 }  // namespace troupe::reactor

@@ -1,18 +1,13 @@
 /// A reactor that looks for the next message for a while before it sleeps.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <memory>
-#include <optional>
-#include <span>
 
 #include <kj/async-unix.h>
 
 #include <troupe/base/time.hpp>
 #include <troupe/sdk/ports.hpp>
 
-#include "runtime/reactor/io_ring.hpp"
 #include "runtime/reactor/loop_event.hpp"
 
 namespace troupe::reactor {
@@ -53,6 +48,8 @@ public:
   /// The thread has let others run, from `begin` to `end`.
   void gave_way(monotonic_time begin, monotonic_time end) noexcept;
   [[nodiscard]] bool is_there(monotonic_time now) const noexcept { return now >= back_at_; }
+  /// Lets other threads run. Returns whether the caller may go on polling.
+  bool give_way(const sdk::clock& clock);
 
 private:
   monotonic_time back_at_;
@@ -67,27 +64,17 @@ private:
 class busy_poll {
 public:
   /// With a `window` of zero it does nothing. Construct and use on the loop's thread.
-  busy_poll(kj::UnixEventPort& port, sdk::clock& clock, nanoseconds window, bool io_uring);
-  ~busy_poll() noexcept;
-
-  /// That of the calling thread, if it can wait for a disk without sleeping now; else null.
-  static busy_poll* for_the_disk() noexcept;
-  /// As that of `io_ring`; it polls for the first millisecond. Only of `for_the_disk`.
-  std::optional<long> write_and_sync(int file, std::uint64_t offset,
-                                     std::span<const std::byte> bytes);
+  busy_poll(kj::UnixEventPort& port, sdk::clock& clock, nanoseconds window);
 
   /// A message has come: from a client, or from another thread.
   void stirred();
 
 private:
   void poll();
-  /// Lets others run. Whether to go on polling.
-  bool give_way();
 
   kj::UnixEventPort& port_;
   sdk::clock& clock_;
   const bool wanted_;
-  const std::unique_ptr<io_ring> ring_;
   poll_policy policy_;
   spare_processor processor_;
   loop_event idle_{[this] { poll(); }};

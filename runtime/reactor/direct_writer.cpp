@@ -10,8 +10,6 @@
 #include <cstring>
 #include <utility>
 
-#include "runtime/reactor/busy_poll.hpp"
-
 namespace troupe::reactor {
 namespace {
 
@@ -47,38 +45,24 @@ direct_writer::outcome direct_writer::write_blocks(std::uint64_t offset,
   }
 }
 
-/// What has a sync in it is never tried again, nor gone on with: that would not tell what was lost.
-direct_writer::outcome direct_writer::write_and_sync(busy_poll& awake, std::uint64_t offset,
-                                                     std::span<const std::byte> blocks) {
-  const auto written = awake.write_and_sync(fd_, offset, blocks);
-  if (!written) return write_blocks(offset, blocks);
-  if (*written < 0) return {0, static_cast<int>(-*written)};
-  if (static_cast<std::size_t>(*written) < blocks.size()) return {0, EIO};
-  return {blocks.size(), 0, true};
-}
-
-direct_writer::outcome direct_writer::write(std::uint64_t offset, std::span<const std::byte> bytes,
-                                            busy_poll* awake) {
+direct_writer::outcome direct_writer::write(std::uint64_t offset,
+                                            std::span<const std::byte> bytes) {
   std::size_t head = offset % block;
-  // Whether the file system takes direct writes at all is found out by an ordinary one.
-  if (!kept_ || head + bytes.size() > piece) awake = nullptr;
   const bool knows_head = std::exchange(kept_, std::nullopt) == offset - head || head == 0;
   if (fd_ < 0 || bytes.empty() || !knows_head || (offset + bytes.size()) % block != 0) return {};
   if (!room_) room_ = std::make_unique_for_overwrite<room>();
-  bool durable = false;
   std::size_t done = 0, filled = 0;
   for (; done < bytes.size(); done += filled - std::exchange(head, 0)) {
     filled = std::min(piece, head + bytes.size() - done);
     std::memcpy(room_->bytes + head, bytes.data() + done, filled - head);
     const auto at = offset + done - head;
     const std::span blocks{room_->bytes, filled};
-    const auto wrote = awake ? write_and_sync(*awake, at, blocks) : write_blocks(at, blocks);
+    const auto wrote = write_blocks(at, blocks);
     if (wrote.bytes < filled) return {done, wrote.error};
-    durable = wrote.durable;
   }
   std::memmove(room_->bytes, room_->bytes + filled - block, block);
   kept_ = offset + done - block;
-  return {done, 0, durable};
+  return {done};
 }
 
 direct_writer::outcome direct_writer::write_zeros(std::uint64_t offset, std::uint64_t size) {

@@ -9,8 +9,6 @@
 
 namespace troupe::reactor {
 
-class busy_poll;
-
 /// Writes whole blocks of a file straight to the device. The page cache would clear a new page for
 /// each, copy into it, and find it again at the sync: for a batch of the log that costs up to eight
 /// times the processor time of the write itself, for pages that nobody is likely to read.
@@ -27,7 +25,6 @@ public:
   struct outcome {
     std::size_t bytes = 0;  ///< so many of the first are written; the caller writes the rest
     int error = 0;          ///< of the system, if the device has failed
-    bool durable = false;   ///< all are written, and need no sync
   };
 
   /// For the file that `fd` is open for; does nothing if that is for reading only.
@@ -38,9 +35,7 @@ public:
 
   /// Takes bytes that end with a block, and begin with one or within the last one of the call
   /// before. Then the beginning of that block is written again, as that call has left it.
-  /// With `awake`, bytes that leave in one piece are synced as well, and this thread does not
-  /// sleep.
-  outcome write(std::uint64_t offset, std::span<const std::byte> bytes, busy_poll* awake = nullptr);
+  outcome write(std::uint64_t offset, std::span<const std::byte> bytes);
   /// Takes the whole blocks of a range that begins with one.
   outcome write_zeros(std::uint64_t offset, std::uint64_t size);
 
@@ -53,7 +48,6 @@ private:
   };
   /// Of whole blocks, at aligned addresses.
   outcome write_blocks(std::uint64_t offset, std::span<const std::byte> blocks);
-  outcome write_and_sync(busy_poll& awake, std::uint64_t offset, std::span<const std::byte> blocks);
 
   int fd_ = -1;                        ///< none if the file system does not take direct writes
   std::unique_ptr<room> room_;         ///< made when it is needed

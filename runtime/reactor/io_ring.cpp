@@ -2,7 +2,6 @@
 
 #include <liburing.h>
 #include <sys/socket.h>
-#include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -84,31 +83,6 @@ void io_ring::run_together(std::span<transfer> some, bool out) {
     io_uring_cq_advance(ring_.get(), count);
     left -= count;
   }
-}
-
-std::optional<long> io_ring::write_and_sync(int file, std::uint64_t offset,
-                                            std::span<const std::byte> bytes,
-                                            const std::function<bool()>& polls) {
-  if (!works_) return std::nullopt;
-  auto* const entry = io_uring_get_sqe(ring_.get());
-  io_uring_prep_write(entry, file, bytes.data(), static_cast<unsigned>(bytes.size()), offset);
-  entry->rw_flags = RWF_DSYNC;
-  works_ = io_uring_submit(ring_.get()) == 1;
-  if (!works_) return std::nullopt;
-  // Whatever fails here: the bytes are the kernel's until it has answered.
-  while (io_uring_cq_ready(ring_.get()) == 0) {
-    if (polls())
-      io_uring_get_events(ring_.get());
-    else
-      io_uring_submit_and_wait(ring_.get(), 1);
-  }
-  io_uring_cqe* done = nullptr;
-  io_uring_peek_cqe(ring_.get(), &done);
-  const long result = done->res;
-  io_uring_cqe_seen(ring_.get(), done);
-  // It was for one of the kernel's threads, and none could be made.
-  works_ = result != -EAGAIN && result != -ECANCELED;
-  return works_ ? std::optional{result} : std::nullopt;
 }
 
 }  // namespace troupe::reactor

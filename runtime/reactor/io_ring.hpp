@@ -2,10 +2,7 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <span>
 
 struct io_uring;
@@ -33,12 +30,6 @@ public:
   /// Each as a recv(2), or a send(2), that does not wait and raises no signal.
   void receive(std::span<transfer> all) { run(all, false); }
   void send(std::span<transfer> all) { run(all, true); }
-
-  /// As pwritev2(2) with RWF_DSYNC, and -errno for -1; but as long as `polls` says so, this thread
-  /// looks again and again instead of sleeping. Nothing if the kernel did not take it.
-  std::optional<long> write_and_sync(int file, std::uint64_t offset,
-                                     std::span<const std::byte> bytes,
-                                     const std::function<bool()>& polls);
 
 private:
   explicit io_ring(std::unique_ptr<::io_uring> ring) noexcept;

@@ -8,14 +8,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <optional>
 #include <utility>
 
-#include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/direct_writer.hpp"
 
 namespace troupe::reactor {
@@ -100,7 +98,6 @@ public:
   }
 
   io_status write_at(std::uint64_t offset, std::span<const std::byte> bytes) override {
-    synced_ = false;
     for (std::size_t done = 0; done < bytes.size();) {
       const auto n = uninterrupted([&] {
         return ::pwrite(fd_.get(), bytes.data() + done, bytes.size() - done,
@@ -114,25 +111,14 @@ public:
 
   io_status write_through(std::uint64_t offset, std::span<const std::byte> bytes) override {
     if (!uncached_) uncached_.emplace(fd_.get());
-    // That way syncs only what it writes.
-    auto* const awake = synced_ ? busy_poll::for_the_disk() : nullptr;
-    synced_ = false;
-    const auto wrote = uncached_->write(offset, bytes, awake);
-    if (wrote.error != 0) {
-      auto bad = error("write", path_, wrote.error);
-      // One call wrote and synced. If the bytes have arrived, the sync may be what failed.
-      if (awake && wrote.bytes == 0 && may_start_with(offset, bytes)) bad.code = EIO;
-      return bad;
-    }
-    synced_ = wrote.durable;
-    if (synced_) return {};
+    const auto wrote = uncached_->write(offset, bytes);
+    if (wrote.error != 0) return error("write", path_, wrote.error);
     if (auto bad = write_at(offset + wrote.bytes, bytes.subspan(wrote.bytes))) return bad;
     if (auto bad = sync()) return io_error{EIO, std::move(bad->message)};
     return {};
   }
 
   io_status write_zeros(std::uint64_t offset, std::uint64_t size) override {
-    synced_ = false;
     const auto end = offset + size;
     // Not by `uncached_`: a segment that waits for its turn shall hold one descriptor only.
     const auto wrote = direct_writer{fd_.get()}.write_zeros(offset, size);
@@ -147,10 +133,17 @@ public:
     return {};
   }
 
+  io_status allocate(std::uint64_t offset, std::uint64_t size) override {
+    const int failed = uninterrupted([&] {
+      return ::fallocate(fd_.get(), 0, static_cast<off_t>(offset), static_cast<off_t>(size));
+    });
+    // Not every file system has the call. Any other cause makes the zeros fail too.
+    return failed == 0 ? io_status{} : write_zeros(offset, size);
+  }
+
   io_status sync() override {
     // Not retried after EINTR: whatever a failed fdatasync dropped, a second one would not report.
     if (::fdatasync(fd_.get()) != 0) return error("sync", path_);
-    synced_ = true;
     return {};
   }
 
@@ -166,7 +159,6 @@ public:
   }
 
   io_status truncate(std::uint64_t size) override {
-    synced_ = false;
     if (uninterrupted([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) != 0) {
       return error("truncate", path_);
     }
@@ -183,14 +175,6 @@ public:
   }
 
 private:
-  /// False if the file provably lacks the start of `bytes` at `offset`.
-  bool may_start_with(std::uint64_t offset, std::span<const std::byte> bytes) {
-    std::array<std::byte, 32> found{};
-    const auto start = bytes.first(std::min(bytes.size(), found.size()));
-    const auto got = read_at(offset, std::span{found}.first(start.size()));
-    return !got || std::ranges::equal(std::span{found}.first(*got), start);
-  }
-
   /// Fails if the path no longer leads to the open file.
   io_status check_path(const struct stat& opened) const {
     struct stat named {};
@@ -204,7 +188,6 @@ private:
   const std::string path_;
   const bool keeps_path_;  ///< Writes to this file are useless unless `path_` still names it.
   std::optional<direct_writer> uncached_;
-  bool synced_ = false;  ///< nothing was changed since the last sync
 };
 
 class posix_lock final : public sdk::directory_lock {

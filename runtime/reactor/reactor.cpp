@@ -61,23 +61,17 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
       wake_observer_(io_.unixEventPort, wake_fd_, kj::UnixEventPort::FdObserver::OBSERVE_READ),
       sharing_(effective(how.sharing)),
       scheduling_([this](bool yes) { let_others_finish(sharing_, yes); }),
-      polling_(io_.unixEventPort, clock_, how.busy_poll, how.io_uring),
-      workers_([this] { wake(); }),
+      polling_(io_.unixEventPort, clock_, how.busy_poll), workers_([this] { wake(); }),
       timers_(io_.provider->getTimer(), kj::systemPreciseMonotonicClock()),
-      sockets_(io_.unixEventPort, how.io_uring, [this](std::size_t others) { served(others); },
-               sharing_ == processor_sharing::with_local_clients),
-      queue_(system, [this] { wake(); }), ports_{clock_,
-                                                 entropy_,
-                                                 timers_,
-                                                 workers_,
-                                                 disk,
-                                                 *network_,
-                                                 io_.provider->getTimer(),
-                                                 &sockets_},
-      wake_watch_(watch_wake_ups().eagerlyEvaluate(
-          [](kj::Exception&& error) {
-            KJ_LOG(FATAL, "the event loop cannot receive wake-ups; restart the server", error);
-          })) {
+      sockets_(
+          io_.unixEventPort, how.io_uring, [this](std::size_t others) { served(others); },
+          sharing_ == processor_sharing::with_local_clients),
+      queue_(system, [this] { wake(); }),
+      ports_{clock_,   entropy_, timers_, workers_, disk, *network_, io_.provider->getTimer(),
+             &sockets_},
+      wake_watch_(watch_wake_ups().eagerlyEvaluate([](kj::Exception&& error) {
+        KJ_LOG(FATAL, "the event loop cannot receive wake-ups; restart the server", error);
+      })) {
   io_.waitScope.setBusyPollInterval(events_between_polls);
   if (sharing_ != processor_sharing::none) let_others_finish(sharing_, false);
 }

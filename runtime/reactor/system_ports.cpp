@@ -4,12 +4,14 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <ctime>
 
 #include <troupe/base/check.hpp>
 
+#include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/thread_manners.hpp"
 
 namespace troupe::reactor {
@@ -59,6 +61,22 @@ struct worker_threads::lane {
   std::condition_variable changed;
   std::deque<item> items;
   bool stopping = false;
+
+  std::atomic<std::size_t> unfinished = 0;  ///< The jobs in `items`, and the running one.
+  std::atomic<bool> is_polled = false;      ///< The loop has polled for the latest job.
+  spare_processor loop_processor;           ///< Used only by the loop's thread.
+  spare_processor own_processor;            ///< Used only by `thread`, as is `next_job`.
+  /// The window covers the round trip of a client that sends its next write at once.
+  poll_policy next_job{std::chrono::microseconds{250}};
+
+  void poll_for_job() {
+    const system_clock clock;
+    while (unfinished == 0) {
+      if (!next_job.polls(clock.now())) return;
+      if (!own_processor.give_way(clock)) break;
+    }
+    next_job.stirred();
+  }
 };
 
 worker_threads::worker_threads(std::function<void()> wake) : wake_(std::move(wake)) {}
@@ -88,11 +106,26 @@ void worker_threads::run(std::uint32_t number, std::function<void()> job,
   {
     const std::lock_guard guard{target.mutex};
     target.items.push_back({std::move(job), std::move(done)});
+    ++target.unfinished;
   }
   if (!target.thread.joinable()) {
     target.thread = std::thread{[this, &target] { work(target); }};
   }
   target.changed.notify_one();
+}
+
+bool worker_threads::poll(std::uint32_t number, nanoseconds limit) {
+  auto& target = *lanes_.at(number);
+  const system_clock clock;
+  const auto deadline = clock.now() + limit;
+  target.is_polled = true;
+  while (target.unfinished > 0) {
+    if (clock.now() >= deadline || !target.loop_processor.give_way(clock)) {
+      target.is_polled = false;
+      return false;
+    }
+  }
+  return true;
 }
 
 void worker_threads::work(lane& mine) {
@@ -108,11 +141,15 @@ void worker_threads::work(lane& mine) {
       mine.items.pop_front();
     }
     next.job();
+    const bool was_polled = mine.is_polled.exchange(false);
+    --mine.unfinished;
     {
       const std::lock_guard guard{finished_mutex_};
       finished_.push_back(std::move(next.done));
     }
     wake_();
+    next = {};
+    if (was_polled) mine.poll_for_job();
   }
 }
 

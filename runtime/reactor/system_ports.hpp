@@ -41,6 +41,8 @@ public:
 
   std::uint32_t new_lane(std::string name, sdk::priority how) override;
   void run(std::uint32_t lane, std::function<void()> job, std::function<void()> done) override;
+  /// After a polled job, the lane's thread also polls briefly for its next job.
+  bool poll(std::uint32_t lane, nanoseconds limit) override;
 
   /// Runs the `done` of every finished job. On the loop's thread.
   void deliver();

@@ -55,8 +55,17 @@ void sim_workers::begin(std::uint32_t number) {
   const auto most = slowest_ > 0ns          ? static_cast<std::uint64_t>(slowest_.count())
                     : random_.chance(1, 50) ? std::uint64_t{200'000'000}
                                             : std::uint64_t{300'000};
-  lanes_[number].timer =
-      timers_.after(nanoseconds{random_.below(most)}, [this, number] { finish(number); });
+  auto& target = lanes_[number];
+  target.duration = nanoseconds{random_.below(most)};
+  target.timer = timers_.after(target.duration, [this, number] { finish(number); });
+}
+
+bool sim_workers::poll(std::uint32_t number, nanoseconds limit) {
+  auto& target = lanes_.at(number);
+  if (target.items.size() != 1 || target.duration >= limit) return false;
+  target.timer.reset();
+  finish(number);
+  return !cut_;
 }
 
 void sim_workers::finish(std::uint32_t number) {

@@ -12,6 +12,8 @@ namespace {
 
 /// Each segment after a start is so many times the one before, up to the usual size.
 constexpr std::uint64_t growth = 4;
+/// The next segment is prepared once the present one holds this much, or a quarter of its size.
+constexpr std::uint64_t prepare_after_bytes = 256 * 1024;
 
 }  // namespace
 
@@ -162,13 +164,30 @@ std::optional<preparation> journal::take_preparation() {
   const auto needed = segment_header_size + smallest_batch();
   const bool anything = !pending_.empty() || starved_bytes_ > 0;
   const bool room_wanted = anything && smallest_batch() > free_in_segment();
-  if (next_ ? !room_wanted || next_fits()
-            : !room_wanted && capacity_ > 0 && end_.offset < capacity_ / 4) {
-    return {};
-  }
+  const bool is_early = capacity_ > 0 && end_.offset < std::min(capacity_ / 4, prepare_after_bytes);
+  if (next_ ? !room_wanted || next_fits() : !room_wanted && is_early) return {};
   preparing_ = true;
   // Numbers are used in order and without gaps, so that a start can tell a missing segment.
-  return preparation{next_number_, std::max(next_bytes_, needed), next_};
+  const auto usual = std::min(next_bytes_, settings_.segment_bytes);
+  return preparation{next_number_, std::max(usual, needed), next_};
+}
+
+bool journal::needs_segment_soon() const noexcept {
+  if (!preparing_) return false;
+  return free_in_segment() < capacity_ / 2 ||
+         (!pending_.empty() && smallest_batch() > free_in_segment());
+}
+
+std::shared_ptr<sdk::file> journal::take_next_file() {
+  auto next = std::exchange(next_, std::nullopt);
+  return next ? std::move(next->file) : nullptr;
+}
+
+void journal::resize(const volume_fit& fit) {
+  settings_.segment_bytes = fit.sizes.segment_bytes;
+  max_snapshot_gap_ = fit.max_snapshot_gap;
+  const auto bytes = fit.sizes.snapshot_log_bytes;
+  if (std::exchange(settings_.snapshot_log_bytes, bytes) != bytes) draw_threshold();
 }
 
 void journal::prepared(prepared_segment segment) {
@@ -215,7 +234,8 @@ void journal::draw_threshold() {
 }
 
 bool journal::take_snapshot_wanted() {
-  if (snapshot_asked_ || snapshot_ || bytes_since_snapshot_ < snapshot_bytes_ / 2) return false;
+  if (snapshot_asked_ || snapshot_) return false;
+  if (bytes_since_snapshot_ < std::min(snapshot_bytes_ / 2, max_snapshot_gap_)) return false;
   if (bytes_since_snapshot_ < bytes_threshold_ &&
       transactions_since_snapshot_ < transactions_threshold_) {
     return false;
@@ -271,6 +291,7 @@ void journal::cut(history_point last, position end) {
   durable_end_ = end;
   // A segment that was cut is never added to.
   capacity_ = 0;
+  if (!next_ && !preparing_) next_bytes_ = settings_.first_segment_bytes;
   epoch_discarded_ = 0;
 }
 
@@ -296,6 +317,7 @@ void journal::restart(history_point base, position end, std::uint64_t bytes) {
   capacity_ = 0;
   next_.reset();
   next_number_ = end.segment + 1;
+  next_bytes_ = settings_.first_segment_bytes;
   epoch_discarded_ = 0;
   snapshot_.reset();
   snapshot_bytes_ = bytes;

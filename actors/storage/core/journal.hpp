@@ -13,6 +13,7 @@
 
 #include "actors/storage/core/batch.hpp"
 #include "actors/storage/core/known_history.hpp"
+#include "actors/storage/core/volume_fit.hpp"
 
 namespace troupe::storage {
 
@@ -65,6 +66,16 @@ public:
   /// There is no space for it. Wanted again after `retry`.
   void not_prepared();
   void retry() { no_space_ = false; }
+  /// Transactions wait, and no segment has room for them.
+  [[nodiscard]] bool awaits_segment() const noexcept {
+    return !pending_.empty() && !writing_ && smallest_batch() > free_in_segment();
+  }
+  /// Whether the segment in preparation must be ready now, so that no batch has to wait for it.
+  [[nodiscard]] bool needs_segment_soon() const noexcept;
+  /// Forgets the prepared segment, whose file a `restart` has made useless.
+  std::shared_ptr<sdk::file> take_next_file();
+  /// Replaces the sizes of the settings, from the next segment and snapshot on.
+  void resize(const volume_fit& fit);
 
   /// Whether transactions can be logged, each time that changes. When they no longer can, those
   /// that wait are discarded, and so is what still comes of the epoch: nobody may believe that they
@@ -73,7 +84,7 @@ public:
 
   /// True once when the log has grown enough: past one of the thresholds, and to half of the last
   /// snapshot's size. A large tree would be written over and over otherwise, to save a start a log
-  /// that is read sooner than the snapshot.
+  /// that is read sooner than the snapshot. Only a small volume overrides that.
   bool take_snapshot_wanted();
   void snapshot_begins(zxid at);
   /// The chain's value at the zxid of the snapshot that began, once it is durable here.
@@ -132,7 +143,8 @@ private:
   [[nodiscard]] bool pending_continues_log() const;
   void draw_threshold();
 
-  const journal_settings settings_;
+  journal_settings settings_;
+  std::uint64_t max_snapshot_gap_ = UINT64_MAX;
   prng random_;
 
   std::deque<encoded_txn> pending_;

@@ -46,16 +46,17 @@ thinned_history thin_history(std::span<const history_base> bases, std::int64_t s
 }  // namespace
 
 retention_plan plan_retention(std::span<const history_base> bases,
-                              const retention_settings& settings, wall_time now,
+                              const retention_settings& settings, std::optional<wall_time> now,
                               std::uint64_t free_bytes) {
   TROUPE_CHECK(!bases.empty(), "retention starts from a snapshot that recovery needs");
   if (settings.age <= nanoseconds{0}) return {{bases.back().at}, 0};
   const auto age_ms = std::chrono::ceil<milliseconds>(settings.age).count();
   const auto allowance = history_allowance(bases, settings, free_bytes);
-  while (bases.size() > 1 && bases[1].time <= wall_time{now.ms - age_ms})
+  while (now && bases.size() > 1 && bases[1].time <= wall_time{now->ms - age_ms})
     bases = bases.subspan(1);
+  const auto step_bytes = now ? allowance / retention_steps : 0;
   for (; bases.size() > 1; bases = bases.subspan(1)) {
-    auto thinned = thin_history(bases, age_ms / retention_steps, allowance / retention_steps);
+    auto thinned = thin_history(bases, age_ms / retention_steps, step_bytes);
     if (thinned.bytes > allowance) continue;
     // A history near its allowance frees many segments at once, and soon needs as many again.
     const bool is_near_limit = thinned.bytes > allowance / 2;

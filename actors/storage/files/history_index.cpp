@@ -11,7 +11,7 @@ namespace troupe::storage {
 namespace {
 
 /// A corrupt record costs only the time: a start or a transfer reports it.
-std::optional<wall_time> first_transaction_time(segment_reader& reader) {
+void read_first_transaction(segment_reader& reader, indexed_segment& segment) {
   // Only a key and the mark of a batch precede it, unless the first batches are empty.
   constexpr int max_records = 8;
   std::uint64_t offset = segment_header_size;
@@ -20,21 +20,29 @@ std::optional<wall_time> first_transaction_time(segment_reader& reader) {
     if (!found) break;
     const auto& next = *found;
     if (!next || next->kind == record_kind::end) break;
-    if (next->kind == record_kind::transaction) return time_of_transaction(next->body);
+    if (next->kind == record_kind::transaction) {
+      segment.first_time = time_of_transaction(next->body);
+      segment.first_zxid = next->zxid;
+      break;
+    }
     offset += next->size;
   }
-  return {};
 }
 
 /// Sets `log_bytes`, and lowers `time` to that of the first segment that begins after the base.
-void measure_base(history_base& base, const history_survey& survey) {
+void measure_base(history_base& base, const history_survey& survey, const clock_steps& steps) {
   const auto first = survey.segment_after(base.at);
   bool has_time = false;
+  wall_time latest{INT64_MIN};
   for (const auto& segment : survey.log) {
     if (segment.number >= first) base.log_bytes += segment.bytes;
-    if (has_time || !segment.first_time || !segment.header || segment.header->previous < base.at)
-      continue;
-    base.time = std::min(base.time, *segment.first_time);
+    if (has_time || !segment.first_time || !segment.header) continue;
+    const auto began = steps.elapsed_at(segment.first_zxid, *segment.first_time);
+    // Elapsed time never goes back, so this time includes a step that the tree has not applied.
+    if (began < latest) continue;
+    latest = began;
+    if (segment.header->previous < base.at) continue;
+    base.time = std::min(base.time, began);
     has_time = true;
   }
 }
@@ -50,7 +58,8 @@ std::uint64_t history_survey::segment_after(zxid at) const {
 }
 
 sdk::io_result<history_survey> history_index::survey(std::uint64_t first_segment,
-                                                     std::uint64_t durable_segment, wall_time now) {
+                                                     std::uint64_t durable_segment,
+                                                     const history_clock& now) {
   history_survey found;
   if (auto bad = add_segments(found, durable_segment)) return *bad;
   for (const auto& segment : found.segments) {
@@ -85,11 +94,12 @@ sdk::io_result<indexed_segment> history_index::read_segment(std::uint64_t number
   if (!reader) return reader.error();
   const auto found = reader->header();
   if (!found) return found.error();
-  return indexed_segment{number, reader->size(), found->header,
-                         found->header ? first_transaction_time(*reader) : std::nullopt};
+  indexed_segment segment{number, reader->size(), found->header, std::nullopt};
+  if (segment.header) read_first_transaction(*reader, segment);
+  return segment;
 }
 
-sdk::io_status history_index::add_bases(history_survey& survey, wall_time now) {
+sdk::io_status history_index::add_bases(history_survey& survey, const history_clock& now) {
   auto snapshots = list_snapshots(disk_);
   if (!snapshots) return snapshots.error();
   survey.snapshots = std::move(*snapshots);
@@ -106,9 +116,9 @@ sdk::io_status history_index::add_bases(history_survey& survey, wall_time now) {
   }
   std::map<zxid, wall_time> seen;
   for (auto& base : survey.bases) {
-    base.time = first_seen_.try_emplace(base.at, now).first->second;
-    seen.emplace(base.at, base.time);
-    measure_base(base, survey);
+    base.time = first_seen_.try_emplace(base.at, now.elapsed).first->second;
+    if (now.is_set) seen.emplace(base.at, base.time);
+    measure_base(base, survey, now.steps);
   }
   first_seen_ = std::move(seen);
   return {};

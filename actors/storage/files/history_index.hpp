@@ -19,6 +19,7 @@ struct indexed_segment {
   std::uint64_t bytes = 0;
   std::optional<segment_header> header;  ///< Empty if it is absent or corrupt.
   std::optional<wall_time> first_time;   ///< Empty if the segment has no readable transaction.
+  zxid first_zxid = {};                  ///< The transaction with that time.
 };
 
 /// Every list is ordered from old to new.
@@ -41,18 +42,19 @@ public:
 
   /// Segments before `first_segment` may be recycled, so they are not part of the survey's log.
   sdk::io_result<history_survey> survey(std::uint64_t first_segment, std::uint64_t durable_segment,
-                                        wall_time now);
+                                        const history_clock& now);
 
 private:
   sdk::io_status add_segments(history_survey& survey, std::uint64_t durable_segment);
   sdk::io_result<indexed_segment> read_segment(std::uint64_t number);
-  sdk::io_status add_bases(history_survey& survey, wall_time now);
+  sdk::io_status add_bases(history_survey& survey, const history_clock& now);
 
   sdk::disk& disk_;
   const std::uint64_t instance_;
   const shared_keys keys_;
   std::map<std::uint64_t, indexed_segment> segments_;  ///< Those with a `first_time`.
-  /// When a survey first found each base. That bounds its time until a later segment begins.
+  /// The elapsed time at which a survey first found each base. That bounds the base's time until a
+  /// later segment begins.
   std::map<zxid, wall_time> first_seen_;
 };
 

@@ -58,10 +58,14 @@ private:
       return set_point(exists ? history_outcome::found : history_outcome::no_such_zxid, found);
     }
     const auto time = std::get<wall_time>(query_.request.point);
+    const auto step = last_step_back_to(time);
+    if (!step) return step.error();
     for (auto index = headers_.size(); index-- > 0;) {
       const auto& first_time = survey_.log[index].first_time;
-      if (!first_time || *first_time > time || headers_[index].previous > newest_) continue;
-      const auto found = walk(index, newest_, time);
+      const auto previous = headers_[index].previous;
+      if (previous > newest_ || (previous >= *step && (!first_time || *first_time > time)))
+        continue;
+      const auto found = walk(index, newest_, time, *step);
       if (found && found->place.point.zxid < oldest) break;
       return set_point(history_outcome::found, found);
     }
@@ -69,6 +73,20 @@ private:
     const bool is_complete = oldest == zxid{} && !query_.request.with_snapshot;
     return set_point(is_complete ? history_outcome::found : history_outcome::too_old,
                      locate(oldest));
+  }
+
+  /// The newest transaction in the log that sets the clock back to `time` or earlier, or 0. The
+  /// transactions before it can have later times.
+  sdk::io_result<zxid> last_step_back_to(wall_time time) const {
+    const auto& steps = query_.now.steps.all();
+    for (auto step = steps.rbegin(); step != steps.rend(); ++step) {
+      if (step->zxid <= headers_.front().previous) break;
+      if (step->size >= milliseconds{0} || step->zxid > newest_) continue;
+      const auto found = locate(step->zxid);
+      if (!found) return found.error();
+      if (found->time <= time) return step->zxid;
+    }
+    return zxid{};
   }
 
   sdk::io_status set_point(history_outcome outcome, const sdk::io_result<located_point>& found) {
@@ -88,8 +106,10 @@ private:
     return walk(index, at, wall_time{INT64_MAX});
   }
 
-  /// Walks from the start of a segment over the transactions up to `last` and up to `time`.
-  sdk::io_result<located_point> walk(std::size_t index, zxid last, wall_time time) const {
+  /// Walks from the start of a segment over the transactions up to `last` and up to `time`. The
+  /// times of the transactions before `step` do not count.
+  sdk::io_result<located_point> walk(std::size_t index, zxid last, wall_time time,
+                                     zxid step = {}) const {
     log_extent extent{{}, query_.durable_end, newest_};
     for (const auto& header : std::span{headers_}.subspan(index))
       extent.segments.push_back({header.number, {header.previous, header.history_hash}});
@@ -101,7 +121,7 @@ private:
       const auto& next = *read;
       if (!next) break;
       const auto next_time = time_of_transaction(next->body).value_or(found.time);
-      if (next->zxid > last || next_time > time) {
+      if (next->zxid > last || (next_time > time && next->zxid >= step)) {
         if (found.time == wall_time{}) found.time = next_time;
         break;
       }

@@ -15,7 +15,7 @@ struct history_query {
   history_request request;
   zxid newest;  ///< Committed and durable.
   position durable_end;
-  wall_time now;
+  history_clock now;
   std::uint64_t instance = 0;
   shared_keys keys;
   std::string nonce;  ///< Random, if the log is encrypted.
@@ -29,7 +29,8 @@ struct selected_history {
   std::optional<zxid> held;  ///< The keeper holds the files from here on, until it is released.
 };
 
-/// Reads up to two segments of the log, and verifies the snapshot that it selects.
+/// Reads up to two segments of the log, and one for each backward step of the clock that it passes.
+/// Verifies the snapshot that it selects. A time selects the last transaction that is not later.
 sdk::io_result<selected_history> select_history(sdk::disk& disk, housekeeper& keeper,
                                                 const history_query& query);
 

@@ -16,8 +16,20 @@ namespace {
 
 constexpr std::size_t spares = 2;
 
-sdk::io_status fill_with_zeros(sdk::file& file, std::uint64_t begin, std::uint64_t end) {
-  if (auto bad = file.write_zeros(begin, end - begin)) return bad;
+constexpr std::uint64_t zeros_per_step = 1024 * 1024;
+
+/// Syncs are quicker in a part that was written before. Under a load that outruns the zeros, a wait
+/// for the segment would cost far more than that gains.
+sdk::io_status fill_with_zeros(sdk::file& file, std::uint64_t begin, std::uint64_t end,
+                               const housekeeper::urgency& is_urgent) {
+  do {
+    const auto bytes = std::min(zeros_per_step, end - begin);
+    if (auto bad = file.write_zeros(begin, bytes)) return bad;
+    begin += bytes;
+  } while (begin < end && !(is_urgent && is_urgent()));
+  if (begin < end) {
+    if (auto bad = file.allocate(begin, end - begin)) return bad;
+  }
   return file.sync();
 }
 
@@ -30,17 +42,24 @@ housekeeper::housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t sn
   TROUPE_CHECK(snapshots_kept > 0, "retention keeps a snapshot for the recovery");
 }
 
-sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted) {
-  auto made = try_prepare(wanted);
+sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted,
+                                                      const urgency& is_urgent) {
+  auto made = try_prepare(wanted, is_urgent);
   if (made || !made.error().no_space()) return made;
   // The free space does not show a quota, so retention may not have seen this coming.
   const auto has_yielded = yield_history();
   if (!has_yielded) return has_yielded.error();
-  return *has_yielded ? try_prepare(wanted) : made;
+  return *has_yielded ? try_prepare(wanted, is_urgent) : made;
 }
 
-sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wanted) {
-  if (wanted.grow) return grow(wanted);
+void housekeeper::resize(log_sizes sizes, bool is_reduced) {
+  retention_.log_reserve = sizes.reserve();
+  max_spare_size_ = is_reduced ? 2 * sizes.segment_bytes : UINT64_MAX;
+}
+
+sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wanted,
+                                                          const urgency& is_urgent) {
+  if (wanted.grow) return grow(wanted, is_urgent);
   for (auto spare = spare_.begin(); spare != spare_.end(); ++spare) {
     const auto reader = segment_reader::open(disk_, instance_, *spare);
     if (!reader) return reader.error();
@@ -50,7 +69,7 @@ sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wan
     extra_spare_bytes_ -= std::min(extra_spare_bytes_, reader->size());
     return recycle(old, wanted.number);
   }
-  auto made = create(wanted);
+  auto made = create(wanted, is_urgent);
   if (!made && made.error().no_space()) {
     if (auto bad = make_room()) return *bad;
   }
@@ -83,24 +102,27 @@ sdk::io_result<prepared_segment> housekeeper::settle(std::uint64_t number) {
   return prepared_segment{number, *size, std::move(*file)};
 }
 
-sdk::io_result<prepared_segment> housekeeper::create(const preparation& wanted) {
+sdk::io_result<prepared_segment> housekeeper::create(const preparation& wanted,
+                                                     const urgency& is_urgent) {
   auto file = disk_.open(unfinished_segment, sdk::disk::mode::create);
   if (!file) return file.error();
-  if (auto bad = fill_with_zeros(**file, 0, wanted.bytes)) return *bad;
+  if (auto bad = fill_with_zeros(**file, 0, wanted.bytes, is_urgent)) return *bad;
   if (auto bad = disk_.rename(unfinished_segment, segment_path(wanted.number))) return *bad;
   return settle(wanted.number);
 }
 
-sdk::io_result<prepared_segment> housekeeper::grow(const preparation& wanted) {
+sdk::io_result<prepared_segment> housekeeper::grow(const preparation& wanted,
+                                                   const urgency& is_urgent) {
   auto grown = *wanted.grow;
   TROUPE_CHECK(grown.number == wanted.number && grown.capacity <= wanted.bytes,
                "only the next segment is enlarged");
-  if (auto bad = fill_with_zeros(*grown.file, grown.capacity, wanted.bytes)) return *bad;
+  if (auto bad = fill_with_zeros(*grown.file, grown.capacity, wanted.bytes, is_urgent)) return *bad;
   grown.capacity = wanted.bytes;
   return grown;
 }
 
-sdk::io_result<history_survey> housekeeper::survey(std::uint64_t durable_segment, wall_time now) {
+sdk::io_result<history_survey> housekeeper::survey(std::uint64_t durable_segment,
+                                                   const history_clock& now) {
   durable_segment_ = durable_segment;
   now_ = now;
   auto found = index_.survey(oldest_retained_, durable_segment, now);
@@ -108,14 +130,14 @@ sdk::io_result<history_survey> housekeeper::survey(std::uint64_t durable_segment
   return found;
 }
 
-sdk::io_status housekeeper::tidy(std::uint64_t durable_segment, wall_time now) {
+sdk::io_status housekeeper::tidy(std::uint64_t durable_segment, const history_clock& now) {
   durable_segment_ = durable_segment;
   now_ = now;
   return tidy_with(retention_);
 }
 
-sdk::io_result<retention_review> housekeeper::review(std::uint64_t durable_segment, wall_time now,
-                                                     bool may_remove) {
+sdk::io_result<retention_review> housekeeper::review(std::uint64_t durable_segment,
+                                                     const history_clock& now, bool may_remove) {
   const auto before = oldest_;
   const auto found = survey(durable_segment, now);
   if (!found) return found.error();
@@ -158,7 +180,7 @@ retention_plan housekeeper::plan(const history_survey& found, zxid floor,
                                  const retention_settings& retention) {
   const auto last = std::ranges::find(found.bases, floor, &history_base::at);
   if (last == found.bases.end()) return {{floor}, 0};
-  return plan_retention({found.bases.begin(), last + 1}, retention, now_,
+  return plan_retention({found.bases.begin(), last + 1}, retention, now_.trusted_elapsed(),
                         disk_.free_bytes() + extra_spare_bytes_);
 }
 
@@ -218,7 +240,9 @@ sdk::io_status housekeeper::tidy_segments(const history_survey& found, zxid floo
   for (auto old = found.segments.rbegin(); old != found.segments.rend(); ++old) {
     if (old->number >= oldest_retained_) continue;
     const bool is_extra = spare_.size() >= spares;
-    if (is_extra && (!superfluous.empty() || extra_spare_bytes_ + old->bytes > kept.spare_bytes)) {
+    if (old->bytes > max_spare_size_ ||
+        (is_extra &&
+         (!superfluous.empty() || extra_spare_bytes_ + old->bytes > kept.spare_bytes))) {
       superfluous.push_back(segment_path(old->number));
       continue;
     }
@@ -272,6 +296,18 @@ sdk::io_result<disk_usage> housekeeper::usage() {
   if (!snapshots) return snapshots.error();
   found.snapshots = snapshots->size();
   if (!snapshots->empty()) found.newest_snapshot = snapshots->back();
+  // A simulated disk can be larger than any sum.
+  const auto free = std::min(disk_.free_bytes(), UINT64_MAX / 2);
+  if (free == 0) return found;
+  volume_usage volume{free + found.log_bytes, 0, snapshots_kept_};
+  for (const auto at : *snapshots) {
+    const auto file = disk_.open(snapshot_path(at), sdk::disk::mode::read);
+    const auto size = file ? (*file)->size() : file.error();
+    if (!size) continue;  // Retention and transfers report an unreadable snapshot.
+    volume.room += *size;
+    volume.snapshot_bytes = *size;
+  }
+  found.volume = volume;
   return found;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -9,6 +10,7 @@
 
 #include <troupe/sdk/disk.hpp>
 
+#include "actors/storage/core/volume_fit.hpp"
 #include "actors/storage/files/history_index.hpp"
 #include "actors/storage/files/log_writer.hpp"
 #include "actors/storage/files/snapshot_reader.hpp"
@@ -22,6 +24,7 @@ struct disk_usage {
   std::uint64_t snapshots = 0;
   zxid newest_snapshot;
   std::optional<history_base> oldest;  ///< The start of the retained history, if it is known.
+  std::optional<volume_usage> volume;  ///< Empty if the free space is 0 or unknown.
 };
 
 struct retention_review {
@@ -32,24 +35,31 @@ struct retention_review {
 /// Works beside the log's writer and never touches a segment that it writes. One thread at a time.
 class housekeeper {
 public:
+  /// Returns true once the log is about to need the segment that is being prepared.
+  using urgency = std::function<bool()>;
+
   housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,
               shared_keys keys = {}, retention_settings retention = {});
 
   /// Takes the place of a segment on the disk, durably: an old segment that is no longer needed, or
   /// zeros. What is left of a failed attempt is removed. Retained history yields to it.
-  sdk::io_result<prepared_segment> prepare(const preparation& wanted);
+  /// Once the segment is urgent, the rest of its space is only reserved.
+  sdk::io_result<prepared_segment> prepare(const preparation& wanted,
+                                           const urgency& is_urgent = {});
+  /// The volume allows only `sizes`, or again the configured ones. Retention leaves room for them.
+  void resize(log_sizes sizes, bool is_reduced);
 
   /// Keeps the newest sound snapshots and every segment with anything after the oldest of them, and
   /// removes the rest, but for a few segments to be used again. Nothing is removed before there are
   /// enough snapshots. `durable_segment` is the newest segment that was synced.
   /// The history that `plan_retention` selects stays too.
-  sdk::io_status tidy(std::uint64_t durable_segment, wall_time now = {});
+  sdk::io_status tidy(std::uint64_t durable_segment, const history_clock& now = {});
   /// Calls `tidy` if `may_remove` and if retention drops something. Otherwise it is cheap.
-  sdk::io_result<retention_review> review(std::uint64_t durable_segment, wall_time now,
+  sdk::io_result<retention_review> review(std::uint64_t durable_segment, const history_clock& now,
                                           bool may_remove);
   /// Removes the history that neither recovery nor a transfer needs. Returns whether there was any.
   sdk::io_result<bool> yield_history();
-  sdk::io_result<history_survey> survey(std::uint64_t durable_segment, wall_time now);
+  sdk::io_result<history_survey> survey(std::uint64_t durable_segment, const history_clock& now);
 
   /// The oldest segment that is still needed, as the last `tidy` has decided: older ones may be
   /// removed or used again at any time.
@@ -73,12 +83,12 @@ public:
   sdk::io_result<disk_usage> usage();
 
 private:
-  sdk::io_result<prepared_segment> try_prepare(const preparation& wanted);
+  sdk::io_result<prepared_segment> try_prepare(const preparation& wanted, const urgency& is_urgent);
   sdk::io_result<prepared_segment> recycle(std::uint64_t old, std::uint64_t number);
-  sdk::io_result<prepared_segment> create(const preparation& wanted);
+  sdk::io_result<prepared_segment> create(const preparation& wanted, const urgency& is_urgent);
   /// Opens a segment under its new name, once that is durable.
   sdk::io_result<prepared_segment> settle(std::uint64_t number);
-  sdk::io_result<prepared_segment> grow(const preparation& wanted);
+  sdk::io_result<prepared_segment> grow(const preparation& wanted, const urgency& is_urgent);
   /// Removes the half of a segment that there was space for, and the spare ones.
   sdk::io_status make_room();
   sdk::io_status tidy_with(const retention_settings& retention);
@@ -95,10 +105,11 @@ private:
   const std::uint64_t instance_;
   const std::size_t snapshots_kept_;
   const shared_keys keys_;
-  const retention_settings retention_;
+  retention_settings retention_;
+  std::uint64_t max_spare_size_ = UINT64_MAX;  ///< A larger segment is not recycled.
   history_index index_;
   std::uint64_t durable_segment_ = 0;  ///< As of the last survey.
-  wall_time now_;                      ///< As of the last survey.
+  history_clock now_;                  ///< As of the last survey.
   std::optional<history_base> oldest_;
   std::set<zxid> sound_;
   std::multiset<zxid> held_;

@@ -9,6 +9,7 @@
 #include <string>
 
 #include <troupe/roles/storage.hpp>
+#include <troupe/sdk/ensemble_clock.hpp>
 
 #include "actors/storage/core/journal.hpp"
 #include "actors/storage/files/housekeeper.hpp"
@@ -27,12 +28,14 @@ struct wal_settings {
   std::size_t snapshots_kept = 3;
   nanoseconds slow_sync = std::chrono::seconds{1};
   nanoseconds space_retry = std::chrono::seconds{1};
-  nanoseconds reactor_sync = std::chrono::milliseconds{2};
+  nanoseconds reactor_sync = std::chrono::milliseconds{1};
   on_damage damage = on_damage::stop;
   bool direct_writes = true;
   bool compress = false;
   std::optional<std::string> key_file = {};
   retention_settings retention = {};
+  /// Null only in tests, which then use the local wall clock.
+  std::shared_ptr<const sdk::ensemble_clock> time = {};
 };
 
 /// A part's view of its actor. Only the actor changes these fields.
@@ -43,8 +46,8 @@ struct wal_context {
   job_runner jobs;
   /// Stops the server. The actor takes no further message, so it acknowledges nothing more.
   const std::function<void(std::string reason)> fail;
-  /// Starts all work that a change has made possible. If `may_block`, the calling thread may sync a
-  /// small batch itself.
+  /// Starts all work that a change has made possible. If `may_block`, the calling thread may poll
+  /// for the sync of a small batch, for up to `reactor_sync`.
   const std::function<void(bool may_block)> drive;
   messages::log_client log_client = {};
   messages::snapshot_client snapshot_client = {};
@@ -57,6 +60,15 @@ struct wal_context {
   }
   void fail_on_bug(const std::string& what) const {
     fail(what + "; this is a bug in Troupe, please report it");
+  }
+  [[nodiscard]] wall_time calendar_now() const {
+    return settings.time ? settings.time->now(ports.clock) : ports.clock.wall();
+  }
+  [[nodiscard]] history_clock read_clock() const {
+    if (!settings.time) return {ports.clock.wall()};
+    // Another thread can set the clock between these calls, so this one comes first.
+    const bool is_set = settings.time->is_set();
+    return {settings.time->elapsed(ports.clock), settings.time->steps(), is_set};
   }
   void request_snapshot() const { snapshot_client.send(messages::snapshot_wanted{}); }
 };

@@ -13,10 +13,10 @@ using status_fields = decltype(role::component::status_report::facts);
 /// Measurements can block, so they run on a worker, and each report shows the previous result.
 class disk_monitor {
 public:
-  explicit disk_monitor(wal_context& context) : context_(context) {}
+  explicit disk_monitor(wal_context& context) : context_(context), sizes_(configured_sizes()) {}
 
-  void open(const data_directory& directory, const outdated_files& outdated);
-  /// Counts the segments and snapshots again.
+  void open(data_directory& directory, const outdated_files& outdated);
+  /// Counts the segments and snapshots again, and fits the log to the volume.
   void refresh_usage();
   /// Sets the gauges, and starts the measurements for the next call. May precede `open`.
   void publish();
@@ -32,9 +32,17 @@ private:
 
   /// Notices that the operator has deleted outdated files.
   void refresh_encryption();
+  void resize_log(const volume_usage& volume);
+  [[nodiscard]] log_sizes configured_sizes() const noexcept {
+    const auto& configured = context_.settings.journal;
+    return {configured.segment_bytes, configured.snapshot_log_bytes};
+  }
 
   wal_context& context_;
   std::shared_ptr<housekeeper> keeper_;  ///< Null until `open`.
+  journal* log_ = nullptr;               ///< Null until `open`.
+  log_sizes sizes_;                      ///< Those that the log uses.
+  bool is_too_small_ = false;            ///< The volume has less than the minimum of room.
   file_format format_;
   disk_usage usage_;
   std::optional<free_space> free_space_;  ///< Empty until the first measurement has ended.

@@ -14,7 +14,7 @@ void history_trimmer::review(bool may_remove) {
   context_.jobs.run(
       lane::files,
       [keeper = directory_.keeper, segment = directory_.log.durable_end().segment,
-       now = context_.ports.clock.wall(),
+       now = context_.read_clock(),
        may_remove] { return keeper->review(segment, now, may_remove); },
       [this](const sdk::io_result<retention_review>& done) {
         if (!done && !done.error().may_pass())

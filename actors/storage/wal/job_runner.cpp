@@ -12,10 +12,15 @@ job_runner::job_runner(sdk::ports& ports, actor_source actor)
 
 void job_runner::submit(lane on, std::function<void()> job, std::function<void()> done) {
   ++pending_;
+  if (on == lane::log) log_jobs_.push_back(ports_.clock.now());
   ports_.workers.run(lanes_[static_cast<std::size_t>(on)], std::move(job),
-                     [actor = actor_(), done = std::move(done)]() mutable {
-                       actor.send(deferred_call{std::move(done), true});
+                     [actor = actor_(), on, done = std::move(done)]() mutable {
+                       actor.send(deferred_call{std::move(done), on});
                      });
+}
+
+void job_runner::dispose(lane on, std::shared_ptr<void> files) {
+  if (files) submit(on, [files = std::move(files)]() mutable { files.reset(); }, [] {});
 }
 
 sdk::timer job_runner::after(nanoseconds delay, std::function<void()> call) {
@@ -27,6 +32,7 @@ void job_runner::deliver(const deferred_call& message) {
   if (message.ends_job) {
     TROUPE_CHECK(pending_ > 0, "each job ends once");
     --pending_;
+    if (message.ends_job == lane::log) log_jobs_.pop_front();
   }
   message.call();
 }

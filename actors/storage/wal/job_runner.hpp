@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -26,7 +27,7 @@ enum class lane {
 /// actor has ended.
 struct deferred_call {
   std::function<void()> call;
-  bool ends_job = false;
+  std::optional<lane> ends_job = {};  ///< The lane of the job whose result this is.
 };
 
 class job_runner {
@@ -51,11 +52,22 @@ public:
     }
   }
 
+  /// See `sdk::workers::poll`.
+  bool poll(lane on, nanoseconds limit) {
+    return ports_.workers.poll(lanes_[static_cast<std::size_t>(on)], limit);
+  }
+  /// Drops a reference on a worker, because closing a removed file waits for the disk.
+  void dispose(lane on, std::shared_ptr<void> files);
+
   /// The timer keeps the actor alive. Destroying it does not recall a call that is already posted.
   [[nodiscard]] sdk::timer after(nanoseconds delay, std::function<void()> call);
   void post(std::function<void()> call) const { actor_().send(deferred_call{std::move(call)}); }
   void deliver(const deferred_call& message);
   [[nodiscard]] bool is_idle() const noexcept { return pending_ == 0; }
+  /// When the oldest unfinished job of `lane::log` was submitted.
+  [[nodiscard]] std::optional<monotonic_time> oldest_log_job() const {
+    return log_jobs_.empty() ? std::nullopt : std::optional{log_jobs_.front()};
+  }
 
 private:
   void submit(lane on, std::function<void()> job, std::function<void()> done);
@@ -64,6 +76,7 @@ private:
   const actor_source actor_;
   const std::array<std::uint32_t, 3> lanes_;  ///< Indexed by `lane`.
   std::size_t pending_ = 0;                   ///< Jobs whose result is not delivered yet.
+  std::deque<monotonic_time> log_jobs_;       ///< When those of `lane::log` were submitted.
 };
 
 }  // namespace troupe::storage

@@ -22,15 +22,15 @@ log_appender::log_appender(wal_context& context, data_directory& directory,
       writer_(std::make_shared<log_writer>(context.ports.disk, directory.instance, found.log.end,
                                            found.log.last, context.settings.direct_writes,
                                            found.tail, directory.format)),
-      releases_(context.ports.disk, found.identity), pace_(context.settings.reactor_sync) {}
+      releases_(std::make_shared<release_guard>(context.ports.disk, found.identity)),
+      pace_(context.settings.reactor_sync) {}
 
 void log_appender::append(messages::append& message) {
   auto level = message.required_level;
   // A broadcast that was written for release 0.3.0 sets only the flag.
   if (level == feature_level::none && message.excludes_older_releases)
-    level = std::max(releases_.required_level(), feature_level::v0_3);
-  if (const auto error = releases_.require(level))
-    return context_.fail_on_disk_error("the format version cannot be stored", *error);
+    level = std::max(releases_->required_level(), feature_level::v0_3);
+  require(level);
   if (const auto error = log_.append(std::move(message.txns), message.committed))
     return context_.fail(error->message);
   disk_bound_ = message.disk_bound;
@@ -46,39 +46,75 @@ void log_appender::append(messages::append& message) {
   });
 }
 
-log_appender::timed_batch log_appender::commit(log_writer& writer, const sdk::clock& clock,
-                                               const batch& next) {
+void log_appender::require(feature_level level) {
+  // After a lack of space, the next call tries again.
+  if (!releases_->require(level) && (level_jobs_ > 0 || level == releases_->required_level()))
+    return;
+  ++level_jobs_;
+  context_.jobs.run(
+      lane::log, [releases = releases_] { return releases->update(); },
+      [this](const sdk::io_status& error) {
+        --level_jobs_;
+        if (error && !error->may_pass())
+          context_.fail_on_disk_error("the format version cannot be stored", *error);
+      });
+}
+
+log_appender::timed_batch log_appender::commit(log_writer& writer, release_guard& releases,
+                                               const sdk::clock& clock, const batch& next) {
+  // A preallocated segment can have room for the batch although `identity` has none for its level.
+  if (const auto error = releases.catch_up()) {
+    if (!error->may_pass()) return {*error, nanoseconds{0}};
+    return {writer.refuse(next, error->message), nanoseconds{0}};
+  }
   const auto begin = clock.now();
   auto outcome = writer.commit(next);
   return {std::move(outcome), clock.now() - begin};
 }
 
+void log_appender::write_next(bool may_block) {
+  auto next = log_.take_batch();
+  if (!log_.awaits_segment())
+    awaits_segment_since_.reset();
+  else if (!awaits_segment_since_)
+    awaits_segment_since_ = context_.ports.clock.now();
+  if (next) write(std::move(*next), may_block);
+}
+
 void log_appender::write(batch next, bool may_block) {
   TROUPE_CHECK(!closing_, "no batch follows the mark of a clean shutdown");
-  // A preallocated segment can have room for the batch although `identity` has none for its level.
-  if (const auto error = releases_.catch_up()) {
-    if (!error->may_pass())
-      return context_.fail_on_disk_error("the format version cannot be stored", *error);
-    return on_written({writer_->refuse(next, error->message), nanoseconds{0}}, false);
-  }
   single_batches_ = next.txns.size() > 1 ? 0 : single_batches_ + 1;
   std::size_t bytes = 0;
   for (const auto& txn : next.txns)
     bytes += size_in_log(txn);
   context_.metrics.appended_bytes.add(bytes);
-  if (may_block && disk_bound_ && pace_.is_quick() && next.txns.size() <= max_reactor_batch) {
-    // Waking a worker and being woken by it can take as long as the sync. No job uses the writer
-    // now, because the journal has only this batch in flight.
-    ++statistics_.reactor_syncs;
-    return on_written(commit(*writer_, context_.ports.clock, next), false);
-  }
+  const bool polls =
+      may_block && disk_bound_ && pace_.is_quick() && next.txns.size() <= max_reactor_batch;
+  // Empty again once the result is used, which happens either after the poll or in `done`.
+  const auto slot = std::make_shared<std::optional<timed_batch>>();
   context_.jobs.run(
       lane::log,
-      [writer = writer_, &clock = context_.ports.clock,
+      [slot, writer = writer_, releases = releases_, &clock = context_.ports.clock,
        shared = std::make_shared<batch>(std::move(next))] {
-        return commit(*writer, clock, *shared);
+        slot->emplace(commit(*writer, *releases, clock, *shared));
       },
-      [this](const timed_batch& written) { on_written(written, true); });
+      [this, slot] {
+        if (const auto written = std::exchange(*slot, std::nullopt)) on_written(*written, true);
+      });
+  // Going to sleep and being woken by the worker can take as long as the sync.
+  if (!polls || !context_.jobs.poll(lane::log, context_.settings.reactor_sync)) return;
+  ++statistics_.reactor_syncs;
+  const auto written = std::exchange(*slot, std::nullopt);
+  TROUPE_CHECK(written, "a poll succeeds only after the batch's job");
+  on_written(*written, false);
+}
+
+nanoseconds log_appender::pending_time() const {
+  const auto now = context_.ports.clock.now();
+  auto since = context_.jobs.oldest_log_job().value_or(now);
+  if (awaits_segment_since_ && log_.awaits_segment())
+    since = std::min(since, *awaits_segment_since_);
+  return now - since;
 }
 
 void log_appender::on_written(const timed_batch& written, bool may_block) {
@@ -102,6 +138,7 @@ void log_appender::record_sync(nanoseconds took, std::size_t transactions) {
     context_.metrics.batch_transactions.observe(static_cast<double>(transactions));
   }
   if (took < context_.settings.slow_sync) return;
+  slow_syncs_.add(context_.ports.clock.now(), took);
   sdk::log::warning("slow_sync",
                     {{"took_ms", std::chrono::duration_cast<milliseconds>(took).count()},
                      {"path", context_.ports.disk.full_path(log_directory)},
@@ -110,7 +147,8 @@ void log_appender::record_sync(nanoseconds took, std::size_t transactions) {
 
 void log_appender::continue_after(const log_place& end) {
   TROUPE_CHECK(log_.rests(), "the end of the log moves only while no batch is written");
-  writer_->go_on_after(end.at, end.point);
+  context_.jobs.run(
+      lane::log, [writer = writer_, end] { writer->go_on_after(end.at, end.point); }, [] {});
 }
 
 void log_appender::close() {

@@ -19,6 +19,7 @@ const std::shared_ptr<log_reader>& range_reader::current_reader() {
   TROUPE_CHECK(!changes_.is_changing(), "no read starts while the history changes");
   if (!reader_ || reader_generation_ != changes_.generation()) {
     reader_generation_ = changes_.generation();
+    context_.jobs.dispose(lane::reads, std::move(reader_));
     reader_ = std::make_shared<log_reader>(context_.ports.disk, directory_.instance,
                                            directory_.format.keys);
   }

@@ -3,8 +3,12 @@
 namespace troupe::storage {
 
 void segment_supplier::prepare(const preparation& wanted) {
+  *is_urgent_ = directory_.log.needs_segment_soon();
   context_.jobs.run(
-      lane::files, [keeper = directory_.keeper, wanted] { return keeper->prepare(wanted); },
+      lane::files,
+      [keeper = directory_.keeper, wanted, is_urgent = is_urgent_] {
+        return keeper->prepare(wanted, [&] { return is_urgent->load(); });
+      },
       [this](sdk::io_result<prepared_segment>& segment) { on_prepared(segment); });
 }
 
@@ -21,6 +25,8 @@ void segment_supplier::on_prepared(sdk::io_result<prepared_segment>& segment) {
                         {{"reason", error.message},
                          {"do", "follow the advice in the reason, or this server will soon be "
                                 "unable to store writes"}});
+    // A smaller segment may still fit.
+    if (error.no_space()) monitor_.refresh_usage();
     wait_for_space(error.message);
   } else {
     return context_.fail_on_disk_error("a log segment cannot be prepared", error);

@@ -1,6 +1,8 @@
 /// Prepares the log's next segment before the current one is full.
 #pragma once
 
+#include <atomic>
+
 #include "actors/storage/wal/disk_monitor.hpp"
 #include "actors/storage/wal/space_reporter.hpp"
 
@@ -14,6 +16,7 @@ public:
 
   void prepare_if_needed() {
     if (const auto wanted = directory_.log.take_preparation()) prepare(*wanted);
+    if (directory_.log.needs_segment_soon()) *is_urgent_ = true;
   }
   /// Reports that the log has run out of space, or has space again, if that has happened.
   void report_space() {
@@ -33,6 +36,8 @@ private:
   disk_monitor& monitor_;
   std::string error_;  ///< The latest lack of space; empty once a segment was prepared after it.
   sdk::timer retry_timer_;
+  /// Tells the running preparation to write no more zeros.
+  const std::shared_ptr<std::atomic<bool>> is_urgent_ = std::make_shared<std::atomic<bool>>();
 };
 
 }  // namespace troupe::storage

@@ -72,7 +72,6 @@ void snapshot_installer::abandon() {
 
 void snapshot_installer::end() {
   if (!file_) return;
-  if (const auto error = releases_.catch_up()) return on_step(file_, error);
   changes_.request([this] { complete_file(); });
 }
 
@@ -87,7 +86,11 @@ void snapshot_installer::complete_file() {
   // The old files move to a directory where they would no longer yield to a filling disk.
   if (old_history_.diverged == 0) directory_.yield_history(context_);
   context_.jobs.run(
-      lane::files, [file = file_, hash = base_.hash] { return file->complete(hash); },
+      lane::files,
+      [file = file_, hash = base_.hash, releases = releases_] {
+        if (auto error = releases->catch_up()) return error;
+        return file->complete(hash);
+      },
       [this](const sdk::io_status& error) {
         if (!error) return replace_history();
         // The old history is untouched, so the installation can still be aborted.
@@ -134,6 +137,7 @@ void snapshot_installer::on_replaced(const log_place& end) {
                      {"reason", "the leader's snapshot replaced this server's history"},
                      {"do", advice}});
   snapshots_.on_history_replaced(base_.zxid);
+  context_.jobs.dispose(lane::files, directory_.log.take_next_file());
   directory_.log.restart(base_, end.at, file_->plain_bytes());
   file_.reset();
   context_.history_client.send(messages::installed{{base_.zxid, base_.hash}});

@@ -13,9 +13,9 @@ class snapshot_installer {
 public:
   snapshot_installer(wal_context& context, data_directory& directory, history_changer& changes,
                      snapshot_taker& snapshots, snapshot_transfers& transfers,
-                     backup_sender& backups, release_guard& releases)
+                     backup_sender& backups, std::shared_ptr<release_guard> releases)
       : context_(context), directory_(directory), changes_(changes), snapshots_(snapshots),
-        transfers_(transfers), backups_(backups), releases_(releases) {}
+        transfers_(transfers), backups_(backups), releases_(std::move(releases)) {}
 
   /// Abandons the previous installation, if there is one.
   void begin(const messages::install_begin& message);
@@ -37,7 +37,7 @@ private:
   snapshot_taker& snapshots_;
   snapshot_transfers& transfers_;
   backup_sender& backups_;
-  release_guard& releases_;
+  const std::shared_ptr<release_guard> releases_;
   std::shared_ptr<snapshot_writer> file_;  ///< Written only by jobs of `lane::files`.
   history_point base_;                     ///< The leader's zxid and history hash for `file_`.
   old_history_plan old_history_;           ///< Where the history goes that `file_` replaces.

@@ -63,7 +63,7 @@ void snapshot_taker::finish() {
   context_.jobs.run(
       lane::files,
       [file = file_, keeper = directory_.keeper, hash = *hash,
-       durable_segment = directory_.log.durable_end().segment, now = context_.ports.clock.wall()] {
+       durable_segment = directory_.log.durable_end().segment, now = context_.read_clock()] {
         if (auto error = file->finish(hash)) return outcome{std::move(error)};
         keeper->trust(file->at());
         auto error = keeper->tidy(durable_segment, now);

@@ -79,13 +79,12 @@ void snapshot_transfers::release(std::uint64_t token) {
 
 void snapshot_transfers::drop_hold(transfer& ended, bool corrupt) {
   TROUPE_CHECK(!ended.busy, "a snapshot stays held while a job reads it");
-  const auto file = std::exchange(ended.file, nullptr);
-  if (!file || ended.invalid || context_.stopping) return;
+  if (!ended.file) return;
+  const auto at = ended.file->header().zxid;
+  context_.jobs.dispose(lane::files, std::move(ended.file));
+  if (ended.invalid || context_.stopping) return;
   context_.jobs.run(
-      lane::files,
-      [keeper = directory_.keeper, at = file->header().zxid, corrupt] {
-        keeper->release(at, !corrupt);
-      },
+      lane::files, [keeper = directory_.keeper, at, corrupt] { keeper->release(at, !corrupt); },
       [] {});
 }
 

@@ -135,17 +135,3 @@ TEST_CASE("reactor: while it polls, what other threads have promised comes true"
     REQUIRE(heard);
   }
 }
-
-TEST_CASE("reactor: only the thread of one that polls waits for the disk awake") {
-  using reactor::busy_poll;
-  {
-    const polling_reactor one{100us};
-    CHECK((busy_poll::for_the_disk() != nullptr) == (reactor::io_ring::make() != nullptr));
-    const busy_poll* of_another = nullptr;
-    std::thread{[&] { of_another = busy_poll::for_the_disk(); }}.join();
-    CHECK(of_another == nullptr);
-  }
-  CHECK(busy_poll::for_the_disk() == nullptr);
-  const polling_reactor sleeps{0us};
-  CHECK(busy_poll::for_the_disk() == nullptr);
-}

@@ -91,6 +91,29 @@ TEST_CASE("workers: a lane does not wait for another") {
   released.set_value();
 }
 
+TEST_CASE("workers: a poll ends although its job hangs, and succeeds once the job has run") {
+  std::promise<void> released, woken;
+  int result = 0;
+  bool is_done = false;
+  reactor::worker_threads workers{[&] { woken.set_value(); }};
+  const auto lane = workers.new_lane("test", sdk::priority::normal);
+  workers.run(
+      lane,
+      [&, release = released.get_future().share()] {
+        release.wait();
+        result = 7;
+      },
+      [&] { is_done = true; });
+  CHECK_FALSE(workers.poll(lane, milliseconds{1}));
+  released.set_value();
+  woken.get_future().get();
+  CHECK(workers.poll(lane, milliseconds{1}));
+  CHECK(result == 7);
+  CHECK_FALSE(is_done);
+  workers.deliver();
+  CHECK(is_done);
+}
+
 TEST_CASE("workers: the end waits for the running job and drops those that have not begun") {
   std::atomic<int> finished = 0;
   std::promise<void> running;

@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include <cerrno>
-#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
@@ -14,7 +13,6 @@
 #include <linux/fs.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <kj/io.h>
@@ -23,7 +21,6 @@
 
 #include "actors/storage/files/log_writer.hpp"
 #include "actors/storage/files/recovery.hpp"
-#include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 
 namespace troupe {
@@ -69,6 +66,8 @@ void check_zeros(disk& any) {
   wanted.replace(8192, 5000, 5000, '\0').replace(3, 2, 2, '\0');
   CHECK(read(**file, 0, 20'000) == wanted);
   CHECK(*(*file)->size() == long_range + 1);
+  REQUIRE_FALSE((*file)->allocate(long_range + 1, 9000));
+  CHECK(read(**file, long_range + 1, 10'000) == std::string(9000, '\0'));
   CHECK((*any.open("zeros", disk::mode::read))->write_zeros(0, 4096)->code == EBADF);
   REQUIRE_FALSE(any.remove("zeros"));
 }
@@ -133,19 +132,6 @@ bool is_only_in_memory(const std::string& path, std::uint64_t offset) {
          (map->fm_extents[0].fe_flags & FIEMAP_EXTENT_DELALLOC) != 0;
 }
 
-/// While it lasts, this thread waits for disks as a reactor does that polls.
-struct polling_thread {
-  kj::UnixEventPort port;
-  kj::EventLoop loop{port};
-  kj::WaitScope scope{loop};
-  /// So that it does not matter what else the machine has to do.
-  struct standing_clock final : sdk::clock {
-    monotonic_time now() const override { return {}; }
-    wall_time wall() const override { return {}; }
-  } clock;
-  reactor::busy_poll polling{port, clock, std::chrono::microseconds{100}, true};
-};
-
 /// What both disks must do alike.
 void check_contract(disk& any) {
   check_zeros(any);
@@ -207,20 +193,7 @@ TEST_CASE("the real and the simulated disk keep the same contract", "[disk]") {
   check_contract(simulated);
 }
 
-TEST_CASE("the real disk keeps the contract for a reactor that polls", "[disk]") {
-  const polling_thread here;
-  const temporary_directory directory;
-  reactor::posix_disk real{directory.path};
-  check_uncached(real);
-  if (!std::filesystem::exists("/dev/shm")) return;
-  const temporary_directory in_memory{"/dev/shm"};
-  reactor::posix_disk other{in_memory.path};
-  check_uncached(other);
-}
-
 TEST_CASE("what is written through is durable with all that was written before", "[disk]") {
-  std::optional<polling_thread> here;
-  if (GENERATE(true, false)) here.emplace();
   const temporary_directory directory;
   reactor::posix_disk real{directory.path};
   auto file = real.open("log", disk::mode::create);
@@ -230,48 +203,6 @@ TEST_CASE("what is written through is durable with all that was written before",
   REQUIRE_FALSE(write(**file, 1 << 20, page));
   REQUIRE_FALSE((*file)->write_through(4096, std::as_bytes(std::span{page})));
   CHECK_FALSE(is_only_in_memory(real.full_path("log"), 1 << 20));
-}
-
-TEST_CASE("a write with a sync in it that falls short is an error, and is not gone on with",
-          "[disk]") {
-  const polling_thread here;
-  const temporary_directory directory;
-  reactor::posix_disk real{directory.path};
-  auto file = real.open("log", disk::mode::create);
-  REQUIRE(file);
-  REQUIRE_FALSE((*file)->write_zeros(0, 4 * 4096));
-  const std::string pages(2 * 4096, 'x');
-  REQUIRE_FALSE((*file)->write_through(0, std::as_bytes(std::span{pages})));
-  const bool by_ring =
-      reactor::busy_poll::for_the_disk() && can_pass_cache(real.full_path("probe"));
-  rlimit before{};
-  REQUIRE(::getrlimit(RLIMIT_FSIZE, &before) == 0);
-  const rlimit three_pages{3 * 4096, before.rlim_max};
-  const auto handler = std::signal(SIGXFSZ, SIG_IGN);
-  ::setrlimit(RLIMIT_FSIZE, &three_pages);
-  const auto failed = (*file)->write_through(pages.size(), std::as_bytes(std::span{pages}));
-  ::setrlimit(RLIMIT_FSIZE, &before);
-  std::signal(SIGXFSZ, handler);
-  REQUIRE(failed);
-  // Who writes the rest by itself is told of the limit.
-  if (by_ring) CHECK(failed->code == EIO);
-}
-
-TEST_CASE("what a ring writes to a file is durable, or it says why not", "[disk]") {
-  const auto ring = reactor::io_ring::make();
-  if (!ring) {
-    WARN("this kernel does not allow io_uring");
-    return;
-  }
-  const temporary_directory directory;
-  const auto path = directory.path + "/log";
-  const std::string page(4096, 'x');
-  const kj::AutoCloseFd fd{::open(path.c_str(), O_WRONLY | O_CREAT, 0600)};
-  const auto polls = [awake = GENERATE(true, false)] { return awake; };
-  CHECK(ring->write_and_sync(fd, 0, std::as_bytes(std::span{page}), polls) == 4096);
-  CHECK_FALSE(is_only_in_memory(path, 0));
-  const kj::AutoCloseFd to_read{::open(path.c_str(), O_RDONLY)};
-  CHECK(ring->write_and_sync(to_read, 0, std::as_bytes(std::span{page}), polls) == -EBADF);
 }
 
 TEST_CASE("the log is not in the system's cache, unless direct_writes is off", "[disk]") {

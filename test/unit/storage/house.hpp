@@ -1,6 +1,7 @@
 /// A storage component alone, on a queue that the test drives, with everybody around it played.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -85,23 +86,40 @@ private:
 class manual_workers final : public sdk::workers {
 public:
   std::uint32_t new_lane(std::string, sdk::priority) override { return lanes_++; }
-  void run(std::uint32_t, std::function<void()> job, std::function<void()> done) override {
-    jobs_.emplace_back(std::move(job), std::move(done));
+  void run(std::uint32_t lane, std::function<void()> job, std::function<void()> done) override {
+    jobs_.push_back({lane, std::move(job), std::move(done)});
+  }
+  bool poll(std::uint32_t lane, nanoseconds) override {
+    if (hangs) return false;
+    while (true) {
+      const auto next = std::ranges::find(jobs_, lane, &item::lane);
+      if (next == jobs_.end()) return true;
+      finish(next);
+    }
   }
   bool run_one() {
-    if (jobs_.empty()) return false;
+    if (hangs || jobs_.empty()) return false;
     ++ran;
-    auto [job, done] = std::move(jobs_.front());
-    jobs_.pop_front();
-    job();
-    done();
+    finish(jobs_.begin());
     return true;
   }
-  int ran = 0;  ///< jobs
+  int ran = 0;         ///< jobs, except those that were polled for
+  bool hangs = false;  ///< No job ends, as on a frozen file system.
 
 private:
+  struct item {
+    std::uint32_t lane;
+    std::function<void()> job, done;
+  };
+  void finish(const std::deque<item>::iterator& at) {
+    const auto next = std::move(*at);
+    jobs_.erase(at);
+    next.job();
+    next.done();
+  }
+
   std::uint32_t lanes_ = 0;
-  std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
+  std::deque<item> jobs_;
 };
 
 /// What everybody around storage was told, in order.

@@ -84,7 +84,8 @@ const planted_caller planted_callers[] = {
        rig.take_snapshot(log.durable().counter());
        rig.parts.directory.keeper->prepare({2, 100, {}});
      }},
-    {"each job ends once", [](wal_rig& rig, journal&) { rig.context.jobs.deliver({[] {}, true}); }},
+    {"each job ends once",
+     [](wal_rig& rig, journal&) { rig.context.jobs.deliver({[] {}, lane::files}); }},
     {"closes only after its last batch",
      [](wal_rig& rig, journal& log) {
        take_second(log);

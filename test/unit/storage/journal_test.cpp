@@ -115,6 +115,27 @@ TEST_CASE("segments grow from the first size to the usual one, and are made ahea
   CHECK(sizes[3] == 100'000);
 }
 
+TEST_CASE("the successor of a large segment is begun early, and is urgent at half", "[storage]") {
+  auto log = made({.first_segment_bytes = 4'000'000, .segment_bytes = 4'000'000});
+  prepare(log);
+  position end;
+  std::uint32_t counter = 0;
+  const auto write = [&](std::size_t size) {
+    log.append({of_size(++counter, size)}, {});
+    const auto next = log.take_batch();
+    REQUIRE(next);
+    written(log, *next, end);
+    end = log.durable_end();
+  };
+  write(300'000);
+  REQUIRE(log.take_preparation());
+  CHECK_FALSE(log.needs_segment_soon());
+  write(1'800'000);
+  CHECK(log.needs_segment_soon());
+  log.prepared({2, 4'000'000, nullptr});
+  CHECK_FALSE(log.needs_segment_soon());
+}
+
 TEST_CASE("a record larger than any segment gets one that fits", "[storage]") {
   auto log = made();
   prepare(log);

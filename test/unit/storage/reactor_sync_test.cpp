@@ -1,4 +1,4 @@
-// When the log is synced on the thread of the actors.
+// When the thread of the actors polls for a sync of the log.
 #include <catch2/catch.hpp>
 
 #include "actors/storage/core/sync_pace.hpp"
@@ -30,6 +30,15 @@ role_of::append bound(std::uint32_t counter) {
   return message;
 }
 
+/// Empty if the status lacks the fact.
+std::string status_fact(house& home, const std::string& name) {
+  home.after(role::component::report_status{1});
+  for (const auto& [key, value] : home.all.status.facts) {
+    if (key == name) return value;
+  }
+  return {};
+}
+
 }  // namespace
 
 TEST_CASE("a disk is quick after many quick syncs, until many slow ones or one very slow one",
@@ -59,7 +68,7 @@ TEST_CASE("a disk is quick after many quick syncs, until many slow ones or one v
   CHECK_FALSE(never.is_quick());
 }
 
-TEST_CASE("clients who all write get a quick disk's answer without a worker", "[storage]") {
+TEST_CASE("clients who all write get a quick disk's answer by a poll", "[storage]") {
   testing::sim_disk disk{1};
   {
     house home{disk, wal_type(), no_snapshots()};
@@ -79,8 +88,7 @@ TEST_CASE("clients who all write get a quick disk's answer without a worker", "[
   CHECK(home.after(role_of::recover_next{}) == lines{"end 0x100000012 start 2"});
 }
 
-TEST_CASE("a member's lone writer is synced without a worker, after what waits for the thread",
-          "[storage]") {
+TEST_CASE("a member's lone writer is polled for, after what waits for the thread", "[storage]") {
   testing::sim_disk disk{1};
   house home{disk, wal_type(), no_snapshots()};
   auto last = get_to_know_the_disk(home);
@@ -116,7 +124,7 @@ TEST_CASE("a member's lone writer is synced without a worker, after what waits f
   CHECK(home.workers.ran == jobs + 2);
 }
 
-TEST_CASE("one very slow sync, and a worker waits for the disk", "[storage]") {
+TEST_CASE("one very slow sync, and the actors' thread polls no more", "[storage]") {
   testing::sim_disk disk{1};
   house home{disk, wal_type(), no_snapshots()};
   const auto known = get_to_know_the_disk(home);
@@ -128,13 +136,67 @@ TEST_CASE("one very slow sync, and a worker waits for the disk", "[storage]") {
   CHECK(home.workers.ran == jobs + 1);
 }
 
-TEST_CASE("a sync that fails on the actors' thread ends storage as any other", "[storage]") {
+TEST_CASE("a sync that fails during a poll ends storage as any other", "[storage]") {
   testing::sim_disk disk{1};
   house home{disk, wal_type(), no_snapshots()};
   const auto known = get_to_know_the_disk(home);
   disk.fail_sync_after(0);
   CHECK(home.after(bound(known + 1)) == lines{"failed"});
   CHECK(home.after(bound(known + 2)).empty());
+}
+
+TEST_CASE("the actors' thread never writes, and reports how long a hung disk has taken",
+          "[storage]") {
+  testing::sim_disk disk{1};
+  house home{disk, wal_type(), no_snapshots()};
+  auto message = bound(get_to_know_the_disk(home) + 1);
+  message.required_level = GENERATE(feature_level::none, feature_level::v0_4);
+  const auto written = message.txns.front().zxid;
+  const auto writes = disk.writes();
+  home.workers.hangs = true;
+  CHECK(home.after(std::move(message)).empty());
+  home.clock.time += 7s;
+  CHECK(status_fact(home, "sync_pending_ms") == "7000");
+  CHECK(disk.writes() == writes);
+  home.workers.hangs = false;
+  CHECK(home.run() == lines{"persisted " + to_text(written)});
+  CHECK(status_fact(home, "sync_pending_ms") == "0");
+}
+
+TEST_CASE("a write that waits for a segment counts as pending", "[storage]") {
+  testing::sim_disk disk{1};
+  house home{disk, wal_type(), no_snapshots()};
+  home.open();
+  home.workers.hangs = true;
+  auto large = one(1, 0);
+  large.txns.front().body = blob{std::string_view{std::string(20'000, 'x')}};
+  CHECK(home.after(std::move(large)).empty());
+  home.clock.time += 6s;
+  CHECK(status_fact(home, "sync_pending_ms") == "6000");
+  home.workers.hangs = false;
+  CHECK(home.run() == lines{"persisted 0x100000001"});
+  CHECK(status_fact(home, "sync_pending_ms") == "0");
+}
+
+TEST_CASE("the status has the longest slow sync of the last minute", "[storage]") {
+  testing::sim_disk disk{1};
+  house home{disk, wal_type(), no_snapshots()};
+  auto last = get_to_know_the_disk(home);
+  const auto sync_for = [&](nanoseconds time) {
+    home.clock.step = time;
+    home.after(one(++last, 0));
+    home.clock.step = 0s;
+  };
+  sync_for(900ms);
+  CHECK(status_fact(home, "last_slow_sync_ms").empty());
+  sync_for(1500ms);
+  home.clock.time += 30s;
+  sync_for(1s);
+  CHECK(status_fact(home, "last_slow_sync_ms") == "1500");
+  home.clock.time += 30s;
+  CHECK(status_fact(home, "last_slow_sync_ms") == "1000");
+  home.clock.time += 30s;
+  CHECK(status_fact(home, "last_slow_sync_ms").empty());
 }
 
 }  // namespace troupe::storage::test

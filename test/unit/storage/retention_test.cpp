@@ -2,8 +2,10 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "actors/storage/core/file_names.hpp"
@@ -36,13 +38,15 @@ std::vector<std::uint64_t> kept_numbers(const retention_plan& plan) {
 
 /// A stopped server's 1,000 transactions, with a snapshot after every hundredth.
 struct retained_directory {
-  explicit retained_directory(std::uint64_t seed = 1) : disk(seed) {
+  explicit retained_directory(std::uint64_t seed = 1,
+                              const std::function<encoded_txn(zxid)>& make = transaction)
+      : disk(seed) {
     stored_server server{disk, small_segments(), 1000};
     REQUIRE(server.open());
     REQUIRE(server.promise(1));
     for (std::uint32_t counter = 1; counter <= 1000; ++counter) {
       const auto at = zxid::of(1, counter);
-      server.append({transaction(at)}, at);
+      server.append({make(at)}, at);
       if (counter % 100 == 0) server.begin_snapshot(at);
       if (counter % 10 == 0) server.run();
     }
@@ -64,6 +68,21 @@ struct retained_directory {
   std::uint64_t instance = 0;
   position end;
 };
+
+wall_time at_minute(std::int64_t minute) { return at_hour(20'000) + std::chrono::minutes{minute}; }
+
+/// Transaction N happens at the elapsed minute N.
+retained_directory stepped_directory(const clock_steps& steps) {
+  return retained_directory{
+      1, [&](zxid at) {
+        const auto time = at_minute(static_cast<std::uint32_t>(at.value)) + steps.offset(at);
+        // A Cap'n Proto message of three words: a pointer to a struct, its zxid and its time.
+        const std::array<std::uint64_t, 4> words{3ULL << 32, 2ULL << 32, at.value,
+                                                 static_cast<std::uint64_t>(time.ms)};
+        const std::string_view body{reinterpret_cast<const char*>(words.data()), sizeof words};
+        return encoded_txn{at, blob{body}};
+      }};
+}
 
 }  // namespace
 
@@ -102,15 +121,15 @@ TEST_CASE("retention fits its size, and half of the free space", "[storage][rete
 TEST_CASE("retained files are hidden from learners, and go with age", "[storage][retention]") {
   retained_directory stored;
   auto keeper = stored.keeper();
-  REQUIRE_FALSE(keeper.tidy(stored.end.segment, at_hour(0)));
+  REQUIRE_FALSE(keeper.tidy(stored.end.segment, {at_hour(0)}));
   CHECK(stored.disk.exists(segment_path(1)));
   CHECK(keeper.oldest_needed() > 1);
   CHECK(paths_in(stored.disk, snapshot_directory).size() == 2);
 
-  CHECK_FALSE(keeper.review(stored.end.segment, at_hour(23), true).value().has_changed);
-  REQUIRE(keeper.review(stored.end.segment, at_hour(24), false));
+  CHECK_FALSE(keeper.review(stored.end.segment, {at_hour(23)}, true).value().has_changed);
+  REQUIRE(keeper.review(stored.end.segment, {at_hour(24)}, false));
   CHECK(stored.disk.exists(segment_path(1)));
-  CHECK(keeper.review(stored.end.segment, at_hour(24), true).value().has_changed);
+  CHECK(keeper.review(stored.end.segment, {at_hour(24)}, true).value().has_changed);
   CHECK_FALSE(stored.disk.exists(segment_path(1)));
   const auto refused = stored.select(keeper, 899).manifest;
   CHECK(refused.outcome == history_outcome::too_old);
@@ -118,17 +137,61 @@ TEST_CASE("retained files are hidden from learners, and go with age", "[storage]
   CHECK(refused.files.empty());
 }
 
+TEST_CASE("history ages by elapsed time, and only once the clock is set", "[storage][retention]") {
+  clock_steps steps;
+  steps.add({zxid::of(1, 501), 24h * GENERATE(365, -365)});
+  auto stored = stepped_directory(steps);
+  auto keeper = stored.keeper();
+  const auto oldest_after = [&](const history_clock& now) {
+    REQUIRE_FALSE(keeper.tidy(stored.end.segment, now));
+    return keeper.survey(stored.end.segment, now).value().bases.front().at;
+  };
+  CHECK(oldest_after({at_minute(1'000'000), steps, false}) == zxid{});
+  CHECK(paths_in(stored.disk, snapshot_directory).size() == 10);
+  const auto now = at_minute(750) + 24h;
+  SECTION("with the step") {
+    // The time of a base is that of the next segment, which begins within 128 transactions.
+    const auto oldest = oldest_after({now, steps});
+    CHECK(oldest >= zxid::of(1, 600));
+    CHECK(oldest <= zxid::of(1, 700));
+  }
+  SECTION("before the tree has applied the step") {
+    CHECK(oldest_after({now}) <= zxid::of(1, 500));
+  }
+}
+
+TEST_CASE("a time that the clock has shown twice selects the later transaction",
+          "[storage][retention]") {
+  clock_steps steps;
+  steps.add({zxid::of(1, 501), -300min});
+  auto stored = stepped_directory(steps);
+  auto keeper = stored.keeper();
+  const auto point_at = [&](std::int64_t minute) {
+    const history_query query{{at_minute(minute)},
+                              zxid::of(1, 1000),
+                              stored.end,
+                              {at_minute(1000), steps},
+                              stored.instance,
+                              {},
+                              {}};
+    return select_history(stored.disk, keeper, query).value().manifest.point;
+  };
+  CHECK(point_at(200) == zxid::of(1, 200));
+  for (std::uint32_t minute = 201; minute <= 700; minute += 20)
+    CHECK(point_at(minute) == zxid::of(1, minute + 300));
+}
+
 TEST_CASE("a transfer keeps its files until it ends", "[storage][retention]") {
   retained_directory stored;
   auto keeper = stored.keeper();
   const auto selected = stored.select(keeper, 250);
   REQUIRE(selected.manifest.files.front().path == snapshot_path(zxid::of(1, 200)));
-  REQUIRE(keeper.review(stored.end.segment, at_hour(48), true));
+  REQUIRE(keeper.review(stored.end.segment, {at_hour(48)}, true));
   REQUIRE(keeper.yield_history());
   for (const auto& file : selected.manifest.files)
     CHECK(stored.disk.content(file.path).size() >= file.size);
   keeper.release(selected.held.value_or(zxid{}), true);
-  REQUIRE(keeper.review(stored.end.segment, at_hour(48), true));
+  REQUIRE(keeper.review(stored.end.segment, {at_hour(48)}, true));
   CHECK_FALSE(stored.disk.exists(selected.manifest.files.at(0).path));
   CHECK_FALSE(stored.disk.exists(selected.manifest.files.at(1).path));
 }
@@ -153,7 +216,7 @@ TEST_CASE("a transfer has no corrupt snapshot and no uncommitted write", "[stora
 TEST_CASE("retained history yields to a segment that has no space", "[storage][retention]") {
   retained_directory stored;
   auto keeper = stored.keeper();
-  REQUIRE_FALSE(keeper.tidy(stored.end.segment, at_hour(0)));
+  REQUIRE_FALSE(keeper.tidy(stored.end.segment, {at_hour(0)}));
   REQUIRE(stored.disk.exists(segment_path(1)));
   stored.disk.set_capacity(stored.disk.used_bytes());
   CHECK(keeper.prepare({stored.end.segment + 2, 8192, {}}));
@@ -165,9 +228,9 @@ TEST_CASE("a crash while history is removed loses no write", "[storage][retentio
     CAPTURE(writes);
     retained_directory stored{writes};
     auto keeper = stored.keeper();
-    REQUIRE(keeper.survey(stored.end.segment, at_hour(0)));
+    REQUIRE(keeper.survey(stored.end.segment, {at_hour(0)}));
     stored.disk.crash_after_writes(writes);
-    const bool has_finished = !keeper.tidy(stored.end.segment, at_hour(48));
+    const bool has_finished = !keeper.tidy(stored.end.segment, {at_hour(48)});
     stored.disk.crash();
     stored_server server{stored.disk};
     REQUIRE(server.open());

@@ -116,7 +116,7 @@ TEST_CASE("epoch_store: no request overtakes a retry, and a stop ends it", "[sto
   CHECK(epochs.stored().accepted == (rig.context.stopping ? 0 : 2));
 }
 
-TEST_CASE("log_appender: syncs on its own thread only if it may block", "[storage][wal]") {
+TEST_CASE("log_appender: polls for a sync only if it may block", "[storage][wal]") {
   wal_rig rig;
   auto& appender = rig.parts.appender;
   std::uint32_t counter = 0;

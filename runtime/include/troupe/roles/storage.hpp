@@ -211,7 +211,7 @@ struct recover_next {};
 struct append {
   std::vector<encoded_txn> txns;
   troupe::zxid committed;
-  /// A quick disk may be waited for right here (see broadcast's `submit`).
+  /// Storage may poll briefly for the sync of a quick disk (see broadcast's `submit`).
   bool disk_bound = false;
   /// But only for somebody who writes alone: when there are more, others can work during the sync.
   /// And not before everything that waits on this thread now was done: what the sender has to say

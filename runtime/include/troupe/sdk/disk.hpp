@@ -61,6 +61,11 @@ public:
   virtual io_status write_back(std::uint64_t offset, std::uint64_t size) = 0;
   virtual io_status truncate(std::uint64_t size) = 0;
   virtual io_result<std::uint64_t> size() = 0;
+  /// As `write_zeros` at the end of the file, but only reserves the space if the file system can.
+  /// That is quick, and the first sync of each part of the range takes longer instead.
+  virtual io_status allocate(std::uint64_t offset, std::uint64_t size) {
+    return write_zeros(offset, size);
+  }
 };
 
 /// Held as long as nobody else may use a directory.

@@ -66,6 +66,9 @@ public:
   virtual ~workers() = default;
   virtual std::uint32_t new_lane(std::string name, priority how) = 0;
   virtual void run(std::uint32_t lane, std::function<void()> job, std::function<void()> done) = 0;
+  /// Polls until the lane has run all its jobs, but for at most `limit`. That saves the two thread
+  /// wake-ups of a short job. Returns whether the jobs have run; their `done` is called as usual.
+  virtual bool poll(std::uint32_t /*lane*/, nanoseconds /*limit*/) { return false; }
 };
 
 /// The ports of one server on one reactor. They outlive all components.

@@ -72,6 +72,8 @@ public:
 
   std::uint32_t new_lane(std::string name, sdk::priority how) override;
   void run(std::uint32_t lane, std::function<void()> job, std::function<void()> done) override;
+  /// Runs a lane's only job at once, if the time that was drawn for it is below `limit`.
+  bool poll(std::uint32_t lane, nanoseconds limit) override;
 
   /// Drops everything that has not run, and everything that comes later.
   void cut();
@@ -85,6 +87,7 @@ private:
   struct lane {
     std::deque<item> items;
     sdk::timer timer;
+    nanoseconds duration{0};  ///< Of the first item.
   };
   void begin(std::uint32_t number);
   void finish(std::uint32_t number);
