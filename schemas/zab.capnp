@@ -45,12 +45,13 @@ struct ZabMessage {
   excludesOlderReleases @30 :Bool;  # Releases before 0.3.0 must not get the sender's history.
   # From 4 on, the lowest feature level that may get the sender's history. Otherwise 0.
   requiredLevel @31 :UInt8;
-  clock @32 :ClockReading;     # Of ping, pong and join, from 0.4.0 on, once the sender has the time.
+  clock @32 :ClockReading;     # Of join, newLeader, ping and pong, from 0.4.0 on.
 }
 
 struct ClockReading {
   elapsedMs @0 :Int64;         # The ensemble's calendar time without its steps.
   wallMs @1 :Int64;            # The sender's wall clock at the same moment.
+  hasElapsed @2 :Bool;         # False until the sender has led, or has received the time.
 }
 
 struct Join {

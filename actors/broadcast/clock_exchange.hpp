@@ -12,7 +12,7 @@
 namespace troupe::broadcast {
 
 /// A ping gives a learner the leader's time, and a pong gives the leader the learner's wall clock.
-/// A join gives the time to a new leader that has just started.
+/// A join gives both to a new leader that has just started.
 class clock_exchange {
 public:
   explicit clock_exchange(const sdk::component_context& context)
@@ -22,6 +22,7 @@ public:
   void stamp(zab::message& outgoing) const;
   void receive(const zab::member& core, server_id from, const zab::message& incoming);
   /// Gives the quorum's skew to the tree, which steers the clock while this server leads.
+  /// Call it also before the tree begins to lead.
   void tick(const zab::member& core);
 
 private:

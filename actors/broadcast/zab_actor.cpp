@@ -309,6 +309,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
 }
 
 void zab_actor::lead(std::uint32_t epoch) {
+  clocks_.tick(*core_);
   tree_.send(role::tree::lead{epoch, ports_.entropy.secret(32), true, settings_.sync_limit * 3 / 4,
                               levels_.take_offer(*core_)});
   log::info("leading", {{"epoch", epoch}, {"last_zxid", to_string(core_->log().last())}});

@@ -35,15 +35,17 @@ std::optional<txn> time_keeper::begin_leading() {
   steering_ = {};
   publish_steps();
   const auto& state = tree_.committed();
-  // The times of an older release's transactions came from a wall clock, and prove nothing.
-  const bool trusts_history = tree_.preparing().records_time();
   const auto newest = state.time() - state.steps().offset();
   std::optional<txn> step;
   if (!time_->is_set()) {
-    const auto wall = local_.wall();
+    auto wall = local_.wall();
+    // A smaller difference may be only the delay of a message.
+    if (const auto skew = time_->quorum_skew().value_or(milliseconds{0});
+        std::chrono::abs(skew) > clock_steering::max_slewed)
+      wall += skew;
     time_->set(local_, wall - state.steps().offset());
     if (const auto size = clock_steering::step_at_restart(state.time(), wall);
-        trusts_history && size != milliseconds{0}) {
+        tree_.preparing().records_time() && size != milliseconds{0}) {
       time_->set(local_, newest);
       step = follow_step(size, "at the start, the wall clock was before the newest transaction, "
                                "or over a day after it");
@@ -52,7 +54,7 @@ std::optional<txn> time_keeper::begin_leading() {
              lag > milliseconds{0} && lag <= max_heartbeat_delay) {
     time_->slew(lag);
   }
-  if (trusts_history && time_->elapsed(local_) < newest) time_->set(local_, newest);
+  if (time_->elapsed(local_) < newest) time_->set(local_, newest);
   return step;
 }
 

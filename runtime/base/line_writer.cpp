@@ -73,6 +73,8 @@ void line_writer::write(std::string_view line) {
   if (line.empty()) return;
   has_thread_ = start_thread();
   if (!has_thread_) {
+    // A process that can start no thread is about to fail, and its last lines say why.
+    if (is_file) return output_(line);
     count_drop();
     reported_ = dropped_;
     return;

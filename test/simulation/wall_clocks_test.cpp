@@ -120,6 +120,20 @@ TEST_CASE("wall clocks: after a restart of all servers, a wrong date is a step",
   CHECK_FALSE(ensemble.has_ttl_znode());
 }
 
+TEST_CASE("wall clocks: after a restart of all servers, a fast leader ends no TTL", "[clock]") {
+  const std::uint32_t fast = GENERATE(1, 2, 3);
+  clocked_ensemble ensemble{4, 3};
+  ensemble.create_with_ttl(1h);
+  ensemble.all.run_for(1s);
+  for (std::uint32_t member = 1; member <= 3; ++member)
+    ensemble.all.crash(member);
+  ensemble.step(fast, 2h);
+  REQUIRE(ensemble.all.start());
+  ensemble.all.run_for(3s);
+  CHECK(ensemble.has_ttl_znode());
+  CHECK(ensemble.has_date_of(fast % 3 + 1));
+}
+
 TEST_CASE("wall clocks: random steps and restarts change no duration", "[clock]") {
   const std::uint64_t seed = GENERATE(11, 12, 13);
   CAPTURE(seed);

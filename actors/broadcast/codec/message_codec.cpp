@@ -234,8 +234,9 @@ std::optional<zab::clock_reading> get_clock(reader from) {
   // The bound keeps differences of the times from overflowing.
   constexpr std::int64_t max_ms = std::int64_t{1} << 60;
   const auto bounded = [](std::int64_t ms) { return wall_time{std::clamp(ms, -max_ms, +max_ms)}; };
-  return zab::clock_reading{bounded(from.getClock().getElapsedMs()),
-                            bounded(from.getClock().getWallMs())};
+  zab::clock_reading reading{std::nullopt, bounded(from.getClock().getWallMs())};
+  if (from.getClock().getHasElapsed()) reading.elapsed = bounded(from.getClock().getElapsedMs());
+  return reading;
 }
 
 zab::body get_body(reader from) {
@@ -334,7 +335,8 @@ kj::Array<capnp::word> flatten(const zab::message& said) {
   }
   if (said.clock) {
     auto clock = into.initClock();
-    clock.setElapsedMs(said.clock->elapsed.ms);
+    clock.setHasElapsed(said.clock->elapsed.has_value());
+    clock.setElapsedMs(said.clock->elapsed.value_or(wall_time{}).ms);
     clock.setWallMs(said.clock->wall.ms);
   }
   std::visit([&](const auto& body) { put_body(into, body); }, said.body);

@@ -17,20 +17,32 @@ milliseconds leader_time_filter::correction(monotonic_time now, milliseconds ahe
   return least_behind_;
 }
 
-milliseconds skew_table::of_quorum(const quorum_system& voters, monotonic_time now) {
+std::optional<milliseconds> skew_table::largest(const quorum_system& voters, monotonic_time now,
+                                                int sign) {
   std::erase_if(entries_, [now](const auto& each) { return now - each.second.at > max_age; });
-  milliseconds largest{0};
+  std::optional<milliseconds> found;
   for (const auto& candidate : entries_) {
-    const auto skew = candidate.second.skew;
-    if (std::chrono::abs(skew) <= std::chrono::abs(largest)) continue;
+    const auto skew = sign * candidate.second.skew;
+    if (found && skew <= *found) continue;
     std::vector<server_id> supporters;
     for (const auto& [server, known] : entries_) {
-      if (skew > milliseconds{0} ? known.skew >= skew : known.skew <= skew)
-        supporters.push_back(server);
+      if (sign * known.skew >= skew) supporters.push_back(server);
     }
-    if (voters.is_quorum(supporters)) largest = skew;
+    if (voters.is_quorum(supporters)) found = skew;
   }
-  return largest;
+  return found;
+}
+
+milliseconds skew_table::of_quorum(const quorum_system& voters, monotonic_time now) {
+  for (const int sign : {1, -1}) {
+    const auto skew = largest(voters, now, sign).value_or(milliseconds{0});
+    if (skew > milliseconds{0}) return sign * skew;
+  }
+  return {};
+}
+
+milliseconds skew_table::reached_by_quorum(const quorum_system& voters, monotonic_time now) {
+  return largest(voters, now, 1).value_or(milliseconds{0});
 }
 
 }  // namespace troupe::broadcast

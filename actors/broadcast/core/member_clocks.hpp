@@ -34,8 +34,15 @@ public:
   }
   /// Returns the largest skew, forwards or backwards, that all voters of some quorum have at least.
   [[nodiscard]] milliseconds of_quorum(const quorum_system& voters, monotonic_time now);
+  /// Returns the skew of the latest time that the clocks of a quorum have reached, or zero. A
+  /// leader without a carried time starts from it, so that one fast clock ends no deadline.
+  [[nodiscard]] milliseconds reached_by_quorum(const quorum_system& voters, monotonic_time now);
 
 private:
+  /// Returns the largest skew times `sign` that all voters of some quorum have at least.
+  [[nodiscard]] std::optional<milliseconds> largest(const quorum_system& voters, monotonic_time now,
+                                                    int sign);
+
   struct entry {
     monotonic_time at;
     milliseconds skew{0};

@@ -44,7 +44,7 @@ TEST_CASE("member clocks: a skew counts as far as a quorum has it", "[clock]") {
 TEST_CASE("member clocks: a reading survives the wire", "[clock]") {
   zab::message ping{7, zab::ping{1}};
   CHECK_FALSE(codec::decode(codec::encode(ping))->clock);
-  ping.clock = zab::clock_reading{{-5}, {1'700'000'000'000}};
+  ping.clock = zab::clock_reading{wall_time{-5}, {1'700'000'000'000}};
   const auto reading = codec::decode(codec::encode(ping))->clock.value();
   CHECK(reading.elapsed == ping.clock->elapsed);
   CHECK(reading.wall == ping.clock->wall);

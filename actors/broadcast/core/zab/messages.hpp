@@ -186,7 +186,7 @@ using troupe::ensemble_tag;
 
 /// The ensemble's elapsed time and the sender's wall clock, read at the same moment.
 struct clock_reading {
-  wall_time elapsed;
+  std::optional<wall_time> elapsed;  ///< Nothing until the sender has the time.
   wall_time wall;
 };
 
