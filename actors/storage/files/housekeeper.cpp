@@ -59,7 +59,7 @@ void housekeeper::resize(log_sizes sizes, bool is_reduced) {
 
 sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wanted,
                                                           const urgency& is_urgent) {
-  if (wanted.grow) return grow(wanted, is_urgent);
+  if (wanted.grow) return grow(wanted);
   for (auto spare = spare_.begin(); spare != spare_.end(); ++spare) {
     const auto reader = segment_reader::open(disk_, instance_, *spare);
     if (!reader) return reader.error();
@@ -111,12 +111,12 @@ sdk::io_result<prepared_segment> housekeeper::create(const preparation& wanted,
   return settle(wanted.number);
 }
 
-sdk::io_result<prepared_segment> housekeeper::grow(const preparation& wanted,
-                                                   const urgency& is_urgent) {
+sdk::io_result<prepared_segment> housekeeper::grow(const preparation& wanted) {
   auto grown = *wanted.grow;
   TROUPE_CHECK(grown.number == wanted.number && grown.capacity <= wanted.bytes,
                "only the next segment is enlarged");
-  if (auto bad = fill_with_zeros(*grown.file, grown.capacity, wanted.bytes, is_urgent)) return *bad;
+  // The file can hold parts of a failed write beyond `capacity`, which only zeros erase.
+  if (auto bad = fill_with_zeros(*grown.file, grown.capacity, wanted.bytes, {})) return *bad;
   grown.capacity = wanted.bytes;
   return grown;
 }

@@ -43,7 +43,7 @@ public:
 
   /// Takes the place of a segment on the disk, durably: an old segment that is no longer needed, or
   /// zeros. What is left of a failed attempt is removed. Retained history yields to it.
-  /// Once the segment is urgent, the rest of its space is only reserved.
+  /// Once a new segment is urgent, the rest of its space is only reserved.
   sdk::io_result<prepared_segment> prepare(const preparation& wanted,
                                            const urgency& is_urgent = {});
   /// The volume allows only `sizes`, or again the configured ones. Retention leaves room for them.
@@ -88,7 +88,7 @@ private:
   sdk::io_result<prepared_segment> create(const preparation& wanted, const urgency& is_urgent);
   /// Opens a segment under its new name, once that is durable.
   sdk::io_result<prepared_segment> settle(std::uint64_t number);
-  sdk::io_result<prepared_segment> grow(const preparation& wanted, const urgency& is_urgent);
+  sdk::io_result<prepared_segment> grow(const preparation& wanted);
   /// Removes the half of a segment that there was space for, and the spare ones.
   sdk::io_status make_room();
   sdk::io_status tidy_with(const retention_settings& retention);
