@@ -10,6 +10,8 @@ from .ensemble import Ensemble
 from .servers import wait_until
 
 EXIT_CODES = {"ok": 0, "warning": 1, "critical": 2, "unknown": 3}
+# Otherwise one slow sync on a busy machine would be a finding for a minute.
+SLOW_SYNC = "1h"
 
 
 def outline_of(findings):
@@ -59,7 +61,7 @@ class DoctorCase(unittest.TestCase):
         return {recipe["name"]: recipe for recipe in listed["recipes"]}
 
     def ensemble(self, *settings):
-        ensemble = Ensemble(settings=settings)
+        ensemble = Ensemble(settings=[f"log.slow_sync={SLOW_SYNC}", *settings])
         self.addCleanup(ensemble.remove)
         self.native = ",".join(f"127.0.0.1:{port}" for port in ensemble.native_ports.values())
         return ensemble

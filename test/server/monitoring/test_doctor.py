@@ -12,7 +12,7 @@ from support import servers, wire
 from support.api import Api
 from support.case import main
 from support.commands import DEADLINE_S
-from support.doctor import DoctorCase
+from support.doctor import SLOW_SYNC, DoctorCase
 from support.pki import Authority
 from support.ports import free_port
 from support.servers import SUPER_DIGEST, SUPER_LOGIN
@@ -26,7 +26,8 @@ class SingleServer(DoctorCase):
     def serve(self, options=None, config=None):
         self.native = f"127.0.0.1:{free_port()}"
         server = servers.Troupe(config or servers.troupe_config("single.yaml"),
-                                {"native.listen": self.native, **(options or {})})
+                                {"native.listen": self.native, "log.slow_sync": SLOW_SYNC,
+                                 **(options or {})})
         return self.enterContext(server)
 
     def test_a_healthy_server_is_ok_until_it_stops(self):
@@ -62,7 +63,8 @@ class SingleServer(DoctorCase):
             "http.listen": f"127.0.0.1:{taken.getsockname()[1]}",
             "clients.tls": "optional", "clients.tls_certificate": certificate.pem,
             "clients.tls_key": certificate.key_file,
-            "log.snapshot_log_bytes": "1TiB", "tree.max_bytes": "100KiB"}))
+            "log.snapshot_log_bytes": "1TiB", "log.slow_sync": SLOW_SYNC,
+            "tree.max_bytes": "100KiB"}))
         self.troupe("create", "/large", "x" * 82_000)
         texts = self.expect(["critical disk 1", "critical component 1", "warning certificate 1",
                              "warning budget 1", "warning open_port 1"])
@@ -127,7 +129,7 @@ class Members(DoctorCase):
         ensemble = self.ensemble()
         ensemble.start(1)
         ensemble.start(2)
-        ensemble.settings = ["sync.mount=/moved", f"peers.listen=0.0.0.0:{ensemble.peers[3][1]}"]
+        ensemble.settings += ["sync.mount=/moved", f"peers.listen=0.0.0.0:{ensemble.peers[3][1]}"]
         ensemble.start_all()
         texts = self.expect(["warning difference", "warning difference", "warning open_port 3"])
         self.assertIn("not mounted on member 3", texts["difference"])
