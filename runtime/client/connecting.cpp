@@ -131,7 +131,7 @@ void session::state_machine::opened(const codec::granted_session& granted, monot
   // What the server has is not what this session has seen; but it has nothing older to show.
   events_seen_ = 0;
   leader_tries_ = 0;
-  if (!watches_refused_since_) pause_.succeeded();
+  pause_.succeeded();
   liveness_.begins(granted.timeout, sent, now());
   tasks_.add(connection_->lost().then([this, of = connection_.get()] {
     if (connection_.get() == of) disconnect();
@@ -158,7 +158,7 @@ void session::state_machine::refused(const problem& why) {
 }
 
 void session::state_machine::set_watches_again() {
-  if (watches_.empty()) return watches_refused_since_.reset();
+  if (watches_.empty()) return;
   for (auto& part : in_parts(watches_.again(watches_seen_), most_watch_bytes)) {
     auto batch = std::make_shared<flight>();
     batch->batch.push_back({read_op{std::move(part)}, {}});
@@ -167,21 +167,6 @@ void session::state_machine::set_watches_again() {
     ++restorations_;
     send(std::move(batch));
   }
-}
-
-/// The session must not go on without its watches. Another server may have room for them, or this
-/// one once it has removed those of the former connection.
-void session::state_machine::restoration_refused(const problem& why) {
-  if (!watches_refused_since_) watches_refused_since_ = now();
-  const bool gives_up = now() - *watches_refused_since_ >= wanted_.timeout;
-  auto error = why;
-  error.text = "the server refused to set the session's watches again: " + why.text;
-  tasks_.add(kj::evalLater([this, gives_up, error, of = connection_.get()] {
-    if (of == nullptr || connection_.get() != of) return;
-    if (gives_up) return lose(error);
-    why_lost_.text = error.text;
-    disconnect();
-  }));
 }
 
 /// The connection is lost, or given up. What was under way is settled, and the next attempt begins.

@@ -194,12 +194,8 @@ void session::state_machine::settle(const shared_flight& batch, codec::answers&&
       if (of != nullptr && connection_.get() == of) disconnect();
     }));
   }
-  // The flight stays open, so that `watches_seen_` does not pass the changes that it has missed.
-  if (batch->restores && !over() && !closing_ &&
-      answers.each.front().why.what == fault::quota_exceeded)
-    return restoration_refused(answers.each.front().why);
   batch->over = true;
-  if (batch->restores && --restorations_ == 0) watches_refused_since_.reset();
+  if (batch->restores) --restorations_;
   std::erase(flights_, batch);
   for (std::size_t i = 0; i < batch->batch.size(); ++i)
     settle_one(batch->batch[i], kj::mv(batch->to[i]), std::move(answers.each[i]));
@@ -370,7 +366,8 @@ kj::Promise<problem> session::state_machine::close() {
 }
 
 void session::state_machine::close_if_idle() {
-  if (!closing_ || close_sent_ || !queue_.empty() || !flights_.empty()) return;
+  // A server without room for the watches never answers their restoration.
+  if (!closing_ || close_sent_ || !queue_.empty() || flights_.size() > restorations_) return;
   if (state_ != session_state::connected) return;
   close_sent_ = true;
   tasks_.add(connection_->close().then([this](problem&& refused) { closed(refused); },

@@ -117,7 +117,6 @@ private:
   void opened(const codec::granted_session& session, monotonic_time sent);
   void refused(const problem& why);
   void set_watches_again();
-  void restoration_refused(const problem& why);
   void disconnect();
   void lose(problem why);
   void finish(session_state how, const problem& why);
@@ -185,8 +184,6 @@ private:
   zxid watches_seen_;
   zxid streamed_;  ///< says nothing about events, so it is kept apart while a connection lasts
   std::size_t restorations_ = 0;  ///< flights that set watches again
-  /// Since when the servers have refused to set the watches again.
-  std::optional<monotonic_time> watches_refused_since_;
 
   std::deque<waiting> queue_;
   std::uint64_t request_ids_ = 0;

@@ -129,6 +129,7 @@ void desk::start(member& from, slot&& expected, operation& op) {
   expected.barrier = barrier_for(op.how_new);
   if (op.how_new.what == freshness::kind::at_least) expected.wanted = op.how_new.wanted;
   if (auto* const reads = std::get_if<read_op>(&op.what)) {
+    expected.restores_watches = std::holds_alternative<set_watches_op>(*reads);
     read(from, std::move(expected)) = std::move(*reads);
     return;
   }

@@ -67,6 +67,7 @@ public:
   struct link_sums {
     std::size_t sessions = 0;  ///< that it got and that have not ended
     std::size_t held = 0;      ///< bytes of lists and outcomes that wait for others
+    bool watches_refused = false;  ///< A restoreWatches stays unanswered; the connection must end.
   };
   /// Numbers begin at `first_number`, which must be larger than any that a predecessor of this
   /// gateway, with the same lane, can have used. `work` is called when a turn has something in it.
@@ -182,6 +183,7 @@ private:
     bool has_names = false;           ///< and have come: its nodes are asked for
     bool uses_index = false;          ///< Only the Stat is read; `listings_` has the names.
     std::unique_ptr<listing_scan> scan = {};  ///< Set while the names of `listed` arrive.
+    bool restores_watches = false;
   };
   /// Whose names come in pieces.
   struct unfinished {

@@ -212,6 +212,11 @@ void desk::deliver(role::tree::read_piece& item) {
 }
 
 void desk::complete(member& from, slot&& expected, zxid at, read_result&& result) {
+  // Clients take any answer for success. Without one, they repeat the request with the same zxid.
+  if (expected.restores_watches && result.error == error_code::quota_exceeded) {
+    from.connection->watches_refused = true;
+    return;
+  }
   if (barriers_.failed(expected.barrier))
     return settle(from, expected, {at, as_problem(error_code::not_read_only)});
   if (expected.wanted > at) {

@@ -405,6 +405,12 @@ void rpc_link::tick(monotonic_time now) {
   if (admission_ != admission::normal && context_->open_reloads == 0 &&
       now - turned_away_at_ >= (admission_ == admission::over ? diagnosis_time : hello_time))
     end(sdk::leader_wait::reason, false);
+  // Clients reconnect without a pause, so waiting for the tick bounds the rate of their attempts.
+  if (sums_.watches_refused) {
+    end("restoreWatches exceeds the client's share of max_watch_bytes of tree.znode; make the "
+        "client set fewer watches, or raise that option",
+        true);
+  }
   if (sums_.sessions > 0 || context_->open_reloads > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
     end("the client has had no session for handshake_timeout (" +

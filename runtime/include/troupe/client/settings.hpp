@@ -60,8 +60,7 @@ std::string_view to_string(session_state state) noexcept;
 struct listener {
   std::function<void(session_state)> on_state = {};
   /// In order, and before the answer to any operation that shows the change. After a loss of the
-  /// connection watches are set again; one-shot watches of what changed meanwhile fire. If the
-  /// servers refuse that for a session timeout (`max_watch_bytes`), the session is lost.
+  /// connection watches are set again; one-shot watches of what changed meanwhile fire.
   std::function<void(const event&)> on_event = {};
 };
 
