@@ -49,6 +49,8 @@ std::optional<txn> time_keeper::begin_leading() {
       time_->set(local_, newest);
       step = follow_step(size, "at the start, the wall clock was before the newest transaction, "
                                "or over a day after it");
+      // A long downtime or an old backup is no fault of a clock, so only the log mentions it.
+      if (size > milliseconds{0}) newest_step_.reset();
     }
   } else if (const auto lag = time_->skew(local_);
              lag > milliseconds{0} && lag <= max_heartbeat_delay) {
