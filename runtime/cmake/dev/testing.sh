@@ -11,7 +11,8 @@ long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*p
 long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
 long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|component_guide|faulty_plugin)$'
 long_tests+='|^plugin:lock:all_orders$|^embedded:installed$|^console:(recipe|server)_pages$|^server:zookeeper_package$'
-long_tests+='|^machines:'
+long_tests+='|^machines:|^compat:installed_api$|^console:demo$|^recipes:mixed_locks$'
+long_tests+='|^server:(secure_deployment|fanout|foreign_member|older_history|many_children|two_teams)$'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
