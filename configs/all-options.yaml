@@ -54,14 +54,15 @@ components:
   # Gives storage; needs nothing.
   storage:
     type: storage.wal
-    # Usual size of a log segment. Segments are preallocated and reused. (size, from 4KiB to 4GiB)
+    # Usual size of a log segment. Segments are preallocated and reused. A small volume lowers it.
+    # (size, from 4KiB to 4GiB)
     segment_bytes: 64MiB
     # Usual size of the first segment after a start; the next ones grow to segment_bytes. (size,
     # from 4KiB to 1GiB)
     first_segment_bytes: 1MiB
     # Log size between snapshots. A snapshot is due at a random point between half and all of it,
     # or earlier by snapshot_transactions, but not before the new log has half the uncompressed
-    # size of the last snapshot. (size, from 4KiB to 1TiB)
+    # size of the last snapshot. A small volume lowers both sizes. (size, from 4KiB to 1TiB)
     snapshot_log_bytes: 128MiB
     # Transactions between snapshots. A snapshot is due at a random point between half and all of
     # them, or earlier by snapshot_log_bytes, but not before the new log has half the uncompressed
@@ -79,10 +80,10 @@ components:
     retain_bytes: 1GiB
     # A log write that takes longer than this is logged as a warning. (duration, from 1ms to 1h)
     slow_sync: 1s
-    # While disk syncs take less than this time, the serving thread syncs small batches itself
-    # instead of waking a worker. This applies only if all active clients write, or only one is
-    # active. 0s disables it. (duration, from 0s to 10ms)
-    reactor_sync: 2ms
+    # While disk syncs take less than this time, the serving thread polls for the result of a
+    # small batch, for at most this time, instead of going to sleep. This applies only if all
+    # active clients write, or only one is active. 0s disables it. (duration, from 0s to 10ms)
+    reactor_sync: 1ms
     # Bypass the page cache (O_DIRECT) for log writes where the file system allows it. Every batch
     # is synced either way. (true or false)
     direct_writes: true
@@ -143,6 +144,10 @@ components:
     # with the most records are throttled. If left out, an eighth of max_bytes, and at least 8MiB;
     # 256MiB if the tree has no limit. (size, from 64KiB to 1TiB; reloadable)
     # max_retry_bytes: 256MiB
+    # Maximum memory for the watches of this server's clients. Near this limit, the clients with
+    # the most watches get no more. If left out, an eighth of the memory that the process may use;
+    # 0 for no limit. (size, from 0B to 1TiB; reloadable)
+    # max_watch_bytes: 256MiB
     # Time limit for one recipe decision. If it is exceeded, the server logs the decision and
     # exits, so that another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     decision_watchdog: 10s
@@ -564,7 +569,8 @@ components:
     listen: "127.0.0.1:2180"
     # Maximum number of connections. At the limit, a new one replaces the one that has been idle
     # the longest, or is refused if all are busy. Watches and waiting calls may use three quarters
-    # of the limit. (number of connections, from 1 to 10000; reloadable)
+    # of the limit, which clients share fairly. (number of connections, from 1 to 10000;
+    # reloadable)
     max_connections: 1024
     # A client that takes longer to send a request's headers or body, or to read a response or a
     # chunk of a stream, is disconnected. (duration, from 10ms to 1h)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Calendar time follows a lasting step of the wall clocks. Durations do not notice it."""
 
+import pathlib
 import time
 
 from support.case import main
@@ -57,7 +58,8 @@ class Steps(MachineCase):
         self.stop_all()
         self.clocks.set(30 * DAY_S, 1)
         self.ensemble.start_all()
-        self.expect_finding("clock_stepped", 1)
+        # A long downtime looks the same, so it is logged, but is no finding.
+        self.assertIn("clock_stepped", pathlib.Path(self.ensemble.log_path(1)).read_text())
         self.check_unharmed(30 * DAY_S)
 
 

@@ -79,7 +79,7 @@ class GreedyClients(MachineCase):
         self.app.call("queues", "put", queue="ready", data="work")
         self.assertEqual(self.take_all_waiting_slots().outcome, (429, "throttled"))
         with self.subTest("a free lock"):
-            other.with_key(1).acquire("free", wait_ms=10_000).ok()
+            other.with_key(1).acquire("/troupe/locks/free", wait_ms=10_000).ok()
         with self.subTest("a ready message"):
             taken = other.call("queues", "take", queue="ready", wait_ms=10_000).ok()
             self.assertEqual(len(taken.json["messages"]), 1)

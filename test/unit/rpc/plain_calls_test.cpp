@@ -47,7 +47,7 @@ void fill_three(operations all) {
 
 /// Results of `fill_three`, with data of this size.
 finished_batch three_done(std::size_t size) {
-  stat facts;
+  troupe::stat facts;
   facts.czxid = {1};
   facts.mzxid = {2};
   facts.ctime_ms = 3;
