@@ -7,11 +7,12 @@ import struct
 
 from . import servers, wire
 from .case import ServerCase
-from .servers import four_letter
+from .servers import four_letter, wait_until
 
 # Clients that mean harm come from another address than the witness, so that limits per address
 # can tell them apart.
 HOSTILE_ADDRESS = "127.0.0.2"
+CACHED_MIB = 32  # The most memory that the server keeps for reuse.
 
 
 def connect(address, receive_buffer=None, timeout_s=15.0):
@@ -112,6 +113,10 @@ class HostileCase(ServerCase):
         late = wire.Wire.open(self.address)
         self.assertEqual(late.ok(wire.get_data(self.path))["data"], b"w")
         late.close()
+
+    def expect_rss_below(self, mib):
+        """The server keeps large deleted blocks until they have been idle for a while."""
+        wait_until(lambda: self.rss_mib() < mib, f"resident memory below {mib:.0f} MiB", poll_s=0.1)
 
     def rss_mib(self):
         """Memory of the server's process that is in use."""

@@ -23,7 +23,7 @@ class Packets(hostile.HostileCase):
 
     def tearDown(self):
         self.served_anew()
-        self.assertLess(self.rss_mib(), self.before + 20)
+        self.expect_rss_below(self.before + 20)
 
     def answer(self, opcode, body):
         """The error code that a session gets for a request, or None if it is closed."""

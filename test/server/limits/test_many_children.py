@@ -68,7 +68,7 @@ class ManyChildren(Many):
         print(f"{COUNT} children: listed in {each * 1000:.0f} ms; meanwhile another client waited "
               f"{latency.stop() * 1000:.1f} ms at most", file=sys.stderr)
         megabytes = len(payload) / (1 << 20)
-        self.assertLess(self.rss_mib(), before + 8 * megabytes + 20, "memory comes back")
+        self.expect_rss_below(before + 8 * megabytes + 20)
         self.unread(parent, megabytes)
         self.changed(link, parent)
         link.close()

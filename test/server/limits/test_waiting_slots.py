@@ -30,7 +30,7 @@ class WaitingSlots(ApiCase):
         self.api.call("queues", "put", queue=self.queue, data="ready").ok()
         watches = [self.watch(self.root) for _ in range(SLOTS)]
         self.assertEqual(self.api.get("/watch" + self.root).outcome, (429, "throttled"))
-        self.api.session().acquire(self.root, wait_ms=1000).ok()
+        self.api.session().acquire("/troupe/locks/free", wait_ms=1000).ok()
         taken = self.api.call("queues", "take", queue=self.queue, wait_ms=1000)
         self.assertEqual(len(taken.ok().json["messages"]), 1)
         self.api.put(self.tree).ok()

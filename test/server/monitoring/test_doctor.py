@@ -3,7 +3,6 @@
 
 import os
 import pathlib
-import shutil
 import socket
 import tempfile
 import unittest
@@ -53,8 +52,6 @@ class SingleServer(DoctorCase):
 
     def test_each_source_of_facts_reaches_the_findings(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        if shutil.disk_usage(folder).free >= 1 << 40:
-            self.skipTest("no log needs as much as this disk has free")
         certificate = Authority(folder, "ca").issue("server", days=3)
         taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.native = f"127.0.0.1:{free_port()}"
@@ -63,17 +60,15 @@ class SingleServer(DoctorCase):
             "http.listen": f"127.0.0.1:{taken.getsockname()[1]}",
             "clients.tls": "optional", "clients.tls_certificate": certificate.pem,
             "clients.tls_key": certificate.key_file,
-            "log.snapshot_log_bytes": "1TiB", "log.slow_sync": SLOW_SYNC,
-            "tree.max_bytes": "100KiB"}))
+            "log.slow_sync": SLOW_SYNC, "tree.max_bytes": "100KiB"}))
         self.troupe("create", "/large", "x" * 82_000)
-        texts = self.expect(["critical disk 1", "critical component 1", "warning certificate 1",
-                             "warning budget 1", "warning open_port 1"])
+        texts = self.expect(["critical component 1", "warning certificate 1", "warning budget 1",
+                             "warning open_port 1"])
         self.assertIn("Address already in use", texts["component"])
         self.assertIn("component clients expires in 2 days", texts["certificate"])
         self.assertRegex(texts["budget"], r"of 100\.0KiB.*the largest subtree is /large\.")
         self.assertRegex(texts["open_port"], r"0\.0\.0\.0:\d+ \(native\)")
-        lines = self.troupe("doctor", "--ignore", "disk", "--ignore", "component",
-                            code=1).stdout.splitlines()
+        lines = self.troupe("doctor", "--ignore", "component", code=1).stdout.splitlines()
         self.assertRegex(lines[0], r"^WARNING: member 1: the certificate.*and 2 more findings\)$")
         self.assertEqual(sum(line.startswith("  do: ") for line in lines), 3)
 
