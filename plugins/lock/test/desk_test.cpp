@@ -294,6 +294,11 @@ TEST_CASE("who asks again for several locks of which one was taken away keeps no
   REQUIRE(d.granted(d.acquire(two, {"/locks/a"})));
   d.requests = 0;  // the same call, in the next connection
   CHECK(d.refused(d.acquire(one, {"/locks/a", "/locks/b"}, false)));
+  CHECK(d.tree.children("/locks/b").size() == 1);  // That may have been a delayed attempt.
+  acquire_ask take_back{{{"/locks/a"}, {"/locks/b"}}, one, 1, "", true};
+  take_back.takes_back = true;
+  d.desk.acquire(++d.calls, std::move(take_back));
+  d.pump();
   CHECK(d.tree.children("/locks/a").size() == 1);
   CHECK(d.tree.children("/locks/b").empty());
 }

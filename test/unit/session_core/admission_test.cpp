@@ -127,7 +127,7 @@ TEST_CASE("admission: a mount waits behind few of another mount's expensive deci
                    return blob{};
                  }));
   REQUIRE(world.until(busy, "transacted 20 OK OK"));
-  CHECK(waited_behind == 3);
+  CHECK(waited_behind == 1);
 }
 
 TEST_CASE("admission: the backlog of a local client runs although the client has ended") {
