@@ -31,8 +31,11 @@ interface Scheduler {
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
                untilMs :Int64 $Recipe.timestamp $Recipe.jsonRequired,
-               atATime :UInt32 $Recipe.jsonName("max_active")) -> () $Recipe.sessionless;
+               atATime :UInt32 $Recipe.jsonName("max_active"))
+           -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool) $Recipe.sessionless;
   # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
+  # Returns the number of fire times, and those of their runs that exist and are not repeated.
+  # Both cover at most the first 1,000 fire times; `more` says that the range has further ones.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
               priority :Int32) -> (tasks :UInt32) $Recipe.sessionless;
@@ -85,11 +88,12 @@ interface Scheduler {
                -> (details :TaskDetails $Recipe.jsonInline) $Recipe.sessionless;
   # Returns a task's inputs and its result. Fails once the run has moved to the history.
 
-  listJobs @13 (after :Text, search :Text)
+  listJobs @13 (after :Text, search :Text, failing :Bool)
       -> (jobs :List(JobFacts), next :Text, allPaused :Bool) $Recipe.sessionless;
   # Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
   # `after` for the next page; `next` is empty on the last one. `search` selects the names that
-  # contain it, in any case; a page can then be empty although it is not the last.
+  # contain it, in any case; a page can then be empty although it is not the last. Likewise,
+  # `failing` selects the jobs whose newest finished run has failed.
 
   describeJob @14 (job :Text $Recipe.jsonRequired, revision :UInt32)
               -> (summary :JobFacts, definition :Job) $Recipe.sessionless;
@@ -110,6 +114,17 @@ interface Scheduler {
   # Adds output to the logs of up to 64 of the worker's attempts, with up to 256 KiB in all. Call it
   # at most once a second, and before the report that ends an attempt. Repeating a chunk changes
   # nothing. The server drops a chunk that it has no room for.
+
+  rerun @18 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
+             run :Text $Recipe.jsonRequired, task :Text, latest :Bool)
+        -> (tasks :UInt32, revision :UInt32, newestRevision :UInt32) $Recipe.sessionless;
+  # Repeats a run's unsuccessful tasks, or `task` and all tasks below it, even if they succeeded.
+  # With `latest`, the run continues with the job's current definition, which must fit its graph.
+  # Returns the number of tasks, the revision that the run uses, and the job's current revision.
+
+  checkJob @19 (job :Job $Recipe.jsonRequired, pending :List(Text)) -> () $Recipe.sessionless;
+  # Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs that the
+  # caller is going to define first.
 }
 
 struct LogPage {
@@ -139,6 +154,9 @@ struct JobFacts {
   nextMs @7 :Int64 $Recipe.timestamp;  # The next fire time.
   activeRuns @8 :UInt32;
   runs @9 :List(RunFacts);      # The job's runs, newest first.
+  failing @10 :Bool;            # The newest finished run has failed.
+  lastSuccessMs @11 :Int64 $Recipe.timestamp;  # The end of the newest successful run.
+  jobSet @12 :Text;             # The set of files that `troupe tasks apply` took the job from.
 }
 
 struct WorkerFacts {
@@ -160,6 +178,7 @@ struct RunFacts {
   overdue @6 :Bool;             # The run has missed its SLA.
   job @7 :Text;                 # The job's name. It is set only in a list of runs.
   revision @8 :UInt32;          # The revision of the job's definition that the run uses.
+  archived @9 :Bool;            # Only the run's summary is left, so it cannot be repaired.
 }
 
 struct TaskFacts {
@@ -230,6 +249,7 @@ struct WorkerSettings {
   resources @3 :List(Amount);
   draining @4 :Bool;            # The worker takes no new tasks.
   jobs @5 :List(Text);          # The only jobs to take; empty means all. A name may end in `*`.
+  features @6 :List(Text);      # What the worker passes on to tasks: `env`, `secrets`.
 }
 
 struct Assignment {
@@ -245,6 +265,15 @@ struct Assignment {
   item @9 :Data;                # The input item, if the task is part of a fan-out.
   timeoutMs @10 :Int64;         # The time limit of this attempt.
   heartbeatTimeoutMs @11 :Int64;  # The worker must report `running` at least this often.
+  env @12 :List(Variable);      # The job's variables, overridden by the task's.
+  secrets @13 :List(Text);      # The names of the job's and the task's secrets.
+  fireTime @14 :Text;           # The run's fire time in the job's zone, in RFC 3339 form.
+  date @15 :Text;               # The date of `fire_time`, as YYYY-MM-DD.
+}
+
+struct Variable {
+  name @0 :Text;
+  value @1 :Text;
 }
 
 struct Report {
@@ -324,6 +353,8 @@ struct Task {
   shards @22 :UInt32;           # Fan out over the items 0, 1, and so on.
   command @23 :Text;            # What `troupe worker --shell` runs.
   result @24 :ResultMode;
+  env @25 :List(Variable);      # Environment variables, which override the job's.
+  secrets @26 :List(Text);      # Names of files in the worker's secrets directory.
 }
 
 enum ResultMode {
@@ -357,6 +388,21 @@ struct Job {
   follows @16 :List(Text);      # Jobs whose finished runs start a run of the same name.
   followRule @17 :UInt8 $Recipe.jsonEnum(.dependencyRules);
   promiseMs @18 :Int64 $Recipe.jsonName("sla_ms");  # A run is overdue this long after it was due.
+  parameters @19 :Data;         # For runs that bring none.
+  env @20 :List(Variable);      # Environment variables of all tasks.
+  secrets @21 :List(Text);      # Secrets of all tasks.
+  skipDates @22 :List(Text);    # Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD.
+  onFailure @23 :FailureAction;
+  jobSet @24 :Text;             # The set of files that `troupe tasks apply` took the job from.
+}
+
+struct FailureAction {
+  # Where a failed run is announced. At most one field is set.
+
+  webhook @0 :Text;
+  queue @1 :Text;
+  topic @2 :Text;
+  job @3 :Text;
 }
 
 struct JobRecord {

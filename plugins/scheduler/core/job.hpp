@@ -57,6 +57,18 @@ struct timeouts {
   bool operator==(const timeouts&) const = default;
 };
 
+/// Environment variables by name.
+using variables = std::map<std::string, std::string>;
+
+/// Where a failed run is announced. At most one field is set.
+struct failure_action {
+  std::string webhook;
+  std::string queue;
+  std::string topic;
+  std::string job;
+  bool operator==(const failure_action&) const = default;
+};
+
 struct task_definition {
   std::string name;
   std::string payload;  ///< what the worker is told; nobody else looks into it
@@ -78,6 +90,8 @@ struct task_definition {
   duration promise = 0;      ///< it should be over so long after it was READY; 0: no matter when
   std::string command = {};  ///< The shell command for `troupe worker --shell`; may be empty.
   bool discards_result = false;  ///< The job file says `result: none`.
+  variables env = {};            ///< These override the job's.
+  std::vector<std::string> secrets = {};  ///< Only names; the worker has the values.
   bool operator==(const task_definition&) const = default;
 };
 
@@ -97,6 +111,12 @@ struct job_definition {
   std::vector<std::string> follows;
   dependency_rule follow_rule = dependency_rule::all_success;
   duration promise = 0;  ///< a run should be over so long after it was due; 0: no matter when
+  std::string parameters = {};  ///< For runs that bring none.
+  variables env = {};
+  std::vector<std::string> secrets = {};
+  std::vector<std::string> skip_dates = {};  ///< YYYY-MM-DD or MM-DD, in `zone`.
+  failure_action on_failure = {};
+  std::string job_set = {};  ///< The set of files that `troupe tasks apply` took the job from.
   bool operator==(const job_definition&) const = default;
 };
 
