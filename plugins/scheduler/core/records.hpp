@@ -134,6 +134,7 @@ struct worker_record {
   std::vector<std::string> labels;
   bool draining = false;  ///< it takes no new tasks
   std::vector<std::string> jobs = {};  ///< The patterns of `job_filter::named`.
+  std::vector<std::string> features = {};  ///< What it passes on to tasks: `env`, `secrets`.
   bool operator==(const worker_record&) const = default;
 };
 
