@@ -25,6 +25,18 @@ void put_fields(const assignment_text& assignment, wire::Assignment::Builder to)
   to.setItem(data_of(assignment.item));
   to.setTimeoutMs(assignment.limits.start_to_close);
   to.setHeartbeatTimeoutMs(assignment.limits.heartbeat);
+  if (!assignment.env.empty()) {
+    auto env = to.initEnv(list_size(assignment.env));
+    unsigned i = 0;
+    for (const auto& [name, value] : assignment.env) {
+      env[i].setName(text_of(name));
+      env[i++].setValue(text_of(value));
+    }
+  }
+  if (!assignment.secrets.empty())
+    put_texts(to.initSecrets(list_size(assignment.secrets)), assignment.secrets);
+  to.setFireTime(text_of(assignment.fire_time));
+  to.setDate(text_of(assignment.date));
 }
 
 void put_fields(const attempt_record& attempt, wire::AttemptFacts::Builder to) {
@@ -112,6 +124,7 @@ void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
   settings.setDraining(from.draining);
   put_texts(settings.initLabels(list_size(from.labels)), from.labels);
   put_texts(settings.initJobs(list_size(from.jobs)), from.jobs);
+  put_texts(settings.initFeatures(list_size(from.features)), from.features);
   put_amounts(from.capacity, settings.initResources(list_size(from.capacity)));
 }
 

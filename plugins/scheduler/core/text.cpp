@@ -23,6 +23,30 @@ std::string field(std::string_view key, std::integral auto value) {
   return field(key, std::to_string(value));
 }
 
+/// Omits the line of an empty value.
+std::string optional_field(std::string_view key, std::string_view value) {
+  return value.empty() ? std::string{} : field(key, value);
+}
+
+std::string comma_separated(const std::vector<std::string>& words) {
+  std::string list;
+  for (const auto& word : words)
+    list += (list.empty() ? "" : ",") + word;
+  return list;
+}
+
+/// Reads entries of the form NAME=VALUE, each of which ends with a zero byte.
+bool read_env_entries(std::string_view bytes, variables& to) {
+  while (!bytes.empty()) {
+    const auto end = bytes.find('\0');
+    const auto equals = bytes.find('=');
+    if (end == bytes.npos || equals > end) return false;
+    to.emplace(bytes.substr(0, equals), bytes.substr(equals + 1, end - equals - 1));
+    bytes.remove_prefix(end + 1);
+  }
+  return true;
+}
+
 /// Values are lines: what would end one becomes a blank.
 std::string in_one_line(std::string text) {
   for (auto& c : text)
@@ -55,7 +79,8 @@ bool is_resource_key(std::string_view key) {
 
 bool is_worker_key(std::string_view key) {
   return same_key(key, "slots") || same_key(key, "load") || same_key(key, "labels") ||
-         same_key(key, "draining") || same_key(key, "jobs") || is_resource_key(key);
+         same_key(key, "draining") || same_key(key, "jobs") || same_key(key, "features") ||
+         is_resource_key(key);
 }
 
 /// Returns the fields of a worker record with LF line ends. The record has no body, so a known
@@ -105,6 +130,9 @@ troupe::result<resources> read_resources(const text_fields& fields) {
 }  // namespace
 
 std::string write_assignment(const assignment_text& what) {
+  std::string env;
+  for (const auto& [name, value] : what.env)
+    env.append(name).append("=").append(value).push_back('\0');
   return field("job", what.task.job) + field("run", what.task.run) + field("task", what.task.task) +
          field("attempt", what.attempt) + field("fence", what.fence) +
          field("state", what.cancelled ? "cancelled" : "assigned") +
@@ -113,7 +141,10 @@ std::string write_assignment(const assignment_text& what) {
          field("schedule-to-close-ms", what.limits.schedule_to_close) +
          field("heartbeat-ms", what.limits.heartbeat) +
          field("payload-bytes", what.payload.size()) + field("item-bytes", what.item.size()) +
-         "\n" + what.payload + what.item;
+         (env.empty() ? "" : field("env-bytes", env.size())) +
+         optional_field("secrets", comma_separated(what.secrets)) +
+         optional_field("fire-time", what.fire_time) + optional_field("date", what.date) + "\n" +
+         what.payload + what.item + env;
 }
 
 troupe::result<assignment_text> read_assignment(std::string_view text) {
@@ -123,19 +154,28 @@ troupe::result<assignment_text> read_assignment(std::string_view text) {
   what.task = {std::string{fields->text("job")}, std::string{fields->text("run")},
                std::string{fields->text("task")}};
   what.cancelled = fields->text("state") == "cancelled";
-  std::uint64_t payload = 0, item = 0;
+  std::uint64_t payload = 0, item = 0, env_bytes = 0;
   if (!fields->number("attempt", what.attempt) || !fields->number("fence", what.fence) ||
       !fields->number("schedule-to-start-ms", what.limits.schedule_to_start) ||
       !fields->number("start-to-close-ms", what.limits.start_to_close) ||
       !fields->number("schedule-to-close-ms", what.limits.schedule_to_close) ||
       !fields->number("heartbeat-ms", what.limits.heartbeat) ||
-      !fields->number("payload-bytes", payload) || !fields->number("item-bytes", item)) {
+      !fields->number("payload-bytes", payload) || !fields->number("item-bytes", item) ||
+      !fields->number("env-bytes", env_bytes)) {
     return not_a_number("assignment");
   }
   auto body = fields->body();
   if (!take(body, payload, what.payload) || !take(body, item, what.item)) {
     return failure{"an assignment's body must be at least payload-bytes plus item-bytes long"};
   }
+  if (std::string env; !take(body, env_bytes, env) || !read_env_entries(env, what.env)) {
+    return failure{"an assignment's item must be followed by env-bytes bytes of NAME=VALUE "
+                   "entries, each of which ends with a zero byte"};
+  }
+  for (const auto name : split_list(fields->text("secrets")))
+    what.secrets.emplace_back(name);
+  what.fire_time = fields->text("fire-time");
+  what.date = fields->text("date");
   return what;
 }
 
@@ -191,15 +231,11 @@ bool is_job_pattern(std::string_view text) noexcept {
 }
 
 std::string write_worker(const worker_record& what) {
-  std::string labels;
-  for (const auto& label : what.labels)
-    labels += (labels.empty() ? "" : ",") + label;
-  auto text = field("slots", what.slots) + field("load", what.load) + field("labels", labels) +
-              field("draining", what.draining ? "yes" : "no");
-  std::string jobs;
-  for (const auto& pattern : what.jobs)
-    jobs += (jobs.empty() ? "" : ",") + pattern;
-  if (!jobs.empty()) text += field("jobs", jobs);
+  auto text = field("slots", what.slots) + field("load", what.load) +
+              field("labels", comma_separated(what.labels)) +
+              field("draining", what.draining ? "yes" : "no") +
+              optional_field("jobs", comma_separated(what.jobs)) +
+              optional_field("features", comma_separated(what.features));
   for (const auto& [name, amount] : what.capacity)
     text += field("resource-" + name, amount);
   return text;
@@ -232,6 +268,9 @@ troupe::result<worker_record> read_worker(std::string_view text) {
                            "up to 64 job names, separated by commas; each may end in *");
     what.jobs.emplace_back(pattern);
   }
+  // A newer worker may name features that this release does not know.
+  for (const auto feature : split_list(fields->text("features")))
+    if (is_name(feature)) what.features.emplace_back(feature);
   auto capacity = read_resources(*fields);
   if (!capacity) return capacity.error();
   what.capacity = std::move(*capacity);

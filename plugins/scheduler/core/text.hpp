@@ -25,6 +25,10 @@ struct assignment_text {
   timeouts limits;
   std::string payload;  ///< of the task's definition
   std::string item;     ///< of one of many
+  variables env = {};   ///< No name contains `=`, and no name or value contains a zero byte.
+  std::vector<std::string> secrets = {};  ///< Only names; the worker has the values.
+  std::string fire_time = {};             ///< RFC 3339, in the job's zone. Empty before 0.4.0.
+  std::string date = {};                  ///< The date of `fire_time`, as YYYY-MM-DD.
   bool operator==(const assignment_text&) const = default;
 };
 std::string write_assignment(const assignment_text& what);
@@ -45,6 +49,9 @@ struct report_text {
 };
 std::string write_report(const report_text& what);
 troupe::result<report_text> read_report(std::string_view text);
+
+/// The values of `worker_record::features`.
+inline constexpr std::string_view env_feature = "env", secrets_feature = "secrets";
 
 /// Whether `text` is a job's name, or the start of one followed by `*`.
 bool is_job_pattern(std::string_view text) noexcept;
