@@ -36,6 +36,9 @@ struct dropped_range {
   drop_reason why = drop_reason::missed;
   std::string active;   ///< a run that was in the way then; empty: none
   bool waited = false;  ///< of `too_late`: it was noticed in time, and waited for other runs to end
+  /// These fire times came again after a clock step backwards, and already had runs.
+  bool repeated = false;
+  std::int32_t step_seconds = 0;  ///< The clock step forwards that skipped them; 0 for none.
   bool operator==(const dropped_range&) const = default;
 };
 
