@@ -72,6 +72,7 @@ failure invalid_field(const text_fields& fields, std::string_view key, std::stri
 }
 
 constexpr std::string_view resource_prefix = "resource-";
+constexpr std::string_view takeover_hash_key = "takeover-hash";
 
 bool is_resource_key(std::string_view key) {
   return same_key(key.substr(0, resource_prefix.size()), resource_prefix);
@@ -80,7 +81,7 @@ bool is_resource_key(std::string_view key) {
 bool is_worker_key(std::string_view key) {
   return same_key(key, "slots") || same_key(key, "load") || same_key(key, "labels") ||
          same_key(key, "draining") || same_key(key, "jobs") || same_key(key, "features") ||
-         is_resource_key(key);
+         same_key(key, takeover_hash_key) || is_resource_key(key);
 }
 
 /// Returns the fields of a worker record with LF line ends. The record has no body, so a known
@@ -275,6 +276,16 @@ troupe::result<worker_record> read_worker(std::string_view text) {
   if (!capacity) return capacity.error();
   what.capacity = std::move(*capacity);
   return what;
+}
+
+std::string with_takeover_hash(std::string_view record, std::string_view hash) {
+  return worker_lines(record) + field(takeover_hash_key, hash);
+}
+
+std::string takeover_hash_of(std::string_view record) {
+  const auto lines = worker_lines(record);
+  const auto fields = text_fields::parse(lines);
+  return fields ? std::string{fields->text(takeover_hash_key)} : std::string{};
 }
 
 std::vector<std::string> unknown_worker_keys(std::string_view text) {

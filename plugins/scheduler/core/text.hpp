@@ -59,6 +59,10 @@ bool is_job_pattern(std::string_view text) noexcept;
 /// What a worker is: workers/<worker>. Resources are keys that begin with "resource-".
 std::string write_worker(const worker_record& what);
 troupe::result<worker_record> read_worker(std::string_view text);
+/// Adds the hash of a `register` call's `takeover_key` to a worker's record.
+std::string with_takeover_hash(std::string_view record, std::string_view hash);
+/// Returns that hash, or "" if the record has none.
+std::string takeover_hash_of(std::string_view record);
 /// Returns the keys that `read_worker` ignores, so that a misspelled one can be shown.
 std::vector<std::string> unknown_worker_keys(std::string_view text);
 

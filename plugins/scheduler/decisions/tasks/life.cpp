@@ -8,6 +8,7 @@
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/tasks/promises.hpp"
+#include "decisions/tasks/suspects.hpp"
 
 namespace scheduler {
 
@@ -91,6 +92,7 @@ void release(book& with, const task_name& name, task_record& task, reason why) {
     used -= amount;
     if (used <= 0) holding->used.erase(resource);
   }
+  if (holding->tasks == 0 || is_suspect(task, definition)) holding->used.erase(suspect_resource);
   std::erase(holding->apart, definition.needs.apart);
   count_in_group(*holding, name.job, definition.needs, -1);
   if (holding->gone) clear_away(with, attempt.worker);
@@ -128,6 +130,8 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   if (is_over(to)) check_promise(with, name, task);
   if (from == task_state::ready) remove_ready(with, task);
   if (is_held(from) && !is_held(to)) release(with, name, task, why);
+  // The count decides both what `release` frees and what `add_ready` demands.
+  if (why == reason::grace_over) ++task.losses;
   task.state = to;
   task.why = why;
   if (to == task_state::ready) {
@@ -174,6 +178,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   holding.load += definition.weight;
   for (const auto& [resource, amount] : definition.needs.needs)
     if (amount > 0) holding.used[resource] += amount;
+  if (needs_suspect_resource(with, task, definition)) holding.used[suspect_resource] = 1;
   if (!definition.needs.apart.empty()) holding.apart.push_back(definition.needs.apart);
   count_in_group(holding, name.job, definition.needs, 1);
   count_in_pool(with, definition.needs.pool, true);

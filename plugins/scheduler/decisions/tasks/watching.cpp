@@ -37,13 +37,12 @@ void lose(book& with, const task_name& name, task_record& task, reason why) {
 
 /// The worker did not come back: somebody else may have the task, under the next fence.
 void give_up_on_worker(book& with, const task_name& name, task_record& task) {
-  ++task.losses;
   ++task.forgiven;
-  const auto most = with.definition(name, task).retry.most_losses;
-  if (task.losses > most) {
+  if (task.losses >= with.definition(name, task).retry.most_losses) {
     move(with, name, task, task_state::dead, reason::attempts_exhausted);
+    ++task.losses;
   } else {
-    move(with, name, task, task_state::ready, reason::grace_over);
+    move(with, name, task, task_state::ready, reason::grace_over);  // This counts the loss.
   }
 }
 
@@ -185,6 +184,27 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
   settle(with);
   clear_away(with, worker);
   return reply;
+}
+
+void end_earlier_registration(book& with, const std::string& worker, std::string_view takeover_hash,
+                              troupe::session_id session) {
+  if (!is_name(worker) || takeover_hash.empty()) return;
+  const auto path = with.paths().worker(worker);
+  const auto facts = with.tree().node(path);
+  if (!facts || facts->stat.ephemeral_owner == session) return;
+  if (takeover_hash_of(facts->data.view()) != takeover_hash) return;
+  must(with.tree().remove(path, troupe::any_version), "remove", path);
+  // Further tasks stay as they are: the worker continues or fails them.
+  constexpr std::size_t max_lost_tasks = 256;
+  auto entries = with.tree().children(with.paths().inbox(worker));
+  entries.resize(std::min(entries.size(), max_lost_tasks));
+  for (const auto& entry : entries) {
+    const auto name = task_of(entry);
+    if (!name || with.aside().has_run(with.paths(), name->job, name->run)) continue;
+    auto* task = with.task(*name);
+    if (task == nullptr || task->state != task_state::running) continue;
+    if (task->attempts.back().worker == worker) lose(with, *name, *task, reason::worker_gone);
+  }
 }
 
 std::optional<std::string> greet(book& with, const std::string& worker) {

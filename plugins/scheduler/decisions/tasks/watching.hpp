@@ -34,6 +34,12 @@ struct sweep_reply {
 sweep_reply sweep(book& with, const std::string& worker, std::size_t most,
                   std::string_view after = {});
 
+/// Ends the registration that another session made with the same `takeover_hash`, as that session's
+/// expiry would. The caller registers the worker in the same decision, and the worker then reclaims
+/// the tasks that it still runs. Does nothing if there is no such registration.
+void end_earlier_registration(book& with, const std::string& worker, std::string_view takeover_hash,
+                              troupe::session_id session);
+
 /// A worker is there, perhaps again: what it is given counts from now. Does nothing if it is not
 /// there, or nothing is to be done. What is wrong with its node, so that it is given nothing, as a
 /// sentence for the log.
