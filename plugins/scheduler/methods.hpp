@@ -23,6 +23,7 @@ struct call_plan {
   std::string polling_worker;      ///< If set, the call waits for changes of this worker's inbox.
   std::size_t reports = 0;         ///< The reports in the call, for a metric.
   bool adds_work = false;          ///< A full tree or mount refuses the call.
+  bool announces_failures = false;  ///< The actor must first find the trigger component.
   call_object object;
 };
 

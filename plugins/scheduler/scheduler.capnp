@@ -52,9 +52,12 @@ interface Scheduler {
   # time without a run, there is only the text, which explains the job's state.
 
   register @6 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, record :Text,
-               settings :WorkerSettings $Recipe.jsonInline) -> () $Recipe.needsSession;
+               settings :WorkerSettings $Recipe.jsonInline, takeoverKey :Text)
+           -> () $Recipe.needsSession;
   # Makes this session the named worker until the session ends. Call it again to change the
-  # settings. `record` is the text form of the settings; give one of the two.
+  # settings. `record` is the text form of the settings; give one of the two. `takeover_key` is a
+  # random secret of the worker's process. With the same key, a new session takes the name from a
+  # lost one at once.
 
   poll @7 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, known :List(Text))
        -> (assignments :List(Assignment)) $Recipe.needsSession;
@@ -423,6 +426,11 @@ struct TriggerRecord {
   timer @7 :Text;
   following @8 :List(Text);
   fence @9 :UInt32 = 1;         # of the tasks of new runs: no run that is gone had a higher one
+  clockOffset @10 :Int64;       # The sum of the clock steps that `last` takes into account.
+  missedUntil @11 :Int64;
+  repeatedUntil @12 :Int64;
+  steppedAt @13 :Int64;
+  step @14 :Int64;
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
@@ -435,6 +443,8 @@ struct DroppedRecord {          # instants that became no runs, oldest first
     why @3 :UInt8;              # drop_reason
     active @4 :Text;            # a run that was in the way then
     waited @5 :Bool;            # of too_late: for other runs to end
+    repeated @6 :Bool;          # They came again after a clock step backwards, and had runs.
+    stepSeconds @7 :Int32;      # The clock step forwards that skipped them.
   }
 }
 

@@ -42,7 +42,11 @@ bool decode(std::string_view bytes, job_record& to) {
 }
 
 troupe::blob encode(const trigger_record& record) {
-  return encoded<wire::TriggerRecord>([&](wire::TriggerRecord::Builder root) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    // Without gaps, the record keeps the bytes that release 0.3.0 writes.
+    const bool has_gaps = record.gaps != schedule_gaps{};
+    auto root = has_gaps ? pointer.initAs<wire::TriggerRecord>()
+                         : pointer.initAsAnyStruct(5, 4).as<wire::TriggerRecord>();
     root.setLast(record.last);
     root.setNext(record.next);
     put_texts(root.initActive(static_cast<unsigned>(record.active.size())), record.active);
@@ -55,6 +59,12 @@ troupe::blob encode(const trigger_record& record) {
     root.setTimer(text_of(record.timer));
     put_texts(root.initFollowing(static_cast<unsigned>(record.following.size())), record.following);
     root.setFence(record.fence);
+    if (!has_gaps) return;
+    root.setClockOffset(record.gaps.clock_offset);
+    root.setMissedUntil(record.gaps.missed_until);
+    root.setRepeatedUntil(record.gaps.repeated_until);
+    root.setSteppedAt(record.gaps.stepped_at);
+    root.setStep(record.gaps.step);
   });
 }
 
@@ -74,6 +84,8 @@ bool decode(std::string_view bytes, trigger_record& to) {
     for (const auto one : root.getFollowing())
       to.following.push_back(string_of(one));
     to.fence = root.getFence();
+    to.gaps = {root.getClockOffset(), root.getMissedUntil(), root.getRepeatedUntil(),
+               root.getSteppedAt(), root.getStep()};
     return true;
   });
 }
@@ -89,6 +101,8 @@ troupe::blob encode(const dropped_record& record) {
       ranges[i].setWhy(static_cast<std::uint8_t>(one.why));
       ranges[i].setActive(text_of(one.active));
       ranges[i].setWaited(one.waited);
+      ranges[i].setRepeated(one.repeated);
+      ranges[i].setStepSeconds(one.step_seconds);
     }
   });
 }
@@ -102,7 +116,9 @@ bool decode(std::string_view bytes, dropped_record& to) {
                         from.getNoticed(),
                         drop_reason::missed,
                         string_of(from.getActive()),
-                        from.getWaited()};
+                        from.getWaited(),
+                        from.getRepeated(),
+                        from.getStepSeconds()};
       // A reason that is not known here stops no job: all this is for people.
       if (read_enum(from.getWhy(), drop_reasons, one.why)) to.ranges.push_back(std::move(one));
     }

@@ -23,6 +23,16 @@ struct job_record {
   bool operator==(const job_record&) const = default;
 };
 
+/// How clock steps and pauses affect a job's fire times.
+struct schedule_gaps {
+  duration clock_offset = 0;   ///< The sum of the steps that the schedule has followed.
+  instant missed_until = 0;    ///< Fire times up to here are missed, whatever the tolerance.
+  instant repeated_until = 0;  ///< Fire times up to here come again after a step backwards.
+  instant stepped_at = 0;      ///< When the newest step forwards was noticed.
+  duration step = 0;           ///< The size of that step.
+  bool operator==(const schedule_gaps&) const = default;
+};
+
 /// triggers/<job>: when it is due, and which of its runs are not over.
 struct trigger_record {
   instant last = 0;                 ///< the newest instant that was dealt with
@@ -37,6 +47,7 @@ struct trigger_record {
   /// Of the tasks of new runs. Runs that are gone had none above it, so that whoever still works on
   /// one of them has no right to another one with the same name.
   std::uint32_t fence = 1;
+  schedule_gaps gaps = {};
   bool operator==(const trigger_record&) const = default;
 };
 

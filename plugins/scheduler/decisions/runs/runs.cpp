@@ -91,7 +91,7 @@ bool has_room(book& with, const std::string& job) {
 }
 
 bool begin_run(book& with, const std::string& job, const std::string& run, instant due,
-               run_cause cause) {
+               run_cause cause, std::string_view parameters) {
   if (with.run(job, run) != nullptr) return false;
   const auto revision = with.job(job)->revision;
   const auto& definition = with.definition(job, revision).job;
@@ -105,6 +105,11 @@ bool begin_run(book& with, const std::string& job, const std::string& run, insta
   with.begun_tasks += tasks_at_first(definition);
   with.seen.lateness.push_back(std::max<duration>(made.begun - due, 0));
   trigger_of(with, job).active.push_back(run);
+  if (parameters.empty()) parameters = definition.parameters;
+  if (!parameters.empty()) {
+    with.create_later(with.paths().run(job, run) + "/~params", std::string{parameters});
+    with.copied += parameters.size();
+  }
   arm_promise(with, job, run, made);
   make_tasks(with, job, run, definition);
   return true;
@@ -151,7 +156,8 @@ void check_room_for_definition(book& with, const std::string& job) {
 
 /// Whether both are due at the same instants.
 bool are_due_together(const job_definition& a, const job_definition& b) {
-  return a.schedule == b.schedule && a.zone == b.zone && a.repeat_dst == b.repeat_dst;
+  return a.schedule == b.schedule && a.zone == b.zone && a.repeat_dst == b.repeat_dst &&
+         a.skip_dates == b.skip_dates;
 }
 
 }  // namespace
@@ -214,10 +220,7 @@ run_reply request_run(book& with, const run_request& request) {
                (definition.overlap.most_active == 1 ? " active run" : " active runs") +
                " (max_active); try again when fewer runs are active");
   }
-  begin_run(with, request.job, run, with.now(), run_cause::request);
-  if (!request.parameters.empty()) {
-    with.create_later(with.paths().run(request.job, run) + "/~params", request.parameters);
-  }
+  begin_run(with, request.job, run, with.now(), run_cause::request, request.parameters);
   settle(with);
   return {run, true};
 }

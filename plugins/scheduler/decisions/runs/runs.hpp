@@ -65,6 +65,6 @@ inline constexpr std::size_t most_runs_of_job = 8'000;
 bool is_full(book& with, const std::string& job);
 /// Begins a run; false if it was begun before.
 bool begin_run(book& with, const std::string& job, const std::string& run, instant due,
-               run_cause cause);
+               run_cause cause, std::string_view parameters = {});
 
 }  // namespace scheduler
