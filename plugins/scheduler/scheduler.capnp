@@ -25,8 +25,8 @@ interface Scheduler {
                parameters :Data)
            -> (run :Text, begun :Bool $Recipe.jsonName("started")) $Recipe.sessionless;
   # Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
-  # starts no second run until its run is deleted or moves to the history, which happens after
-  # `keep_runs`, or earlier if the job has over 4,000 runs.
+  # starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
+  # earlier if the job has over 4,000 runs.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -121,7 +121,7 @@ interface Scheduler {
   rerun @18 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
              run :Text $Recipe.jsonRequired, task :Text, latest :Bool)
         -> (tasks :UInt32, revision :UInt32, newestRevision :UInt32) $Recipe.sessionless;
-  # Repeats a run's unsuccessful tasks, or `task` and all tasks below it, even if they succeeded.
+  # Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after them.
   # With `latest`, the run continues with the job's current definition, which must fit its graph.
   # Returns the number of tasks, the revision that the run uses, and the job's current revision.
 
@@ -235,8 +235,8 @@ enum Action {
   pauseTask @4;
   resumeTask @5;
   cancelTask @6;
-  skipTask @7;
-  markSuccess @8;
+  skipTask @7;                  # Skips a task that is dead, or unfinished and without a worker.
+  markSuccess @8;               # Marks such a task as succeeded.
   setPriority @9;
   deleteJob @10;                # Deletes a job, its runs and its history in the background.
   deleteRun @11;                # Deletes a run, even if it has moved to the history.
@@ -431,6 +431,10 @@ struct TriggerRecord {
   repeatedUntil @12 :Int64;
   steppedAt @13 :Int64;
   step @14 :Int64;
+  newestFinished @15 :Text;     # Of the finished runs, the one that began last.
+  newestBegun @16 :Int64;
+  failing @17 :Bool;
+  lastSuccess @18 :Int64;
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
@@ -462,6 +466,7 @@ struct RunRecord {
   withdrawn @10 :Bool;
   overdue @11 :Bool;            # later than promised, and told
   timer @12 :Text;
+  retainedEnd @13 :Int64;       # Set once the run stays beyond `keep_runs`; elapsed time.
 }
 
 struct BulkRecord {             # an operation on a run that takes several transactions
@@ -469,6 +474,7 @@ struct BulkRecord {             # an operation on a run that takes several trans
   why @1 :UInt8;                # reason, of a cancellation
   definition @2 :UInt32;        # the cursor: a task of the job's definition,
   position @3 :UInt32;          # and how many of that task and its items are done
+  plan @4 :List(UInt8);         # repair_step, for each task of the job's definition
 }
 
 struct Attempt {

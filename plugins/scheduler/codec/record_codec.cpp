@@ -21,6 +21,15 @@ bool read_into(std::string_view bytes, Fill fill) {
       .has_value();
 }
 
+/// Begins a record. Unless `is_extended`, its struct has the given size of an earlier release, so
+/// the record keeps its bytes. In a mixed ensemble, each new leader would otherwise rewrite it.
+template <class Root>
+typename Root::Builder init_record(capnp::AnyPointer::Builder pointer, bool is_extended,
+                                   unsigned data_words, unsigned pointers) {
+  return is_extended ? pointer.initAs<Root>()
+                     : pointer.initAsAnyStruct(data_words, pointers).as<Root>();
+}
+
 }  // namespace
 
 troupe::blob encode(const job_record& record) {
@@ -43,10 +52,9 @@ bool decode(std::string_view bytes, job_record& to) {
 
 troupe::blob encode(const trigger_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    // Without gaps, the record keeps the bytes that release 0.3.0 writes.
-    const bool has_gaps = record.gaps != schedule_gaps{};
-    auto root = has_gaps ? pointer.initAs<wire::TriggerRecord>()
-                         : pointer.initAsAnyStruct(5, 4).as<wire::TriggerRecord>();
+    const bool is_extended = record.gaps != schedule_gaps{} || !record.newest_finished.empty() ||
+                             record.last_success != 0;
+    auto root = init_record<wire::TriggerRecord>(pointer, is_extended, 5, 4);
     root.setLast(record.last);
     root.setNext(record.next);
     put_texts(root.initActive(static_cast<unsigned>(record.active.size())), record.active);
@@ -59,12 +67,16 @@ troupe::blob encode(const trigger_record& record) {
     root.setTimer(text_of(record.timer));
     put_texts(root.initFollowing(static_cast<unsigned>(record.following.size())), record.following);
     root.setFence(record.fence);
-    if (!has_gaps) return;
+    if (!is_extended) return;
     root.setClockOffset(record.gaps.clock_offset);
     root.setMissedUntil(record.gaps.missed_until);
     root.setRepeatedUntil(record.gaps.repeated_until);
     root.setSteppedAt(record.gaps.stepped_at);
     root.setStep(record.gaps.step);
+    root.setNewestFinished(text_of(record.newest_finished));
+    root.setNewestBegun(record.newest_begun);
+    root.setFailing(record.failing);
+    root.setLastSuccess(record.last_success);
   });
 }
 
@@ -86,6 +98,10 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.fence = root.getFence();
     to.gaps = {root.getClockOffset(), root.getMissedUntil(), root.getRepeatedUntil(),
                root.getSteppedAt(), root.getStep()};
+    to.newest_finished = string_of(root.getNewestFinished());
+    to.newest_begun = root.getNewestBegun();
+    to.failing = root.getFailing();
+    to.last_success = root.getLastSuccess();
     return true;
   });
 }
@@ -127,7 +143,9 @@ bool decode(std::string_view bytes, dropped_record& to) {
 }
 
 troupe::blob encode(const run_record& record) {
-  return encoded<wire::RunRecord>([&](wire::RunRecord::Builder root) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    auto root = init_record<wire::RunRecord>(pointer, record.retained_end != 0, 6, 1);
+    if (record.retained_end != 0) root.setRetainedEnd(record.retained_end);
     root.setRevision(record.revision);
     root.setDue(record.due);
     root.setBegun(record.begun);
@@ -157,16 +175,22 @@ bool decode(std::string_view bytes, run_record& to) {
     to.withdrawn = root.getWithdrawn();
     to.overdue = root.getOverdue();
     to.timer = string_of(root.getTimer());
+    to.retained_end = root.getRetainedEnd();
     return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
   });
 }
 
 troupe::blob encode(const bulk_record& record) {
-  return encoded<wire::BulkRecord>([&](wire::BulkRecord::Builder root) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    auto root = init_record<wire::BulkRecord>(pointer, !record.plan.empty(), 2, 0);
     root.setPhase(static_cast<std::uint8_t>(record.phase));
     root.setWhy(static_cast<std::uint8_t>(record.why));
     root.setDefinition(record.definition);
     root.setPosition(record.position);
+    if (record.plan.empty()) return;
+    auto plan = root.initPlan(static_cast<unsigned>(record.plan.size()));
+    for (unsigned i = 0; i < plan.size(); ++i)
+      plan.set(i, static_cast<std::uint8_t>(record.plan[i]));
   });
 }
 
@@ -174,16 +198,16 @@ bool decode(std::string_view bytes, bulk_record& to) {
   return read_into<wire::BulkRecord>(bytes, [&](wire::BulkRecord::Reader root) {
     to.definition = root.getDefinition();
     to.position = root.getPosition();
+    to.plan.clear();
+    for (const auto step : root.getPlan())
+      if (!read_enum(step, repair_steps, to.plan.emplace_back())) return false;
     return read_enum(root.getPhase(), 4, to.phase) && read_enum(root.getWhy(), reasons, to.why);
   });
 }
 
 troupe::blob encode(const holding_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    // Without users, the record keeps the bytes that release 0.2.0 writes: its struct ends before
-    // the pointer `users`. In a mixed ensemble, each new leader would otherwise rewrite it.
-    auto root = record.users.empty() ? pointer.initAsAnyStruct(3, 3).as<wire::HoldingRecord>()
-                                     : pointer.initAs<wire::HoldingRecord>();
+    auto root = init_record<wire::HoldingRecord>(pointer, !record.users.empty(), 3, 3);
     root.setSession(record.session);
     root.setGone(record.gone);
     root.setTasks(record.tasks);

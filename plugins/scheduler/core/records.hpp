@@ -48,6 +48,10 @@ struct trigger_record {
   /// one of them has no right to another one with the same name.
   std::uint32_t fence = 1;
   schedule_gaps gaps = {};
+  std::string newest_finished = {};  ///< Of the finished runs, the one that began last.
+  instant newest_begun = 0;          ///< When that run began.
+  bool failing = false;              ///< That run has failed.
+  instant last_success = 0;          ///< When a run last ended with success.
   bool operator==(const trigger_record&) const = default;
 };
 
@@ -70,11 +74,25 @@ struct run_record {
   bool withdrawn = false;  ///< cancelled: workers are asked to give up what they have of it
   bool overdue = false;    ///< it is later than promised, and that was told
   std::string timer = {};  ///< the path of its promise among the timers; empty: none
+  /// Set once the run stays beyond `keep_runs` (history.hpp): its end, in elapsed time.
+  instant retained_end = 0;
   bool operator==(const run_record&) const = default;
 };
 
 /// The numbers are stored. A rerun first resets its tasks to BLOCKED, and then releases them.
 enum class bulk_phase : std::uint8_t { cancel, reset, release, remove };
+
+/// What a repair does to one task of the job's definition, and to its items. The numbers are stored.
+enum class repair_step : std::uint8_t {
+  keep,
+  unsuccessful,   ///< Repeats those that have ended without success.
+  skipped,        ///< Repeats those that a dependency rule has skipped.
+  all,            ///< Repeats all; a fanned-out task waits for its upstream tasks again.
+  new_items,      ///< Like `all`, but deletes the items, because their source is repeated.
+  succeed_items,  ///< Marks the dead and cancelled items as succeeded.
+  skip_items,     ///< Skips the dead and cancelled items.
+};
+inline constexpr std::size_t repair_steps = 7;
 
 /// runs/<job>/<run>/~bulk: an operation on the whole run that takes several transactions. It has a
 /// znode of its own because a leader of release 0.1.0 would drop new fields of the run's record.
@@ -83,6 +101,8 @@ struct bulk_record {
   reason why = reason::cancel_requested;  ///< The reason that cancelled tasks get.
   std::uint32_t definition = 0;           ///< Earlier tasks of the job's definition are done.
   std::uint32_t position = 0;             ///< How many of that task and its items are done.
+  /// Of the phase `reset`, by task. Empty means `unsuccessful` for all; other plans need level 4.
+  std::vector<repair_step> plan = {};
   bool operator==(const bulk_record&) const = default;
 };
 

@@ -23,6 +23,9 @@ constexpr std::size_t most_looked_back = 3'000;
 /// Tasks of a run that goes as a whole, and of a larger one those that go before.
 constexpr std::size_t most_together = 2'000, most_before = 1'500;
 
+/// Runs are retained only while the mount and the tree have room for this much new work.
+constexpr std::size_t retention_headroom = std::size_t{1} << 20U;
+
 /// One of the folders of a day: 20261122, 20261122-0001 and so on.
 std::string folder_of(const std::string& of_day, unsigned number) {
   std::array<char, 16> more{};
@@ -103,10 +106,55 @@ std::size_t move_into_history(book& with, const std::string& job, const std::str
   return spent;
 }
 
-/// The end of a run is the last change of its record.
+/// The end of a run is the last change of its record, until the run is retained.
 instant elapsed_end(book& with, const std::string& job, const std::string& run) {
-  const auto ended = with.run(job, run)->ended;
-  return with.tree().elapsed_at(with.run_zxids(job, run).written, {ended}).ms;
+  const auto& record = *with.run(job, run);
+  if (record.retained_end != 0) return record.retained_end;
+  return with.tree().elapsed_at(with.run_zxids(job, run).written, {record.ended}).ms;
+}
+
+/// Returns about how many accesses it took.
+std::size_t archive_run(book& with, const std::string& job, const std::string& run) {
+  // Searches for a run begin at the day of its fire time.
+  const auto ended = elapsed_end(with, job, run) + with.clock_offset();
+  return move_into_history(with, job, run, std::max(ended, with.run(job, run)->due));
+}
+
+/// Decides which finished runs of a job stay out of the history.
+class run_retention {
+public:
+  run_retention(book& with, const std::string& job, instant before, duration keep_failed)
+      : with_(with), job_(job), before_(before), keep_failed_(keep_failed),
+        retains_(keep_failed > 0 &&
+                 with.tree().has_room(with.paths().folder("runs"), retention_headroom)) {}
+
+  /// Marks the run if it stays beyond `keep_runs`.
+  bool keeps(const std::string& run, run_record& record, bool has_surplus, bool takes_recent) {
+    const auto end = elapsed_end(with_, job_, run);
+    if (end >= before_) return !has_surplus || !takes_recent;
+    // `vacate_key` has only one decision.
+    if (!retains_ || (!due_of(run) && record.tasks > most_together)) return false;
+    const bool is_repairable =
+        record.state == run_state::failed && end + keep_failed_ > with_.elapsed() && !has_surplus;
+    const auto* trigger = with_.trigger(job_);
+    if (!is_repairable && (trigger == nullptr || trigger->newest_finished != run)) return false;
+    record.retained_end = end;
+    return true;
+  }
+
+private:
+  book& with_;
+  const std::string& job_;
+  const instant before_;
+  const duration keep_failed_;
+  const bool retains_;
+};
+
+/// Unlike `book::job`, this does not refuse a corrupt record.
+bool is_marked_as_deleted(book& with, const std::string& job) {
+  const auto node = with.tree().node(with.paths().job(job));
+  job_record record;
+  return node && decode(node->data.view(), record) && record.deleted;
 }
 
 void forget_days(book& with, const std::string& job, std::size_t most, compact_reply& reply) {
@@ -217,9 +265,23 @@ std::string past_run(book& with, const std::string& job, const std::string& run)
   return {};
 }
 
+const run_record* current_run(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.run(job, run);
+  if (record == nullptr || record->retained_end == 0 || due_of(run)) return record;
+  return with.bulk(job, run) == nullptr ? nullptr : record;
+}
+
+void vacate_key(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.run(job, run);
+  if (record == nullptr || current_run(with, job, run) != nullptr) return;
+  with.begun_tasks += record->tasks;
+  archive_run(with, job, run);
+}
+
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
-                      const compact_place& from) {
+                      const compact_place& from, duration keep_failed) {
   compact_reply reply;
+  if (with.aside().has_job(with.paths(), job) && !is_marked_as_deleted(with, job)) return reply;
   const auto* what = with.job(job);
   if (what == nullptr || what->revision == 0) return reply;
   if (what->deleted) {
@@ -238,15 +300,16 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
   const auto runs = with.tree().children(with.paths().runs(job));
   auto surplus = runs.size() - std::min(runs.size(), most_runs_kept);
   std::size_t spent = 0, looked_at = 0;
+  run_retention retention{with, job, before, keep_failed};
+  if (keep_failed == 0) place.takes_recent = true;
   for (auto run = std::upper_bound(runs.begin(), runs.end(), from.run); run != runs.end(); ++run) {
     reply.more = ++looked_at > most_looked_at;
     if (reply.more) break;
-    const auto* record =
-        with.aside().has_run(with.paths(), job, *run) ? nullptr : with.run(job, *run);
+    auto* record = with.aside().has_run(with.paths(), job, *run) ? nullptr : with.run(job, *run);
     const bool has_bulk = with.tree().node(with.paths().bulk(job, *run)).has_value();
     if (has_bulk) reply.bulk_runs.push_back(*run);
     if (record != nullptr && record->state != run_state::active && !has_bulk &&
-        (elapsed_end(with, job, *run) < before || surplus > 0)) {
+        !retention.keeps(*run, *record, surplus > 0, place.takes_recent)) {
       reply.more = spent > 0 && spent + cost_of_moving(record->tasks) > most;
       if (reply.more) break;
       reply.more = record->tasks > most_together && is_oversized(with, job, *run);
@@ -259,9 +322,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
         }
         break;
       }
-      // Searches for a run begin at the day of its fire time.
-      const auto ended = elapsed_end(with, job, *run) + with.clock_offset();
-      spent += move_into_history(with, job, *run, std::max(ended, record->due));
+      spent += archive_run(with, job, *run);
       ++reply.compacted;
       if (surplus > 0) --surplus;
     } else if (record != nullptr) {
@@ -270,6 +331,10 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
       place.knows_all = false;
     }
     place.run = *run;
+  }
+  if (!reply.more && surplus > 0 && !place.takes_recent) {
+    place.takes_recent = reply.more = true;
+    place.run.clear();
   }
   reply.more = reply.more || reply.compacted > 0;
   if (!reply.more) forget_days(with, job, most, reply);

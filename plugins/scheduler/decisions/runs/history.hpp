@@ -18,6 +18,8 @@ struct compact_place {
   std::set<std::uint32_t> needed = {};  ///< definitions of the runs that were looked at, and stay
   bool knows_all = true;                ///< every run could be read
   std::string to_shorten = {};          ///< A large run that gets the next decision to itself.
+  /// The job still had too many runs after a pass that spared those younger than `keep_runs`.
+  bool takes_recent = false;
 };
 
 struct compact_reply {
@@ -34,6 +36,9 @@ inline constexpr std::size_t most_runs_kept = 4'000;
 /// Definitions that stay, the newest ones, because the history may name them.
 inline constexpr std::size_t most_definitions_kept = 100;
 
+/// For so long, a failed run keeps its tasks.
+inline constexpr duration repair_window = 7 * duration{86'400'000};
+
 /// Replaces runs that ended before `before`, and the first ones by name of those that are too many,
 /// by their outcomes, history/<job>/<day>/<run>: text of one line for the run and one for each
 /// task, with attempts, times, workers and reasons. Looks at some of the runs after `from`. Once
@@ -41,8 +46,19 @@ inline constexpr std::size_t most_definitions_kept = 100;
 /// run has and that were replaced before those days. All this in about `most` accesses, beside the
 /// names of runs and definitions. A run goes as a whole, unless it has thousands of tasks.
 /// `before` is elapsed time.
+///
+/// Unless `keep_failed` is 0, a failed run is retained for that long after its end, and the job's
+/// newest finished run until another one finishes. Retained runs are the first to go if the job has
+/// too many runs or the mount is nearly full. Of a quarantined job, only a deletion goes on.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
-                      const compact_place& from = {});
+                      const compact_place& from = {}, duration keep_failed = 0);
+
+/// Returns the run that occupies this name, or null. A retained run counts as history, so it does
+/// not occupy its key.
+const run_record* current_run(book& with, const std::string& job, const std::string& run);
+
+/// Moves a retained run into the history, if it has this name and does not occupy it.
+void vacate_key(book& with, const std::string& job, const std::string& run);
 
 /// Where the history has the run of an instant; empty: it has none. Also empty for a run that is
 /// called after a key, because keys may be used again, and if this decision has looked for too

@@ -122,10 +122,20 @@ void tell_successors(book& with, const task_name& name, task_record& task) {
   for (const auto next : known.downstream.at(task.definition)) {
     const task_name successor{name.job, name.run, known.job.tasks[next].name};
     auto& record = task_in(with, successor);
-    if (record.expanded) continue;
+    if (!counts_upstream(record)) continue;
     record.upstream.add(task.state);
     reconsider(with, successor, record);
   }
+}
+
+/// Keeps the job's health in its trigger's record, which outlasts the history.
+void note_job_outcome(trigger_record& trigger, const std::string& name, const run_record& run) {
+  if (run.state == run_state::succeeded) trigger.last_success = run.ended;
+  // A run from a clock that was ahead must not hide the runs that came after it.
+  if (run.begun < trigger.newest_begun && trigger.newest_begun <= run.ended) return;
+  trigger.newest_finished = name;
+  trigger.newest_begun = run.begun;
+  trigger.failing = run.state == run_state::failed;
 }
 
 void tell_run(book& with, const task_name& name, task_state end) {
@@ -150,6 +160,7 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   ++(run.state == run_state::succeeded ? seen.runs_succeeded
      : run.state == run_state::failed  ? seen.runs_failed
                                        : seen.runs_cancelled);
+  note_job_outcome(trigger_of(with, job), name, run);
   check_promise(with, job, name, run);
   run_ended(with, job, name);
 }

@@ -13,6 +13,12 @@ void settle(book& with);
 /// Ends an active run if all its tasks have ended and it has no bulk operation.
 void end_run_if_over(book& with, const std::string& job, const std::string& name);
 
+/// Whether `task.upstream` follows the upstream tasks. An expanded group counts its items there. A
+/// succeeded task counts anew when it is repeated, so that its result is not rewritten meanwhile.
+inline bool counts_upstream(const task_record& task) {
+  return !task.expanded && task.state != task_state::succeeded;
+}
+
 /// Returns the name of a group's shard or item.
 task_name item_name(const task_name& group, std::uint32_t number);
 
