@@ -1,7 +1,11 @@
-// The buttons that control jobs and runs.
+// The buttons that control jobs, runs and tasks.
 
-import type { Child, Context } from "troupe/console";
-import type { Job, Run } from "./model";
+import type { Child, Context, Field } from "troupe/console";
+import type { Job, JobDetails, Run, Task } from "./model";
+
+const ENDED = ["succeeded", "skipped", "cancelled", "dead"];
+/** The states in which an operator may decide a task's outcome. */
+const DECIDABLE = ["blocked", "scheduled", "ready", "retry_wait", "paused", "dead"];
 
 async function start(context: Context, job: string): Promise<void> {
   const { ui } = context;
@@ -28,18 +32,51 @@ export function jobButtons(context: Context, { job, paused }: Job): Child {
   ];
 }
 
-export function runButton(context: Context, job: string, { run, state }: Run): Child {
+/** Repeats `task` and the tasks below it, or without one, the run's unsuccessful tasks. */
+async function rerun(context: Context, job: string, { run, revision }: Run,
+                     task?: string): Promise<void> {
+  const newest = (await context.call<JobDetails>("describe_job", { job })).summary.revision;
+  const fields: Field[] = newest === revision ? [] : [{
+    name: "latest", kind: "checkbox", label: `Use the latest definition (revision ${newest})`,
+    help: `The job has changed. Without this, the run keeps revision ${revision}.`,
+  }];
+  await context.ui.form({
+    title: `Rerun: ${job} ${run}${task ? ` ${task}` : ""}?`, action: "Rerun",
+    body: task ? "This task and all tasks below it run again, even if they succeeded."
+      : "The tasks that did not succeed run again. The others keep their results.",
+  }, fields, ({ latest }) => (task || latest
+    ? context.call("rerun", { job, run, task, latest: Boolean(latest) })
+    // A leader of release 0.3.0 has only this call.
+    : context.call("control", { action: "rerun", job, run })));
+}
+
+export function runButton(context: Context, job: string, summary: Run): Child {
   const { ui } = context;
-  const control = (action: string, label: string, body: string) => async () => {
-    const danger = action === "cancel_run";
-    if (await ui.confirm({ title: `${label}: ${job} ${run}?`, body, action: label, danger })) {
-      await context.call("control", { action, job, run });
-    }
-  };
-  if (state === "active") {
-    return ui.button("Cancel run", control("cancel_run", "Cancel run",
-      "Waiting tasks are cancelled, and workers stop the running ones."), "danger");
+  const { run, state, archived } = summary;
+  if (state !== "active") {
+    return state !== "succeeded" && !archived &&
+      ui.button("Rerun", () => rerun(context, job, summary));
   }
-  return state !== "succeeded" && ui.button("Rerun", control("rerun", "Rerun",
-    "The tasks that did not succeed run again. The others keep their results."));
+  return ui.button("Cancel run", () => ui.form({
+    title: `Cancel run: ${job} ${run}?`, action: "Cancel run", danger: true,
+    body: "Waiting tasks are cancelled, and workers stop the running ones.",
+  }, [], () => context.call("control", { action: "cancel_run", job, run })), "danger");
+}
+
+export function taskButtons(context: Context, job: string, summary: Run,
+                            { task, state }: Task): Child {
+  const { ui } = context;
+  const { run, archived } = summary;
+  const decide = (label: string, action: string, body: string) => ui.button(label, () =>
+    ui.form({ title: `${label}: ${job} ${run} ${task}?`, body, action: label }, [],
+      () => context.call("control", { action, job, run, task })));
+  return !archived && [
+    ENDED.includes(state) && ui.button("Rerun task", () => rerun(context, job, summary, task)),
+    DECIDABLE.includes(state) && [
+      decide("Mark succeeded", "mark_success",
+        "The task counts as succeeded without running, and the run goes on."),
+      decide("Skip", "skip_task",
+        "The task counts as skipped. Each task below it runs only if its rule allows that."),
+    ],
+  ];
 }

@@ -1,90 +1,72 @@
-// The list of jobs, and one job with its runs.
+// One job with its definition and its runs.
 
-import type { Child, Column, Context } from "troupe/console";
+import type { Child, Context } from "troupe/console";
 import { jobButtons, runButton } from "./actions";
+import { backfill } from "./backfill";
 import { jobGraph } from "./dag";
-import { Job, JobDetails, elapsed, runHref, stateBadge, toneOf } from "./model";
+import { Environment, Job, JobDefinition, JobDetails, elapsed, runHref, stateBadge } from "./model";
 import { runGrid } from "./run_grid";
 
-const DEFINE = "echo '{ name: hello, tasks: [ { name: greet, command: echo hi } ] }' |\n" +
-  "  troupe tasks define -";
-const SQUARE = 14;
-const SQUARE_PITCH = 17;
-
-function schedule({ ui }: Context, job: Job): Child {
+export function schedule({ ui }: Context, job: Job): Child {
   if (!job.schedule) return ui.h("span", { class: "muted" }, "none");
   return [ui.h("span", { class: "mono" }, job.schedule),
     job.timezone && [" ", ui.h("span", { class: "muted" }, job.timezone)]];
 }
 
-function jobState({ ui }: Context, job: Job): Child {
+export function jobState({ ui }: Context, job: Job): Child {
   if (job.quarantined) return ui.badge("quarantined", "bad");
-  if (job.paused) return ui.badge("paused", "warn");
-  return job.active_runs > 0 ? ui.badge(`${job.active_runs} active`, "info") : ui.badge("idle");
+  const activity = job.paused ? ui.badge("paused", "warn")
+    : job.active_runs > 0 && ui.badge(`${job.active_runs} active`, "info");
+  return job.failing ? [ui.badge("failed", "bad"), " ", activity] : activity || ui.badge("idle");
 }
 
-/** One square per run, the newest on the right. */
-function recentRuns(context: Context, { job, runs }: Job): Child {
+function lines({ ui }: Context, texts: string[]): Child {
+  return texts.length > 0 && texts.map(text => ui.h("div", { class: "mono" }, text));
+}
+
+function variables(context: Context, { env }: Environment): Child {
+  return lines(context, env.map(({ name, value }) => `${name}=${value}`));
+}
+
+function failureAction(context: Context, { on_failure }: JobDefinition): Child {
   const { ui } = context;
-  if (runs.length === 0) return "–";
-  return ui.svg("svg", { width: runs.length * SQUARE_PITCH, height: SQUARE },
-    [...runs].reverse().map(({ run, state }, index) =>
-      ui.svg("a", { href: runHref(context, job, run), "aria-label": `${run}: ${state}` },
-        ui.svg("rect", {
-          class: `tone-${toneOf(state)}`, x: index * SQUARE_PITCH,
-          width: SQUARE, height: SQUARE, rx: 3,
-        }, ui.svg("title", null, `${run}: ${state}`)))));
+  const [kind, target] = Object.entries(on_failure ?? {}).find(([, value]) => value) ?? [];
+  return target && [`${kind} `, kind === "job" ? ui.link(context.href("job", target), target)
+    : ui.h("span", { class: "mono" }, target)];
 }
 
-interface JobPage {
-  jobs: Job[];
-  next: string;
-  all_paused: boolean;
-}
-
-/** A search looks at a limited number of jobs in each call, so a page can be empty. */
-async function loadJobs(context: Context, search: string, after: string): Promise<JobPage> {
-  const read = (from: string) =>
-    context.call<JobPage>("list_jobs", { search: search || undefined, after: from });
-  let page = await read(after);
-  while (page.jobs.length === 0 && page.next && !context.signal.aborted)
-    page = await read(page.next);
-  return page;
-}
-
-export function jobList(context: Context, initialSearch: string, initialAfter: string): Child {
+/** Leaves out the keys that the job does not use. */
+function jobProperties(context: Context, { summary, definition }: JobDetails): Child {
   const { ui } = context;
-  const columns: Column<Job>[] = [
-    ["Job", ({ job }) => ui.link(context.href("job", job), job)],
-    ["State", job => jobState(context, job)],
-    ["Schedule", job => schedule(context, job)],
-    ["Next run", job => ui.time(job.paused ? 0 : job.next_ms)],
-    ["Recent runs", job => recentRuns(context, job)],
-    ["", job => !job.quarantined && jobButtons(context, job), "right"],
+  const { parameters, parameters_base64 } = definition;
+  const entries: (readonly [string, Child])[] = [
+    ["State", jobState(context, summary)],
+    ["Schedule", schedule(context, summary)],
+    ["Skipped dates", definition.skip_dates.join(", ")],
+    ["Last success", ui.time(summary.last_success_ms)],
+    ["Next run", ui.time(summary.paused ? 0 : summary.next_ms)],
+    ["Overlap", definition.overlap],
+    ...definition.follows.map(other =>
+      ["Follows", ui.link(context.href("job", other), other)] as const),
+    ["On failure", failureAction(context, definition)],
+    ["Parameters", parameters && ui.code(parameters)],
+    ["Parameters (base64)", parameters_base64 && ui.code(parameters_base64)],
+    ["Environment", variables(context, definition)],
+    ["Secrets", lines(context, definition.secrets)],
+    ["Job set", definition.job_set],
+    ["Revision", summary.revision],
   ];
-  let [search, after] = [initialSearch, initialAfter];
-  const pageHref = (...cursor: string[]) => (search ? context.href("search", search, ...cursor)
-    : cursor.length > 0 ? context.href("after", ...cursor) : context.href());
-  const field = ui.h("input", { type: "search", name: "search", value: search,
-                                placeholder: "Search by name…", "aria-label": "Search by name" });
-  field.addEventListener("input", () => {
-    [search, after] = [field.value.trim(), ""];
-    history.replaceState(null, "", pageHref());
-    context.refresh();
-  });
-  const load = async () => ({ search, after, ...await loadJobs(context, search, after) });
-  const empty = () => (search ? ui.empty(`No job's name contains “${search}”`)
-    : ui.empty(after ? "No more jobs" : "No jobs yet",
-      "A job is a set of tasks with dependencies, and an optional schedule.", DEFINE));
-  return [
-    ui.h("div", { class: "row" }, field),
-    context.live(load, ({ jobs, next, all_paused }) => [
-      all_paused && ui.notice("warn", "All jobs are paused. ",
-        ui.button("Resume all", () => context.call("control", { action: "resume_all" }))),
-      ui.card(null, ui.table(columns, jobs, empty())),
-      ui.pages(after && pageHref(), next && pageHref(next)),
-    ]),
-  ];
+  return ui.properties(entries.filter(([, value]) => value));
+}
+
+function taskEnvironments(context: Context, definition: JobDefinition): Child {
+  const { ui } = context;
+  const tasks = definition.tasks.filter(({ env, secrets }) => env.length + secrets.length > 0);
+  return tasks.length > 0 && ui.card("Environment of single tasks", ui.table([
+    ["Task", task => task.name],
+    ["Environment", task => variables(context, task) || "–"],
+    ["Secrets", task => lines(context, task.secrets) || "–"],
+  ], tasks));
 }
 
 function runTable(context: Context, { job, runs }: Job): Child {
@@ -117,16 +99,12 @@ export function jobView(context: Context, job: string): Child {
   return [
     jobHeader(context, job, "Details"),
     context.live(load, ({ summary, definition }) => [
-      ui.card("Definition", ui.properties([
-        ["State", jobState(context, summary)],
-        ["Schedule", schedule(context, summary)],
-        ["Next run", ui.time(summary.paused ? 0 : summary.next_ms)],
-        ["Overlap", definition.overlap],
-        ...definition.follows.map(other =>
-          ["Follows", ui.link(context.href("job", other), other)] as const),
-        ["Revision", summary.revision],
-      ]), jobButtons(context, summary)),
+      ui.card("Definition", jobProperties(context, { summary, definition }), [
+        jobButtons(context, summary),
+        summary.schedule && ui.button("Backfill", () => backfill(context, summary)),
+      ]),
       ui.card("Graph", jobGraph(context, definition.tasks)),
+      taskEnvironments(context, definition),
       runTable(context, summary),
     ]),
   ];

@@ -11,6 +11,7 @@ export interface Run {
   tasks: number;
   overdue: boolean;
   revision: number;
+  archived: boolean;
 }
 
 export interface Job {
@@ -24,9 +25,16 @@ export interface Job {
   next_ms: number;
   active_runs: number;
   runs: Run[];
+  failing: boolean;
+  last_success_ms: number;
 }
 
-export interface TaskDefinition {
+export interface Environment {
+  env: { name: string; value: string }[];
+  secrets: string[];
+}
+
+export interface TaskDefinition extends Environment {
   name: string;
   command: string;
   depends_on: string[];
@@ -36,9 +44,20 @@ export interface TaskDefinition {
   labels?: string[];
 }
 
+export interface JobDefinition extends Environment {
+  tasks: TaskDefinition[];
+  overlap: string;
+  follows: string[];
+  parameters?: string;
+  parameters_base64?: string;
+  skip_dates: string[];
+  on_failure?: { webhook: string; queue: string; topic: string; job: string };
+  job_set: string;
+}
+
 export interface JobDetails {
   summary: Job;
-  definition: { tasks: TaskDefinition[]; overlap: string; follows: string[] };
+  definition: JobDefinition;
 }
 
 export interface Attempt {

@@ -1,7 +1,8 @@
 // The console's page for jobs, runs and workers.
 
 import type { Child, Context, Page } from "troupe/console";
-import { gridView, jobList, jobView } from "./job_views";
+import { jobList, queryOf } from "./job_list";
+import { gridView, jobView } from "./job_views";
 import { runView } from "./run_view";
 import { logView } from "./task_log";
 import { workerList } from "./worker_list";
@@ -10,7 +11,8 @@ function withTabs(context: Context, title: string, body: Child): Child {
   const { ui } = context;
   return [
     ui.header(title, { subtitle: context.recipe.mount }),
-    ui.tabs([["Jobs", context.href()], ["Workers", context.href("workers")]], title),
+    ui.tabs([["Jobs", context.href()], ["Failed jobs", context.href("failed")],
+      ["Workers", context.href("workers")]], title),
     body,
   ];
 }
@@ -20,10 +22,10 @@ const page: Page = {
   icon: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M12 7v5l3.5 2",
   render(context) {
     const { ui, route: [view, name = "", run, task, part, attempt] } = context;
-    if (view === undefined || view === "after") {
-      return withTabs(context, "Jobs", jobList(context, "", name));
+    const query = queryOf(context.route);
+    if (query) {
+      return withTabs(context, query.failing ? "Failed jobs" : "Jobs", jobList(context, query));
     }
-    if (view === "search") return withTabs(context, "Jobs", jobList(context, name, run ?? ""));
     if (view === "grid" && name) return gridView(context, name);
     if (view === "job" && part === "log") {
       return logView(context, name, run, task, Number(attempt) || 0);

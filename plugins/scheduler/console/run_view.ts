@@ -1,7 +1,7 @@
 // One run: its graph, timeline and tasks.
 
 import type { Child, Context } from "troupe/console";
-import { runButton } from "./actions";
+import { runButton, taskButtons } from "./actions";
 import { runGraph } from "./dag";
 import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, stateBadge, toneOf,
   words } from "./model";
@@ -27,7 +27,8 @@ async function loadDefinition(context: Context, job: string, revision: number) {
   }
 }
 
-function taskTable(context: Context, tasks: Task[], href: (task: string) => string): Child {
+function taskTable(context: Context, tasks: Task[], href: (task: string) => string,
+                   buttons: (task: Task) => Child): Child {
   const { ui } = context;
   const last = (cell: (attempt: Attempt) => Child) => ({ attempts }: Task): Child =>
     attempts.length > 0 ? cell(attempts[attempts.length - 1]) : "–";
@@ -42,6 +43,7 @@ function taskTable(context: Context, tasks: Task[], href: (task: string) => stri
     ["Error", last(attempt => attempt.error || "–")],
     ["Attempts", last(attempt => attempt.attempt), "right"],
     ["Duration", last(attempt => elapsed(context, attempt.assigned_ms, attempt.ended_ms)), "right"],
+    ["", task => task.state === "dead" && buttons(task), "right"],
   ], shown));
 }
 
@@ -57,12 +59,14 @@ function inDefinitionOrder(tasks: Task[], definition: TaskDefinition[]): Task[] 
 export function runView(context: Context, job: string, run: string, selected?: string): Child {
   const { ui } = context;
   const href = (task: string) => runHref(context, job, run, task);
-  let definition: TaskDefinition[] | null | undefined;
+  let definition: TaskDefinition[] | null = null;
+  let revision: number | undefined;
   const log = new LogReader(context, job, run, selected ?? "");
   const load = async () => {
     const { text, summary, tasks = [] } = await context.call<Outcome>("describe_run", { job, run });
-    if (summary && definition === undefined) {
+    if (summary && summary.revision !== revision) {
       definition = await loadDefinition(context, job, summary.revision);
+      revision = summary.revision;
     }
     const task = tasks.find(one => one.task === selected);
     return {
@@ -79,6 +83,7 @@ export function runView(context: Context, job: string, run: string, selected?: s
     context.live(load, ({ summary, tasks, task, explanation, details, tail, nowMs }) => {
       if (!summary) return ui.card(null, ui.empty("There is no such run", explanation));
       const succeeded = tasks.filter(one => one.state === "succeeded").length;
+      const buttons = (subject: Task) => taskButtons(context, job, summary, subject);
       return [
         ui.stats([
           ["State", words(summary.state), toneOf(summary.state)],
@@ -86,17 +91,20 @@ export function runView(context: Context, job: string, run: string, selected?: s
           ["Started", ui.time(summary.started_ms)],
           ["Duration", elapsed(context, summary.started_ms, summary.ended_ms || nowMs),
             summary.overdue ? "warn" : undefined],
+          ["Revision", summary.revision || "–"],
         ]),
+        summary.archived && ui.notice("info",
+          "This run is in the history, which keeps only a summary. It cannot be repaired."),
         tasks.length < summary.tasks && ui.notice("info",
           `This run is large, so the page covers only its first ${tasks.length} tasks.`),
         ui.card("Graph", definition ? runGraph(context, definition, tasks, href, selected)
           : ui.empty(`Revision ${summary.revision} of the job is not available`),
         runButton(context, job, summary)),
         task && details ? taskCard(context, task, details, tail,
-          attempt => logHref(context, job, run, task.task, attempt))
+          attempt => logHref(context, job, run, task.task, attempt), buttons(task))
           : selected && ui.notice("warn", `This run has no task ${selected}.`),
         ui.card("Timeline", timeline(context, summary, tasks, nowMs)),
-        taskTable(context, tasks, href),
+        taskTable(context, tasks, href, buttons),
       ];
     }, 1000),
   ];

@@ -34,14 +34,15 @@ function contents({ ui }: Context, details: TaskDetails): Child {
 
 /** `tail` is null if there is no log to show. */
 export function taskCard(context: Context, task: Task, details: TaskDetails | string,
-                         tail: string | null, logHref: (attempt?: number) => string): Child {
+                         tail: string | null, logHref: (attempt?: number) => string,
+                         buttons: Child): Child {
   const { ui } = context;
   return [
     ui.card(`Task ${task.task}`, [
       ui.h("p", null, stateBadge(context, task), " ",
         ui.h("span", { class: "muted" }, words(task.reason))),
       typeof details === "string" ? ui.notice("info", details) : contents(context, details),
-    ]),
+    ], buttons),
     tail !== null && ui.card("End of the log",
       tail ? ui.code(tail) : ui.h("span", { class: "muted" }, "No output."),
       ui.link(logHref(), "Open the log")),
