@@ -126,7 +126,8 @@ endif()
 
 # Servers on faulty machines. They mostly wait, so `./dev long-test` runs them side by side.
 if(TARGET plugin_scheduler)
-  foreach(name clock_glitches clock_steps slow_disks full_disks log_reader greedy_clients)
+  foreach(name clock_glitches clock_steps slow_disks full_disks log_reader greedy_clients
+               morning_after)
     troupe_process_test(machines:${name} machines/test_${name}.py 900)
   endforeach()
 endif()
