@@ -24,6 +24,7 @@ from runner.migration import MIGRATION
 from runner.native import NATIVE
 from runner.neighbours import NEIGHBOURS
 from runner.queues import QUEUES
+from runner.scheduler import SCHEDULER
 from runner.security import SECURITY
 from runner.servers import KINDS, BenchError
 from runner.single import SINGLE as ALONE
@@ -38,7 +39,7 @@ PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= ACCESS_CONTROL
-SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM
+SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER
 MOST_STOLEN = 0.02
 
 
@@ -60,6 +61,7 @@ def arguments():
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
                "`access-instructions` counts those that access control adds; "
+               "`task-instructions` counts those of a scheduler's task; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
@@ -103,7 +105,7 @@ def chosen(names):
     if names == ["neighbours"]:
         return list(NEIGHBOURS)
     if names == ["recipes"]:
-        return list(NATIVE)
+        return [*NATIVE, "scheduler"]
     if names == ["ensemble"]:
         return [*ENSEMBLE, *CATCHING_UP]
     unknown = [name for name in names if name not in COMPARABLE and name not in SINGLE]

@@ -22,6 +22,7 @@ from runner import (catching_up, discovery, embedded, envelope, ephemerals, http
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.jetstream import jetstream
 from runner.neighbours import NEIGHBOURS
+from runner.scheduler import scheduler
 from runner.servers import BareEpoll, BareKj, Troupe, binary
 from runner.task_logs import task_logs
 from runner.undo import undo
@@ -159,7 +160,8 @@ def test_runner(folder):
 
 def test_scheduler(folder):
     """The scheduler's measurements of ./dev bench."""
-    figures = native.scheduler(folder, Tiny(), ["troupe"], 2, 16)
+    figures = scheduler(folder, Tiny(), ["troupe"], 2, 16, 2)
+    expect_page_rows(figures, "scheduler")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 

@@ -1,5 +1,5 @@
 // Load of a scheduler by native workers: how many steps from state to state its tasks make.
-// Usage: task_bench HOST:PORT WORKERS SLOTS SECONDS
+// Usage: task_bench HOST:PORT WORKERS SLOTS SECONDS [MIN_TASKS]
 // Each worker waits in `poll` for what it is given, and reports all of that as begun, and then as
 // done, several parcels in one call. Three steps a task: ASSIGNED, RUNNING, SUCCEEDED; that it
 // became READY is not counted. Prints one JSON object.
@@ -39,6 +39,7 @@ public:
         client_(*stream_), session_(open(io)), scheduler_(mounted(io)) {}
 
   wire::Scheduler::Client& scheduler() { return scheduler_; }
+  kj::Promise<void> keep_alive() { return session_.keepAliveRequest().send().ignoreResult(); }
   /// So that the worker is gone at once.
   kj::Promise<void> close() { return session_.closeRequest().send().ignoreResult(); }
 
@@ -77,6 +78,7 @@ public:
     ask.send().wait(io.waitScope);
   }
 
+  kj::Promise<void> keep_alive() { return link_.keep_alive(); }
   kj::Promise<void> keep_ahead(std::uint64_t done) {
     if (begun_ * tasks_of_run >= done + runs_ahead * tasks_of_run) return kj::READY_NOW;
     auto ask = link_.scheduler().startRunRequest();
@@ -170,8 +172,8 @@ double cpu_seconds() {
 }  // namespace
 
 int main(int count, char** arguments) {
-  if (count != 5) {
-    std::cerr << "usage: task_bench HOST:PORT WORKERS SLOTS SECONDS\n";
+  if (count != 5 && count != 6) {
+    std::cerr << "usage: task_bench HOST:PORT WORKERS SLOTS SECONDS [MIN_TASKS]\n";
     return 2;
   }
   const auto number = [&](int i) {
@@ -207,6 +209,11 @@ int main(int count, char** arguments) {
   do
     run_for(duration);
   while (all.accepted == before && failure.empty() && timer.now() - begun < 60 * kj::SECONDS);
+  // Under callgrind, the next run can be further away than the session's timeout.
+  for (unsigned step = 0; count == 6 && all.accepted / 2 < number(5) && failure.empty(); ++step) {
+    if (step % 50 == 0) jobs.keep_alive().wait(io.waitScope);
+    run_for(0.1);
+  }
   const auto seconds = static_cast<double>((timer.now() - begun) / kj::MILLISECONDS) / 1e3;
   const auto tasks = static_cast<double>(all.accepted - before) / 2;
   loops.clear();
@@ -214,7 +221,7 @@ int main(int count, char** arguments) {
     one->leave().wait(io.waitScope);
   std::cout << "{\"tasks_per_second\": " << tasks / seconds
             << ", \"transitions_per_second\": " << 3 * tasks / seconds
-            << ", \"refused\": " << all.refused
+            << ", \"tasks\": " << all.accepted / 2 << ", \"refused\": " << all.refused
             << ", \"load_cpu_us_per_task\": " << (cpu_seconds() - cpu) * 1e6 / tasks << "}"
             << std::endl;
   if (!failure.empty()) std::cerr << "task_bench: " << failure << std::endl;

@@ -62,24 +62,6 @@ def native(folder, timing, _kinds):
     return figures
 
 
-class SchedulerServer(Troupe):
-    """A server with a scheduler below /tasks."""
-
-    configuration = "scheduler.yaml"
-
-
-def scheduler(folder, timing, _kinds, workers=4, slots=64):
-    """Steps from state to state of a scheduler's tasks, which native workers do."""
-    port = free_port()
-    with SchedulerServer(folder / "scheduler", **{"native.listen": f"127.0.0.1:{port}"}) as server:
-        readings = [native_load("task_bench", (f"127.0.0.1:{port}", workers, slots,
-                                               timing.duration_s)) for _ in range(timing.rounds)]
-        middle = {name: statistics.median(one[name] for one in readings) for name in readings[0]}
-        return [least("steps, median", middle["transitions_per_second"], 5000, "1/s"),
-                figure("tasks done, median", middle["tasks_per_second"], "1/s"),
-                figure("resident then", server.resident_kib() * 1024 / 1e6, "MB")]
-
-
 class LockServer(Troupe):
     """A server with locks below /locks."""
 
@@ -128,4 +110,4 @@ def lock(folder, timing, kinds, contenders=16):
     return figures
 
 
-NATIVE = {"native": native, "lock": lock, "scheduler": scheduler}
+NATIVE = {"native": native, "lock": lock}
