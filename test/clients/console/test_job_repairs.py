@@ -136,6 +136,8 @@ class JobRepairs(BrowserCase):
         self.call("define_job", job=chain("etl", "load"))
         self.run_job("etl", "old", load="succeeded")
         self.run_job("etl", "new", load="succeeded")
+        # A change of the job makes the leader move its old runs now, instead of within a minute.
+        self.call("control", action="pause_job", job="etl")
         self.open("job/etl/k-old/load")
         browser.see("It cannot be repaired", "Task load")
         self.assertEqual(browser.texts("main button"), [])
