@@ -132,6 +132,10 @@ def install(development, python, server):
         check("troupe.service" not in said, "systemd-analyze finds nothing wrong with the unit")
         said = run("systemd-analyze", "verify", "--man=no", UNIT.with_stem("troupe-zookeeper"))
         check("troupe-zookeeper" not in said, "nor with the unit for zoo.cfg")
+        said = run("systemd-analyze", "verify", "--man=no", UNIT.with_stem("troupe-worker"))
+        check("troupe-worker" not in said, "nor with the worker's unit")
+    check(not list(pathlib.Path("/etc/systemd/system").glob("*.wants/troupe-worker.service")),
+          "the worker's service is not enabled")
 
 
 def install_beside_zookeeper(server):
