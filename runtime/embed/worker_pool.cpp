@@ -3,20 +3,12 @@
 
 #include <caf/sec.hpp>
 
-#include <troupe/base/text.hpp>
+#include <troupe/adapter/actors.hpp>
 #include <troupe/embed/worker_pool.hpp>
 
 #include "runtime/adapter/exception_text.hpp"
 
 namespace troupe::embed {
-namespace {
-
-std::string short_error_text(const caf::error& error) {
-  constexpr std::size_t max_reason_bytes = 500;
-  return std::string{utf8_prefix(adapter::error_text(error), max_reason_bytes)};
-}
-
-}  // namespace
 
 worker_pool::worker_pool(caf::actor_config& config, settings options,
                          std::function<caf::actor()> spawn_worker)
@@ -63,7 +55,7 @@ std::string worker_pool::reason_of(const caf::error& error) {
            "(in a task pool), an error or a response promise, but it has returned nothing or "
            "another type";
   }
-  return short_error_text(error);
+  return adapter::error_text(error);
 }
 
 void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& reason) {
@@ -73,7 +65,7 @@ void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& r
   if (job == jobs_.end()) return;
   const auto ended = jobs_.extract(job);
   ended.mapped().on_worker_end("the worker ended without an answer" +
-                               (reason ? ": " + short_error_text(reason) : std::string{}) +
+                               (reason ? ": " + adapter::error_text(reason) : std::string{}) +
                                "; unless the pool has stopped it, check the worker actor's code");
 }
 

@@ -93,6 +93,43 @@ class OneServer(WorkerCase):
         self.assertEqual(self.result("a"), "ABC")
         self.assertFalse((self.home / "ran").exists())
 
+    def test_secrets_reach_the_command_and_no_output(self):
+        (self.home / "secrets").mkdir()
+        (self.home / "secrets/TOKEN").write_text("hunter2\n")
+        # The last task's result would be cut inside the secret, if that were masked afterwards.
+        self.job({"name": "a", "env": {"STAGE": "test"}, "command":
+                  'echo "$STAGE ${#TOKEN} $TOKEN $TROUPE_DATE $TROUPE_FIRE_TIME"; '
+                  'echo "<$TOKEN>" > "$TROUPE_ITEMS_FILE"'},
+                 {"name": "b", "depends_on": "a", "for_each": "a", "max_attempts": 1,
+                  "command": 'echo "$TROUPE_ITEM $TOKEN" >&2; exit 1'},
+                 {"name": "c", "command":
+                  'printf "%65533s$TOKEN" "" > "$TROUPE_RESULT_FILE"'},
+                 env={"STAGE": "prod"}, secrets=["TOKEN"])
+        self.worker("--shell", "--secrets-dir", "secrets", "--log-dir", "logs")
+        self.assertIn("<***> ***", self.start("--wait", code=1).stderr)
+        self.assertRegex(self.result("a"), r"^test 7 \*\*\* (\d{4}-\d\d-\d\d) \1T")
+        self.assertEqual(self.result("c"), " " * 65533 + "***")
+        self.assertIn("7 ***", self.troupe("tasks", "logs", self.label, "1", "a").stdout)
+        self.assertIn("7 ***", (self.home / "logs" / self.label / "k-1/a.1.log").read_text())
+        self.logged("b~0: <***> ***")
+        self.assertNotIn("hunter", (self.home / "worker.log").read_text())
+
+    def test_a_fixed_program_gets_only_allowed_variables(self):
+        def once(name, error_class, **keys):
+            return {"name": name, "errors": [{"error_class": error_class, "retry": False}],
+                    "max_attempts": 100, **keys}
+
+        self.job({"name": "a", "env": {"STAGE": "prod"}},
+                 once("b", "env_not_allowed", env={"BASH_ENV": "x"}),
+                 once("c", "env_not_allowed", secrets=["OTHER"]),
+                 once("d", "missing_secret", secrets=["TOKEN"]))
+        self.worker("--allow-env", "STAGE,TOKEN", "--secrets-dir", ".", "--", "printenv", "STAGE")
+        self.start("--wait", code=1)
+        self.assertEqual(self.result("a"), "prod\n")
+        for text in ("sets BASH_ENV", "sets OTHER", "cannot read the secret TOKEN"):
+            self.logged(text)
+        self.assertNotIn("attempt 2", (self.home / "worker.log").read_text())
+
     def test_a_scheduled_job_fans_out_and_collects(self):
         self.job({"name": "list", "command": 'printf "x\\ny\\n" > "$TROUPE_ITEMS_FILE"'},
                  {"name": "each", "depends_on": "list", "for_each": "list",
@@ -277,6 +314,8 @@ class OneServer(WorkerCase):
                                (["worker", "--shell", "--", "cat"], "either --shell"),
                                (["worker", "--", "./missing"], "not an executable file"),
                                (["worker", "--shell", "--resource", "cpu"], "NAME=AMOUNT"),
+                               (["worker", "--shell", "--secrets-dir", "gate"], "name a directory"),
+                               (["worker", "--shell", "--allow-env", "A"], "cannot limit --shell"),
                                (["worker", "--shell", "--label", "a b"], "is not a name")):
             self.assertIn(message, self.troupe(*words, code=2).stderr)
         self.assertIn("cannot register this worker",

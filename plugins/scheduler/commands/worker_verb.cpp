@@ -30,6 +30,8 @@
 #include "commands/worker_output.hpp"
 #include "core/text.hpp"
 #include "worker/process_launcher.hpp"
+#include "worker/secret_files.hpp"
+#include "worker/takeover_key.hpp"
 #include "worker/task_directory.hpp"
 #include "worker/worker.hpp"
 
@@ -40,8 +42,8 @@ namespace workers = scheduler::worker;
 
 struct worker_options {
   bool shell = false;
-  std::vector<std::string> program, labels, resources, jobs;
-  std::string name, mount, log_directory;
+  std::vector<std::string> program, labels, resources, jobs, allowed_env;
+  std::string name, mount, log_directory, secrets_directory;
   std::uint32_t slots = 1;
   double kill_after_s = 10, max_outage_s = unlimited_outage;
 };
@@ -74,6 +76,7 @@ std::string default_worker_name() {
 scheduler::worker_record record_of(const worker_options& options) {
   scheduler::worker_record record;
   record.slots = options.slots;
+  record.features = workers::worker_features(options.secrets_directory);
   for (const auto& list : options.labels)
     for (const auto& label : split_at(',', list)) {
       require_name("--label", label);
@@ -158,6 +161,34 @@ std::string prepare_log_directory(const std::string& chosen) {
   return std::filesystem::absolute(chosen).string();
 }
 
+/// Returns the directory's absolute path, or "" without `--secrets-dir`. Symbolic links stay
+/// unresolved, because Kubernetes replaces them when it updates a secret.
+std::string checked_secrets_directory(const std::string& chosen) {
+  if (chosen.empty()) return {};
+  if (::access((chosen + "/").c_str(), X_OK) != 0) {
+    const auto reason = std::generic_category().message(errno);
+    throw usage_error("--secrets-dir", "cannot open " + config::quoted(chosen) + ": " + reason +
+                                           "; name a directory with one file for each secret");
+  }
+  return std::filesystem::absolute(chosen).string();
+}
+
+std::vector<std::string> allowed_env_of(const worker_options& options) {
+  if (options.shell && !options.allowed_env.empty())
+    throw usage_error("--allow-env", "it cannot limit --shell, because a command can set any "
+                                     "variable; remove it, or run one PROGRAM");
+  std::vector<std::string> names;
+  for (const auto& list : options.allowed_env)
+    for (const auto& name : split_at(',', list)) {
+      if (!workers::is_env_name(name))
+        throw usage_error("--allow-env", config::quoted(name) +
+                                             " is not a variable's name; write letters, digits and "
+                                             "underscores, such as DB_PASSWORD");
+      names.push_back(name);
+    }
+  return names;
+}
+
 /// Connects once, so that an unreachable server is reported as it is by every other command.
 std::string find_worker_mount(const client::settings& connection, const std::string& chosen) {
   client::blocking_session session{connection};
@@ -190,9 +221,12 @@ kj::Promise<void> handle_signals(shutdown_signals& signals, kj::UnixEventPort::F
 int run_worker(const worker_options& options, workers::worker_settings settings,
                standalone_workplace& at) {
   require_resources(options.slots);
+  const auto allowed_env = allowed_env_of(options);
+  const auto secrets_directory = checked_secrets_directory(options.secrets_directory);
   const auto log_directory = prepare_log_directory(options.log_directory);
   settings.connection = at.connection();
   settings.max_outage = outage_limit(options.max_outage_s);
+  settings.takeover_key = workers::random_takeover_key();
   const hidden_variable token{client::token_variable}, token_file{client::token_file_variable};
   const hidden_variable login{"TROUPE_AUTH"};
   settings.mount = find_worker_mount(settings.connection, options.mount);
@@ -210,12 +244,13 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     code = exit_failure;
     fault.fulfiller->fulfill();
   };
-  workers::process_launcher launcher{
-      {options.program, settings.name, static_cast<int>(options.kill_after_s * 1000),
-       [&log](const std::string& line) { log.error(line); }, on_fault, log_directory},
-      io.unixEventPort,
-      timer,
-      signals.blocked()};
+  workers::process_launcher launcher{{options.program, settings.name,
+                                      static_cast<int>(options.kill_after_s * 1000),
+                                      [&log](const std::string& line) { log.error(line); },
+                                      on_fault, log_directory, secrets_directory, allowed_env},
+                                     io.unixEventPort,
+                                     timer,
+                                     signals.blocked()};
   worker_output output{settings, options.shell, log};
   workers::worker worker{settings, {*network, timer, std::random_device{}()}, launcher, output};
   const auto draining = fault.promise.then([&worker] { worker.drain(); }).eagerlyEvaluate(nullptr);
@@ -305,6 +340,14 @@ void add_worker_verb(command_host& host) {
       .add_option("--log-dir", options->log_directory,
                   "Also write each attempt's output to DIR/JOB/RUN/TASK.ATTEMPT.log")
       ->type_name("DIR");
+  command
+      .add_option("--secrets-dir", options->secrets_directory,
+                  "Read each of a task's `secrets` from the file DIR/NAME")
+      ->type_name("DIR");
+  command
+      .add_option("--allow-env", options->allowed_env,
+                  "A name of `env` or `secrets` that tasks may pass to PROGRAM")
+      ->type_name("NAME");
   command.example("worker --shell --slots 4 --log-dir /var/log/troupe-tasks");
   command.add_option("--mount", options->mount, "The scheduler's mount (default: the only one)");
   command.footer(
@@ -312,7 +355,8 @@ void add_worker_verb(command_host& host) {
 It holds at most 64 KiB, and `result: none` discards it.
 A failed command's error has the end of its stderr. `troupe tasks logs` shows both streams.
 The environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_FENCE,
-TROUPE_PARAMETERS, TROUPE_ITEM and TROUPE_UPSTREAM_DIR (one file per upstream result).
+TROUPE_FIRE_TIME, TROUPE_DATE, TROUPE_PARAMETERS, TROUPE_ITEM, TROUPE_UPSTREAM_DIR (one
+file per upstream result), and the task's `env` and `secrets`. Output shows a secret as ***.
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
   command.callback([take = host.take_standalone, options] {
     take([options, settings = checked_settings(*options)](standalone_workplace& at) {

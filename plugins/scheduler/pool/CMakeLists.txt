@@ -1,7 +1,9 @@
 # Troupe::task_pool: troupe/patterns/task_pool.hpp, a pool of CAF actors that runs tasks. It shares
 # the state machine of `troupe worker`.
-add_library(troupe_task_pool SHARED task_pool.cpp ../worker/core/attempt_table.cpp
-                                    ../worker/core/command_output.cpp ../worker/core/log_outbox.cpp)
+add_library(
+  troupe_task_pool SHARED
+  task_pool.cpp ../worker/core/attempt_table.cpp ../worker/core/command_output.cpp
+  ../worker/core/log_outbox.cpp ../worker/core/secret_masker.cpp ../worker/secret_files.cpp)
 target_link_libraries(troupe_task_pool PUBLIC Troupe::server plugin_scheduler_structs)
 target_include_directories(
   troupe_task_pool PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"

@@ -15,6 +15,9 @@
 #include "worker/core/attempt_table.hpp"
 #include "worker/core/command_output.hpp"
 #include "worker/core/log_outbox.hpp"
+#include "worker/core/secret_masker.hpp"
+#include "worker/secret_files.hpp"
+#include "worker/takeover_key.hpp"
 
 namespace troupe::tasks {
 namespace {
@@ -31,8 +34,19 @@ std::string shortened(std::string_view text) {
   return std::string{utf8_prefix(text, ::scheduler::most_words)};
 }
 
+result<work_result> without_secrets(const result<work_result>& answer,
+                                    const ::scheduler::variables& secrets) {
+  if (!answer) return failure{attempts::masked(answer.error().message, secrets)};
+  work_result clean{.output = attempts::masked(answer->output, secrets),
+                    .error_class = attempts::masked(answer->error_class, secrets),
+                    .retry = answer->retry};
+  for (const auto& item : answer->items)
+    clean.items.push_back(attempts::masked(item, secrets));
+  return clean;
+}
+
 report_text report_of(const result<work_result>& answer) {
-  if (!answer) return attempts::failure_report("actor", answer.error().message);
+  if (!answer) return attempts::failure_report("actor", shortened(answer.error().message));
   if (!answer->error_class.empty()) {
     auto report =
         attempts::failure_report(shortened(answer->error_class), shortened(answer->output));
@@ -73,6 +87,9 @@ report_info to_request(const attempts::outgoing_report& outgoing) {
 }
 
 assignment_text to_entry(const assignment& received) {
+  ::scheduler::variables env;
+  for (const auto& entry : received.env)
+    env[entry.name] = entry.value;
   return {.task = {received.job, received.run, received.task},
           .attempt = received.attempt,
           .fence = received.fence,
@@ -80,7 +97,11 @@ assignment_text to_entry(const assignment& received) {
           .limits = {.start_to_close = received.timeout.count(),
                      .heartbeat = received.heartbeat_timeout.count()},
           .payload = received.payload,
-          .item = received.item};
+          .item = received.item,
+          .env = std::move(env),
+          .secrets = received.secrets,
+          .fire_time = received.fire_time,
+          .date = received.date};
 }
 
 /// The logs of a pool's attempts, which the actors write from their own threads.
@@ -115,14 +136,17 @@ private:
   }
 
   [[nodiscard]] register_ registration() const {
-    return {.worker = pool_.worker,
-            .slots = pool_.size,
-            .load = pool_.load,
-            .labels = pool_.labels,
-            .resources = pool_.resources,
-            .draining = table_.is_draining(),
-            .jobs = pool_.jobs,
-            .mount = pool_.mount};
+    register_ settings{.worker = pool_.worker,
+                       .slots = pool_.size,
+                       .load = pool_.load,
+                       .labels = pool_.labels,
+                       .resources = pool_.resources,
+                       .draining = table_.is_draining(),
+                       .jobs = pool_.jobs,
+                       .mount = pool_.mount};
+    settings.features = attempts::worker_features(pool_.secrets_dir);
+    settings.takeover_key = takeover_key_;
+    return settings;
   }
 
   /// After a restart, the registration fails until the previous session of this name has expired.
@@ -136,7 +160,6 @@ private:
     });
   }
 
-  // The inputs have no grace period, so the table stops the running attempts at once.
   void on_session_end() override {
     is_registered_ = is_sending_ = false;
     table_.session_lost(now_ms());
@@ -204,6 +227,7 @@ private:
              table_.prepared(id, {.command = {},
                                   .parameters = details->parameters,
                                   .upstream = {},
+                                  .grace = details->worker_grace.count(),
                                   .state = is_lost ? ::scheduler::task_state::lost
                                                    : ::scheduler::task_state::assigned,
                                   .was_started = is_lost || details->state == "running"});
@@ -219,19 +243,34 @@ private:
 
   void start_attempt(attempts::attempt_id id) {
     const auto& entry = table_.assignment(id);
+    const auto secrets = attempts::read_secrets(pool_.secrets_dir, entry.secrets);
+    if (!secrets) {
+      // `advance` is the caller, and is not re-entrant.
+      return after(milliseconds{0}, [this, id, reason = secrets.error().message] {
+        table_.ended(id, attempts::failure_report("missing_secret", reason));
+        advance();
+      });
+    }
     logs_->locked([&](auto& outbox) { outbox.started(id, entry); });
-    const auto log = [logs = logs_, id](std::string_view text) {
-      logs->locked([&](auto& outbox) { outbox.printed(id, text, now_ms()); });
+    // The mutex of `logs_` also guards the masker.
+    const auto masker = std::make_shared<attempts::secret_masker>(*secrets);
+    const auto log = [logs = logs_, masker, id](std::string_view text) {
+      logs->locked([&](auto& outbox) { outbox.printed(id, masker->add(text), now_ms()); });
+    };
+    const auto ended = [this, id, masker, values = *secrets](const result<work_result>& answer) {
+      logs_->locked([&](auto& outbox) {
+        if (const auto rest = masker->finish(); !rest.empty()) outbox.printed(id, rest, now_ms());
+        outbox.ended(id);
+      });
+      table_.ended(id, report_of(without_secrets(answer, values)));
+      advance();
     };
     start_job<work_result>(id,
                            work{entry.task.job, entry.task.run, entry.task.task, entry.attempt,
                                 entry.fence, entry.payload, entry.item,
-                                table_.inputs(id).parameters, log},
-                           [this, id](const result<work_result>& answer) {
-                             logs_->locked([&](auto& outbox) { outbox.ended(id); });
-                             table_.ended(id, report_of(answer));
-                             advance();
-                           });
+                                table_.inputs(id).parameters, log, entry.env, *secrets,
+                                entry.fire_time, entry.date},
+                           ended);
   }
 
   void send_next(::scheduler::instant now) {
@@ -301,6 +340,7 @@ private:
   }
 
   const pool_options pool_;
+  const std::string takeover_key_ = attempts::random_takeover_key();
   attempts::attempt_table table_;
   const std::shared_ptr<shared_outbox> logs_ = std::make_shared<shared_outbox>();
   std::optional<::scheduler::instant> alarm_;  ///< The deadline of the earliest pending timer.

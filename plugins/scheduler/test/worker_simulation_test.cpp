@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// A machine whose commands take a second, and print the command and their upstream results.
+/// A machine whose commands take `task_time`, and print the command and its upstream results.
 class simulated_machine final : public launcher, public worker_log {
 public:
   explicit simulated_machine(kj::Timer& timer) : timer_(timer) {}
@@ -30,7 +30,7 @@ public:
     output.add_stdout(inputs.command);
     for (const auto& [name, result] : inputs.upstream)
       output.add_stdout(result);
-    return timer_.afterDelay(1 * kj::SECONDS)
+    return timer_.afterDelay(task_time)
         .exclusiveJoin(kj::mv(stop))
         .then([this, output, on_output, name = task.task.task] {
           on_output("ran " + name);
@@ -43,10 +43,11 @@ public:
   void connection_changed(const std::string&) override {}
   void mount_is_open(const std::vector<std::string>&) override {}
   void output_dropped(const std::string&) override {}
-  void started(const assignment_text&) override {}
+  void started(const assignment_text&) override { ++starts; }
   void ended(const assignment_text&, const report_text*) override {}
 
-  int registrations = 0;
+  kj::Duration task_time = 1 * kj::SECONDS;
+  int registrations = 0, starts = 0;
 
 private:
   kj::Timer& timer_;
@@ -95,13 +96,17 @@ std::string read_last_log(troupe::testing::sim_ensemble& ensemble,
   return *text;
 }
 
-/// Returns how often the worker registered.
-int run_chain_under_faults(std::uint64_t seed) {
-  troupe::testing::sim_ensemble ensemble{
+troupe::testing::sim_ensemble ensemble_with_scheduler(std::uint64_t seed) {
+  return troupe::testing::sim_ensemble{
       seed,
       {.components = "  native: { type: gateway.rpc, listen: \"0.0.0.0:2190\" }\n"
                      "  tasks: { type: recipe.scheduler, mount: /tasks }\n",
        .plugins = "{ path: " SCHEDULER_PLUGIN " }"}};
+}
+
+/// Returns how often the worker registered.
+int run_chain_under_faults(std::uint64_t seed) {
+  auto ensemble = ensemble_with_scheduler(seed);
   REQUIRE(ensemble.start());
   auto& world = ensemble.world();
   const troupe::client::environment around{world.network().host("worker"), world.kj_timer(), seed};
@@ -116,7 +121,8 @@ int run_chain_under_faults(std::uint64_t seed) {
   REQUIRE(ensemble.run_until([&] { return started; }));
 
   simulated_machine machine{world.kj_timer()};
-  worker driver{{connection, "/tasks", "w1", {}}, around, machine, machine};
+  const std::string takeover_key = seed % 4 < 2 ? "key" : "";
+  worker driver{{connection, "/tasks", "w1", {}, {}, takeover_key}, around, machine, machine};
   std::optional<std::size_t> unreported;
   const auto working =
       driver.run().then([&](std::size_t count) { unreported = count; }).eagerlyEvaluate(nullptr);
@@ -155,6 +161,39 @@ TEST_CASE("worker: a chain of tasks completes across lost leaders and sessions",
     INFO("seed " << seed);
     CHECK(run_chain_under_faults(seed) >= 2);
   }
+}
+
+TEST_CASE("worker: a long task runs once across an outage that outlasts the session",
+          "[simulation]") {
+  troupe::sdk::log::set_level(troupe::sdk::log::level::none);
+  auto ensemble = ensemble_with_scheduler(1);
+  REQUIRE(ensemble.start());
+  auto& world = ensemble.world();
+  const troupe::client::environment around{world.network().host("worker"), world.kj_timer(), 1};
+  const troupe::client::settings connection{{"member1:2190", "member2:2190", "member3:2190"}, 10s};
+  troupe::client::session user{around, connection};
+  const auto starting =
+      define_and_start(troupe::client::recipe<wire::Scheduler>(user, "/tasks"), chain_of("a"))
+          .eagerlyEvaluate(nullptr);
+
+  simulated_machine machine{world.kj_timer()};
+  machine.task_time = 30 * kj::SECONDS;
+  worker driver{{connection, "/tasks", "w1", {}, {}, "key"}, around, machine, machine};
+  const auto working = driver.run().ignoreResult().eagerlyEvaluate(nullptr);
+  REQUIRE(ensemble.run_until([&] { return machine.starts == 1; }));
+  for (std::uint32_t member = 1; member <= ensemble.size(); ++member)
+    ensemble.crash(member);
+  ensemble.run_for(12s);
+  REQUIRE(ensemble.heal());
+
+  task_record task;
+  for (int i = 0; i < 60 && task.state != task_state::succeeded; ++i) {
+    ensemble.run_for(1s);
+    REQUIRE(decode(ensemble.client(1).get("/tasks/runs/chain/k-1/a").value_or(""), task));
+  }
+  CHECK(task.state == task_state::succeeded);
+  CHECK(machine.registrations >= 2);
+  CHECK(machine.starts == 1);
 }
 
 }  // namespace scheduler::worker

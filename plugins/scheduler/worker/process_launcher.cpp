@@ -4,15 +4,19 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <functional>
+#include <optional>
 #include <system_error>
 
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/process_tree.hpp>
 
 #include "worker/core/command_output.hpp"
+#include "worker/core/secret_masker.hpp"
 #include "worker/log_file.hpp"
+#include "worker/secret_files.hpp"
 #include "worker/task_directory.hpp"
 
 namespace scheduler::worker {
@@ -79,19 +83,37 @@ private:
   kj::Promise<void> reading_ = nullptr;
 };
 
+/// Returns why the task may not set one of its variables or secrets. A variable such as LD_PRELOAD
+/// or BASH_ENV would let a job run something other than the worker's program.
+std::optional<std::string> find_forbidden_env(const process_settings& settings,
+                                              const assignment_text& task) {
+  auto names = task.secrets;
+  for (const auto& [name, value] : task.env)
+    names.push_back(name);
+  for (const auto& name : names) {
+    if (settings.program.empty() || std::ranges::count(settings.allowed_env, name) > 0) continue;
+    return "the task sets " + name.substr(0, 128) + ", which the worker " + settings.worker +
+           " does not pass to its program; add the name to the worker's --allow-env, or remove it "
+           "from the job's `env` and `secrets`";
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 class process_launcher::execution {
 public:
   execution(process_launcher& owner, const assignment_text& task, const task_inputs& inputs,
-            output_sink on_output)
+            variables secrets, output_sink on_output)
       : owner_(owner), name_(entry_of(task.task)), on_output_(std::move(on_output)),
-        directory_(task, inputs),
+        secrets_(std::move(secrets)), directory_(task, inputs),
         file_(owner.log_writer_.get(), owner.settings_.log_directory, task, owner.settings_.log),
         output_(inputs.result),
-        stdout_(owner.events_, owner.timer_, file_, [this](auto bytes) { add_stdout(bytes); }),
-        stderr_(owner.events_, owner.timer_, file_, [this](auto bytes) { add_stderr(bytes); }),
-        tree_(start(inputs.command)),
+        stdout_(owner.events_, owner.timer_, file_,
+                [this](auto bytes) { add_stdout(stdout_masker_.add(bytes)); }),
+        stderr_(owner.events_, owner.timer_, file_,
+                [this](auto bytes) { add_stderr(stderr_masker_.add(bytes)); }),
+        tree_(start(inputs.command, task.env)),
         tree_end_(owner.events_, tree_.ended(), kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
   ~execution() noexcept = default;
 
@@ -102,8 +124,11 @@ public:
       const int code = tree_.wait();
       stdout_.finish();
       stderr_.finish();
+      add_stdout(stdout_masker_.finish());
+      add_stderr(stderr_masker_.finish());
       if (!line_.empty()) log_line();
-      return finish_log(output_.report(code, directory_.read_items(), directory_.read_result()));
+      return finish_log(
+          output_.report(code, directory_.read_items(secrets_), directory_.read_result(secrets_)));
     });
   }
 
@@ -119,22 +144,27 @@ private:
     return report;
   }
 
-  troupe::cli::process_tree start(const std::string& command) {
+  troupe::cli::process_tree start(const std::string& command, const variables& env) {
     const auto& settings = owner_.settings_;
+    // `insert` keeps existing names: the worker's variables win over secrets, and those over `env`.
+    variables all{{"TROUPE_WORKER", settings.worker}};
+    all.insert(directory_.variables().begin(), directory_.variables().end());
+    all.insert(secrets_.begin(), secrets_.end());
+    all.insert(env.begin(), env.end());
     const kj::AutoCloseFd payload{
         or_throw(::open(directory_.payload_file().c_str(), O_RDONLY | O_CLOEXEC), "open")};
     troupe::cli::process_tree_options options{
         settings.program,
-        directory_.variables(),
+        {all.begin(), all.end()},
         {payload.get(), stdout_.write_end(), stderr_.write_end()},
         settings.kill_after_ms,
         directory_.path()};
     if (options.words.empty()) options.words = {"/bin/sh", "-c", "--", command};
-    options.variables.emplace_back("TROUPE_WORKER", settings.worker);
     return {options, owner_.signals_};
   }
 
   void add_to_logs(std::string_view bytes) {
+    if (bytes.empty()) return;
     file_.append(bytes);
     on_output_(bytes);
   }
@@ -161,6 +191,8 @@ private:
   process_launcher& owner_;
   const std::string name_;
   const output_sink on_output_;
+  const variables secrets_;
+  secret_masker stdout_masker_{secrets_}, stderr_masker_{secrets_};
   const task_directory directory_;
   log_file file_;
   command_output output_;
@@ -178,8 +210,13 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
     return failure_report(
         "no-command", "the task has no `command`, and the worker " + settings_.worker +
                           " runs with --shell; add a command, or pick another worker by labels");
+  if (const auto reason = find_forbidden_env(settings_, task))
+    return failure_report("env_not_allowed", *reason);
+  auto secrets = read_secrets(settings_.secrets_directory, task.secrets);
+  if (!secrets) return failure_report("missing_secret", secrets.error().message);
   try {
-    auto running = kj::heap<execution>(*this, task, inputs, std::move(on_output));
+    auto running =
+        kj::heap<execution>(*this, task, inputs, std::move(*secrets), std::move(on_output));
     auto report = running->wait(kj::mv(stop));
     return report.attach(kj::mv(running));
   } catch (const std::system_error& error) {

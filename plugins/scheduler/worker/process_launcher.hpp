@@ -26,6 +26,9 @@ struct process_settings {
   /// Called when this machine cannot start a process, for example because TMPDIR is full.
   std::function<void(const std::string& reason)> on_fault;
   std::string log_directory = {};  ///< Receives the complete output of each attempt, unless empty.
+  std::string secrets_directory = {};
+  /// The only names of `env` and `secrets` that a task may give to `program`.
+  std::vector<std::string> allowed_env = {};
 };
 
 /// Passes a task's data as environment variables and files, never as part of a command line.

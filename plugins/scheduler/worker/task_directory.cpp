@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "worker/core/command_output.hpp"
+#include "worker/core/secret_masker.hpp"
 
 namespace scheduler::worker {
 namespace {
@@ -25,15 +26,22 @@ void write_input_file(const std::string& path, const std::string& contents) {
   if (!file) throw std::system_error(errno, std::generic_category(), "cannot write " + path);
 }
 
-/// Reads one byte more than `max_bytes` at most. Returns nothing unless `path` is a regular file.
-std::optional<std::string> read_output_file(const std::string& path, std::size_t max_bytes) {
+/// Masks the file, and cuts it one byte past `max_bytes`. Returns nothing unless `path` is a
+/// regular file.
+std::optional<std::string> read_output_file(const std::string& path, std::size_t max_bytes,
+                                            const variables& secrets) {
   std::error_code error;
   if (!fs::is_regular_file(path, error)) return std::nullopt;
   if (fs::is_empty(path, error)) return "";
-  std::string contents(max_bytes + 1, '\0');
+  secret_masker masker{secrets};
+  std::string contents, chunk(16 << 10, '\0');
   std::ifstream file{path, std::ios::binary};
-  file.read(contents.data(), static_cast<std::streamsize>(contents.size()));
-  contents.resize(static_cast<std::size_t>(file.gcount()));
+  while (file && contents.size() <= max_bytes) {
+    file.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
+    contents += masker.add({chunk.data(), static_cast<std::size_t>(file.gcount())});
+  }
+  contents += masker.finish();
+  if (contents.size() > max_bytes) contents.resize(max_bytes + 1);
   return contents;
 }
 
@@ -79,6 +87,8 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
                 {"TROUPE_TASK", task.task.task},
                 {"TROUPE_ATTEMPT", std::to_string(task.attempt)},
                 {"TROUPE_FENCE", std::to_string(task.fence)},
+                {"TROUPE_FIRE_TIME", task.fire_time},
+                {"TROUPE_DATE", task.date},
                 {"TROUPE_PARAMETERS", as_variable(inputs.parameters)},
                 {"TROUPE_PARAMETERS_FILE", parameters},
                 {"TROUPE_ITEM", as_variable(task.item)},
@@ -88,12 +98,12 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
                 {"TROUPE_ITEMS_FILE", items}};
 }
 
-std::string task_directory::read_items() const {
-  return read_output_file(path_ + "/items", max_items_bytes).value_or("");
+std::string task_directory::read_items(const scheduler::variables& secrets) const {
+  return read_output_file(path_ + "/items", max_items_bytes, secrets).value_or("");
 }
 
-std::optional<std::string> task_directory::read_result() const {
-  return read_output_file(path_ + "/result", most_result);
+std::optional<std::string> task_directory::read_result(const scheduler::variables& secrets) const {
+  return read_output_file(path_ + "/result", most_result, secrets);
 }
 
 }  // namespace scheduler::worker

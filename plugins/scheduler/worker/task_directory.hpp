@@ -26,10 +26,10 @@ public:
   [[nodiscard]] const std::vector<std::pair<std::string, std::string>>& variables() const {
     return variables_;
   }
-  /// Returns the items file as the command left it, cut one byte past its limit.
-  [[nodiscard]] std::string read_items() const;
+  /// Returns the items file with `secrets` masked, cut one byte past its limit.
+  [[nodiscard]] std::string read_items(const scheduler::variables& secrets) const;
   /// Returns the result file likewise, or nothing if the command has not created it.
-  [[nodiscard]] std::optional<std::string> read_result() const;
+  [[nodiscard]] std::optional<std::string> read_result(const scheduler::variables& secrets) const;
 
 private:
   void write_inputs(const assignment_text& task, const task_inputs& inputs);

@@ -103,10 +103,14 @@ kj::Promise<void> worker::stay_registered() {
   }
   settings_.record.draining = table_.is_draining();
   return connect()
-      .then([this] { return calls_->register_worker(settings_.record); })
+      .then([this] { return register_worker(); })
       .then([this] { return serve(); })
       .catch_([this](kj::Exception&& error) { return recover(kj::mv(error)); })
       .then([this] { return stay_registered(); });
+}
+
+kj::Promise<void> worker::register_worker() {
+  return calls_->register_worker(settings_.record, settings_.takeover_key);
 }
 
 kj::Promise<void> worker::connect() {
@@ -158,8 +162,8 @@ kj::Promise<void> worker::recover(kj::Exception&& error) {
     note_lost_session();
   else if (was_registered_ && problem.what == client::fault::node_exists)
     report(outage_.call_failed("the name " + settings_.name +
-                               " is still registered, probably by this worker's lost session; the "
-                               "worker registers again as soon as that session has ended"));
+                               " is still registered by another session; the worker registers "
+                               "again as soon as that session has ended"));
   else
     report(outage_.call_failed(problem.text));
   advance();
@@ -181,7 +185,7 @@ kj::Promise<void> worker::send() {
   const auto again = [this] { return send(); };
   // The record goes first: otherwise the scheduler would assign a returned task here again.
   if (table_.is_draining() && !std::exchange(settings_.record.draining, true))
-    return calls_->register_worker(settings_.record).then(kj::cp(again));
+    return register_worker().then(kj::cp(again));
   // Output and reports take turns, so that a flood of output cannot hold back heartbeats.
   auto output = outbox_.take(now());
   if (!output.empty())

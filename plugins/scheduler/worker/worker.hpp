@@ -28,6 +28,7 @@ struct worker_settings {
   std::string name;
   worker_record record;
   std::optional<troupe::nanoseconds> max_outage = std::nullopt;  ///< Empty for no limit.
+  std::string takeover_key = {};  ///< Without it, a new session waits for the lost one to expire.
 };
 
 /// Receives the events that an operator wants to see.
@@ -70,6 +71,7 @@ public:
 private:
   /// Registers and serves, again after every failure.
   kj::Promise<void> stay_registered();
+  kj::Promise<void> register_worker();
   kj::Promise<void> serve();
   /// Waits for the session. If the outage's deadline comes first, it aborts and never resolves.
   kj::Promise<void> connect();

@@ -1,3 +1,5 @@
+#include <fstream>
+
 #include <troupe/patterns/task_pool.hpp>
 
 #include "test/recipes/patterns/pattern_world.hpp"
@@ -11,8 +13,10 @@ struct task_pool_world : pattern_world {
       : pattern_world("scheduler", "/troupe/tasks") {
     call(tasks::define_job{tasks::job{.name = "report", .tasks = std::move(job_tasks)}});
     run = call(tasks::start_run{"report", "first", "for May"}).run;
-    pool = keep(tasks::spawn_pool(app.system, servers, {.worker = "ann"},
-                                  workers<tasks::work_result>(started)));
+    std::ofstream{secrets.path + "/TOKEN"} << "hunter2\n";
+    pool =
+        keep(tasks::spawn_pool(app.system, servers, {.worker = "ann", .secrets_dir = secrets.path},
+                               workers<tasks::work_result>(started)));
   }
 
   tasks::describe_task_result await_state(const std::string& task, const std::string& state) {
@@ -22,6 +26,7 @@ struct task_pool_world : pattern_world {
 
   using attempts = channel<started_job<tasks::work>>;
   std::shared_ptr<attempts> started = std::make_shared<attempts>();
+  scratch secrets;
   std::string run;
   caf::actor pool;
 };
@@ -80,6 +85,38 @@ TEST_CASE("task pool: the text of an actor's exception is the attempt's error", 
   task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
   caf::anon_send(world.started->pop().worker, std::int32_t{7});
   CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("no row 7"));
+}
+
+TEST_CASE("task pool: an actor gets variables and secrets, and its output is masked", "[embed]") {
+  tasks::task sum{.name = "sum", .max_attempts = 1};
+  sum.env = {{"STAGE", "prod"}};
+  sum.secrets = {"TOKEN"};
+  task_pool_world world{std::vector{sum}};
+  const auto first = world.started->pop();
+  CHECK(first.job.env.at("STAGE") == "prod");
+  CHECK(first.job.secrets.at("TOKEN") == "hunter2");
+  CHECK(first.job.fire_time.starts_with(first.job.date + "T"));
+  first.job.log("a hun");
+  first.job.log("ter2 hunt");
+  SECTION("a result") {
+    caf::anon_send(first.worker, tasks::work_result{"<hunter2>"});
+    CHECK(world.await_state("sum", "succeeded").result == "<***>");
+  }
+  SECTION("an error that is cut") {
+    const std::string start(497, 'x'), middle(521, 'y');
+    caf::anon_send(first.worker, start + "hunter2" + middle + "hunter2 and more");
+    CHECK(world.await_state("sum", "dead").error == start + "***" + middle + "***");
+  }
+  CHECK(world.call(tasks::read_log{.job = "report", .run = world.run, .task = "sum"}).text ==
+        "a *** hunt");
+}
+
+TEST_CASE("task pool: a missing secret fails the attempt before an actor gets it", "[embed]") {
+  tasks::task sum{.name = "sum", .max_attempts = 1};
+  sum.secrets = {"ABSENT"};
+  task_pool_world world{std::vector{sum}};
+  CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("the secret ABSENT"));
+  CHECK(world.started->is_empty());
 }
 
 TEST_CASE("task pool: an oversized result fails its task and no other", "[embed]") {

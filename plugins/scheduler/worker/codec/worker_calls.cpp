@@ -17,10 +17,12 @@ worker_calls::worker_calls(troupe::client::session& session, std::string mount, 
                                                      capnp::Schema::from<wire::Scheduler>())),
       worker_(std::move(worker)) {}
 
-kj::Promise<void> worker_calls::register_worker(const worker_record& record) {
+kj::Promise<void> worker_calls::register_worker(const worker_record& record,
+                                                const std::string& takeover_key) {
   auto request = scheduler_.castAs<wire::Scheduler>().registerRequest();
   request.setWorker(text_of(worker_));
   request.setRecord(text_of(write_worker(record)));
+  request.setTakeoverKey(text_of(takeover_key));
   return request.send().ignoreResult();
 }
 

@@ -21,7 +21,7 @@ public:
   worker_calls(troupe::client::session& session, std::string mount, std::string worker);
   ~worker_calls() noexcept = default;
 
-  kj::Promise<void> register_worker(const worker_record& record);
+  kj::Promise<void> register_worker(const worker_record& record, const std::string& takeover_key);
   /// Returns the worker's assignments as soon as their names differ from those in `known`, and at
   /// the latest after `timeout`.
   kj::Promise<std::vector<assignment_text>> poll(const std::vector<assignment_text>& known,

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,6 +31,8 @@ struct pool_options {
   milliseconds stop_timeout{30'000};   ///< Actors that outlast a request to stop are then killed.
   std::string mount = {};              ///< Default: /troupe/tasks.
   std::vector<std::string> jobs = {};  ///< The pool takes only these jobs. Empty: all.
+  /// Has one file for each secret. Without it, the pool gets no task that needs a secret.
+  std::string secrets_dir = {};
 };
 
 /// The request to an actor of the pool: one attempt of a task.
@@ -43,6 +46,11 @@ struct work {
   /// Adds text to the attempt's log, for `troupe tasks logs`. Any thread may call it until the
   /// actor answers; it never waits for the network.
   std::function<void(std::string_view text)> log = [](std::string_view) {};
+  std::map<std::string, std::string> env = {};  ///< The job's and the task's variables.
+  /// The values of the secrets, by name. The pool masks them in the log and in the answer.
+  std::map<std::string, std::string> secrets = {};
+  std::string fire_time = {};  ///< The run's fire time in the job's zone, in RFC 3339 form.
+  std::string date = {};       ///< The date of `fire_time`, as YYYY-MM-DD.
 };
 
 /// The actor's answer. A `caf::error`, or the actor's end, is a failure of the class "actor".
@@ -56,8 +64,9 @@ struct work_result {
 /// Registers a worker, and returns the pool's actor.
 ///
 /// The pool reports the start, the heartbeats and the end of each attempt. An actor gets an exit
-/// message if its attempt is cancelled, times out or is lost. An exit message to the pool returns
-/// the tasks that have not started, and lets the actors finish the others.
+/// message if its attempt is cancelled, times out or is reassigned, or if the pool has had no
+/// session for the job's `worker_grace`. An exit message to the pool returns the tasks that have
+/// not started, and lets the actors finish the others.
 ///
 /// @param spawn_worker is called whenever a task needs an actor and none is idle.
 /// @throws std::invalid_argument if `size` is zero.

@@ -1,0 +1,63 @@
+/// What the loss of a worker's session means for its tasks.
+#include <catch2/catch.hpp>
+
+#include "begun.hpp"
+#include "decisions/calls/native.hpp"
+
+namespace scheduler_tests {
+
+TEST_CASE("a task that kills its worker takes no other task to DEAD", "[life]") {
+  const auto max_losses = GENERATE(1U, 2U, 8U);
+  auto deadly = task("deadly"), good = task("good");
+  deadly.retry.most_losses = good.retry.most_losses = max_losses;
+  deadly.priority = GENERATE(1, 9);
+  good.priority = 5;
+  begun f{{deadly, good}};
+  for (std::uint64_t session = 1; session <= max_losses + 2; ++session) {
+    f.worker("w", session);
+    f.assign();
+    // The good task ends only if the other one leaves it the time.
+    if (const auto record = f.record(begun::name("good"));
+        record.state == s::assigned && f.state("deadly") != s::assigned) {
+      f.complete("good", {"w", record.attempt, record.fence});
+      f.assign();
+    }
+    f.tree.close({session});
+    f.gone("w");
+    f.pass(10'100);
+    f.tick();
+  }
+  CHECK(f.state("good") == s::succeeded);
+  CHECK(f.state("deadly") == s::dead);
+  CHECK(f.record(begun::name("deadly")).losses == max_losses + 1);
+}
+
+TEST_CASE("only a worker's own key takes its name from a session that lives", "[life]") {
+  begun f{{task("kept"), task("stopped")}};
+  const auto register_as = [&](std::uint64_t session, const std::string& hash) {
+    f.tree.open({session});
+    f.decide([&](book& with) {
+      end_earlier_registration(with, "w", hash, {session});
+      register_worker(with, "w", with_takeover_hash("slots: 2", hash), {session});
+    });
+  };
+  register_as(7, "mine");
+  f.assign();
+  f.beat("kept", {"w", 1, 1});
+  f.beat("stopped", {"w", 1, 1});
+  register_as(7, "mine");
+  CHECK_THROWS(register_as(8, "another"));
+  CHECK(f.state("kept") == s::running);
+  CHECK(unknown_worker_keys(f.node_data("/tasks/eu/workers/w")).empty());
+
+  register_as(9, "mine");
+  CHECK(f.beat("kept", {"w", 1, 1}) == hearing::accepted);
+  f.tree.close({7});
+  f.gone("w");
+  f.pass(10'100);
+  f.tick();
+  CHECK(f.state("kept") == s::running);
+  CHECK(f.state("stopped") == s::ready);
+}
+
+}  // namespace scheduler_tests

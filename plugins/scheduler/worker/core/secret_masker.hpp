@@ -1,0 +1,55 @@
+/// Hides the values of an attempt's secrets in its output.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/job.hpp"
+
+namespace scheduler::worker {
+
+/// Masks one stream. A byte is hidden if it is part of any occurrence of any value, and each run of
+/// hidden bytes becomes `***`. The output does not depend on how the stream is split into chunks,
+/// and the time is linear in its length.
+class secret_masker {
+public:
+  explicit secret_masker(const variables& secrets);
+
+  /// Returns the output so far. It holds back a tail that may be the start of a value.
+  [[nodiscard]] std::string add(std::string_view bytes);
+  /// Ends the stream, and returns the output for that tail.
+  [[nodiscard]] std::string finish() { return emit(pending_.size()); }
+
+private:
+  /// The Knuth-Morris-Pratt automaton of one value.
+  struct matcher {
+    std::string value;
+    /// `border[n]` is the length of the longest proper prefix of value[0, n) that also ends it.
+    std::vector<std::size_t> border;
+    std::size_t matched = 0;  ///< The stream ends with this many bytes of `value`.
+
+    void advance(char byte);
+  };
+  /// Offsets in the stream.
+  struct range {
+    std::size_t begin = 0, end = 0;
+  };
+
+  void hide(range occurrence);
+  /// Removes `count` bytes from `pending_`, and returns their output.
+  std::string emit(std::size_t count);
+
+  std::vector<matcher> matchers_;
+  std::string pending_;
+  std::size_t offset_ = 0;       ///< The offset of `pending_` in the stream.
+  std::deque<range> hidden_;     ///< Sorted and disjoint; each ends after `offset_`.
+  bool ends_with_mask_ = false;  ///< The byte before `offset_` was hidden.
+};
+
+/// Masks a complete text.
+[[nodiscard]] std::string masked(std::string_view text, const variables& secrets);
+
+}  // namespace scheduler::worker
