@@ -262,7 +262,9 @@ void service_store::fire(std::string_view timer, const std::string& id) {
   } else if (timer == expiry_timer && found->ttl_ms != 0) {
     expire(*std::move(found));
   } else if (timer == silence_timer && found->check == "ttl") {
-    set_health(*found, state::failing, "the instance has stopped sending heartbeats");
+    set_health(*found, state::failing,
+               "the instance has stopped sending heartbeats, or has sent none; with a ttl check, "
+               "the service itself must send them, for example with `troupe service heartbeat`");
   } else if (timer == readmit_timer && found->ejected &&
              found->ejected_until_ms <= txn_.elapsed().ms) {
     found->ejected = false;

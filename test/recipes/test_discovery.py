@@ -14,9 +14,10 @@ import unittest
 from kazoo.exceptions import NoAuthError
 
 from support import servers
-from support.case import main
+from support.case import Worker, main
 from support.curator import CURATOR, compile_java, curator_installed
 from support.messaging import OWNER, OWNER_ONLY, MessagingCase, anyone_may
+from support.python_package import DEADLINE_S
 from support.servers import wait_until
 
 MOUNT = "/troupe/services"
@@ -74,6 +75,15 @@ class Discovery(MessagingCase):
         self.assertEqual(holder.wait(20), 0)
         self.assertEqual(self.states(), {})
         self.assertEqual((self.line_of(watcher), watcher.wait(20)), ("removed 127.0.0.1:8081\n", 0))
+
+    def test_a_command_without_heartbeats_is_told_to_send_them(self):
+        holder = self.background("service", "register", self.name, "h:1", "--check", "ttl",
+                                 "--interval", "100ms", "--", "sh", "-c", FOREVER,
+                                 stderr=subprocess.PIPE)
+        self.assertIn("the command must run `troupe service heartbeat",
+                      Worker(holder.stderr.readline).finish(DEADLINE_S))
+        (instance,) = self.json("service", "list", self.name)["instances"]
+        self.assertIn("the service itself must send them", instance["reason"])
 
     def test_the_instance_returns_after_the_end_of_its_session(self):
         holder = self.background("--timeout", "1s", "service", "register", self.name, "h:1", "--",

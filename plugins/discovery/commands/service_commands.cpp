@@ -61,7 +61,7 @@ public:
     if (is_removed_) return;
     try {
       if (is_in_current_session()) {
-        life_.try_call("get", subject());
+        if (const auto found = life_.try_call("get", subject())) report_check(*found);
       } else if (auto results = life_.try_call("register", request_)) {
         // The old session's znode may still have existed. The registration has replaced it.
         registered_ = *std::move(results);
@@ -96,6 +96,16 @@ public:
   }
 
 private:
+  /// A ttl check proves that the command works, so this process sends no heartbeat in its place.
+  void report_check(const json_value& instance) {
+    const bool is_silent = request_.at("check") == "ttl" && instance.at("state") == "failing";
+    if (std::exchange(is_silent_, is_silent) || !is_silent) return;
+    err_ << "troupe: the instance " << cli::harmless(id())
+         << " fails its ttl check, and gets no traffic; the command must run `troupe service "
+            "heartbeat $TROUPE_SERVICE $TROUPE_INSTANCE_ID` within each --interval. To stay "
+            "available as long as the command runs, omit --check\n";
+  }
+
   [[nodiscard]] json_value subject() const {
     return {{"service", request_.at("service")}, {"id", id()}};
   }
@@ -109,6 +119,7 @@ private:
   json_value registered_;            ///< The results of the last registration.
   std::uint64_t registered_in_ = 1;  ///< The number of the session that made it.
   bool is_removed_ = false;          ///< Another client has deregistered the instance.
+  bool is_silent_ = false;           ///< The instance fails its ttl check.
   std::string last_refusal_;         ///< Why registering again has failed.
 };
 
@@ -248,7 +259,9 @@ void declare_register(declared added) {
                      "The instance's relative weight; 0 excludes it from picks (default: 1)");
   command.add_option("--zone", given.zone, "The instance's zone, such as eu-1");
   command.add_option("--tag", given.tags, "A tag; may be repeated");
-  command.add_option("--check", given.check, "The health check: tcp, http:/PATH or ttl");
+  command.add_option(
+      "--check", given.check,
+      "The health check: tcp, http:/PATH, or ttl, for which the service itself sends heartbeats");
   cli::add_duration(command, "--interval", given.interval_s,
                     "The time between checks, or between heartbeats for a ttl check (default: 5s)");
   cli::add_duration(command, "--ttl", given.ttl_s,
