@@ -26,7 +26,9 @@ void hash_named_files(plan& deployment) {
       std::string contents(max_hashed_bytes, '\0');
       file.read(contents.data(), static_cast<std::streamsize>(contents.size()));
       contents.resize(static_cast<std::size_t>(file.gcount()));
-      if (file.is_open()) component.file_hashes[spec.name] = std::hash<std::string>{}(contents);
+      if (!file.is_open()) continue;
+      component.file_hashes[spec.name] = std::hash<std::string>{}(contents);
+      if (spec.is_reloadable && !file.bad()) component.file_contents[spec.name] = contents;
     }
   }
 }

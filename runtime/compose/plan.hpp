@@ -26,6 +26,8 @@ struct planned_component {
   /// By option, a hash of the contents of the file that it names. `hash_named_files` fills it.
   std::map<std::string, std::size_t> file_hashes = {};
   sdk::declarations declared = {};            ///< What its type declares for these options.
+  /// The hashed contents, for reloadable options only. They may be secret.
+  std::map<std::string, std::string> file_contents = {};
 
   [[nodiscard]] bool has_trait(std::string_view trait) const;
   /// Whether the server is ready without the component.

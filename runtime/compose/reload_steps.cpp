@@ -249,6 +249,7 @@ private:
   void reconfigure(const planned_component& from, const planned_component& to) {
     const auto differences = differences_of(from, to);
     auto merged = from;
+    merged.file_contents = to.file_contents;
     bool changes = false;
     for (const auto& [key, detail, reloadable] : differences) {
       if (!reloadable) continue;

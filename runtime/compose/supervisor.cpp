@@ -10,6 +10,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/handler_scope.hpp>
+#include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 
@@ -341,7 +342,11 @@ void supervisor::adopt(const reload_steps& steps) {
     auto& target = named(component);
     target.options = nullptr;
     const handle<sdk::reconfigure> receiver{target.actor.pointer()};
-    receiver.send(sdk::reconfigure{target.planned->options});
+    // The reload's worker has read the files, so that the component need not wait for the disk.
+    auto options = target.planned->options;
+    for (const auto& [option, contents] : target.planned->file_contents)
+      options.set(option + sdk::file_contents_suffix, contents);
+    receiver.send(sdk::reconfigure{std::move(options)});
   }
   for (const auto& component : steps.start)
     named(component).actor.send(component::start{});

@@ -8,6 +8,7 @@
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
 #include <troupe/sdk/http_client.hpp>
+#include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
@@ -252,7 +253,8 @@ void http_actor::take_options(const sdk::option_values& options) {
   if (changed.admins() != access_.admins())
     role::api::host{recipes_.pointer()}.send(role::api::set_admins{changed.admins()});
   // The file was valid a moment ago. Keeping the old tokens could keep a revoked one.
-  if (auto error = changed.load_tokens(ports_.disk)) return fail(std::move(error->message));
+  if (auto error = changed.load_tokens(ports_.disk, sdk::examined_file(options, "tokens_file")))
+    return fail(std::move(error->message));
   changed.use(access_.state());
   // A removed name loses its rights now, and a new one gains them after its lookup.
   changed.set_user_ids(access_.local_admins());

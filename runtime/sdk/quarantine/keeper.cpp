@@ -144,11 +144,20 @@ void keeper::replicate() {
 
 /// The reporter keeps the file of a fatal fault until the znode has the fault.
 void keeper::acknowledge_notices() {
+  std::set<std::uint64_t> deleting;
   for (const auto& notice : faults_->pending()) {
-    if (notice.mount == profile_->mount &&
-        (notice.outcome == fault_outcome::slow || board_.is_replicated(notice)))
+    if (notice.mount != profile_->mount) continue;
+    if (notice.outcome == fault_outcome::slow) {
       faults_->acknowledge(notice.id);
+    } else if (board_.is_replicated(notice)) {
+      deleting.insert(notice.id);
+      if (deleting_.contains(notice.id)) continue;
+      if (!lane_) lane_ = ports_.workers.new_lane("fault_notices", priority::normal);
+      ports_.workers.run(
+          *lane_, [faults = faults_, id = notice.id] { faults->acknowledge(id); }, [] {});
+    }
   }
+  deleting_ = std::move(deleting);
 }
 
 bool keeper::report(std::vector<restriction> current) {

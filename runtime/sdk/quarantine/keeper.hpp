@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,6 +63,8 @@ private:
   const std::function<void()> on_change_;
   const gauge restricted_;
   std::vector<restriction> restrictions_;  ///< As last logged.
+  std::optional<std::uint32_t> lane_;
+  std::set<std::uint64_t> deleting_;  ///< The pending notices whose files a worker is to delete.
   bool serving_ = false;
   bool standalone_ = false;
   bool mount_exists_ = false;         ///< At the last probe.

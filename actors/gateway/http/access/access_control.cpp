@@ -76,6 +76,16 @@ api_caller connection_caller(const client_identity& client) {
   return caller;
 }
 
+result<std::string> read_tokens_file(sdk::disk& disk, const std::string& path) {
+  auto file = disk.open(path, sdk::disk::mode::read);
+  if (!file) return failure{file.error().message};
+  std::string text(token_table::max_file_bytes, '\0');
+  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
+  if (!size) return failure{size.error().message};
+  text.resize(*size);
+  return text;
+}
+
 }  // namespace
 
 std::vector<sdk::option_spec> access_options() {
@@ -147,18 +157,17 @@ access_control::access_control(const sdk::option_values& options,
   policy_ = gateways::admin_policy{std::move(listed)};
 }
 
-std::optional<failure> access_control::load_tokens(sdk::disk& disk) {
+std::optional<failure> access_control::load_tokens(sdk::disk& disk,
+                                                   std::optional<result<std::string>> contents) {
   if (tokens_file_.empty()) return std::nullopt;
   const auto unusable = [&](const std::string& reason) {
     return failure{"tokens_file " + disk.full_path(tokens_file_) + ": " + reason + "; " +
                    tokens_hint};
   };
-  auto file = disk.open(tokens_file_, sdk::disk::mode::read);
-  if (!file) return unusable(file.error().message);
-  std::string text(token_table::max_file_bytes, '\0');
-  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
-  if (!size) return unusable(size.error().message);
-  auto table = token_table::parse(std::string_view{text}.substr(0, *size));
+  if (!contents) contents = read_tokens_file(disk, tokens_file_);
+  if (!contents->ok()) return unusable(contents->error().message);
+  auto table = token_table::parse(
+      std::string_view{contents->value()}.substr(0, token_table::max_file_bytes));
   if (!table) return unusable(table.error().message);
   tokens_ = *std::move(table);
   return std::nullopt;

@@ -59,8 +59,9 @@ public:
   /// have no effect before `set_user_ids`.
   access_control(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit);
 
-  /// Reads `tokens_file`, if it is set. Blocks.
-  [[nodiscard]] std::optional<failure> load_tokens(sdk::disk& disk);
+  /// Loads `tokens_file`, if it is set. Without its `contents`, this reads the file, and blocks.
+  [[nodiscard]] std::optional<failure>
+  load_tokens(sdk::disk& disk, std::optional<result<std::string>> contents = std::nullopt);
 
   [[nodiscard]] const local_user_ids& local_admins() const noexcept { return local_admins_; }
   /// Takes the ids of the names that `local_admins` lists, and ignores the others.
