@@ -233,7 +233,7 @@ void recipe_actor::read_done(const role::coordinator::read_done& message) {
 void recipe_actor::watch_set() {
   leads_ = true;
   lead_ = std::make_shared<time_of_leading>(time_of_leading{true, lead_->seen});
-  halted_ = gate_->check_recipe(context_.ports.clock.wall()).has_value();
+  halted_ = gate_->check_recipe().has_value();
   if (!halted_) guarded(handler_kind::hook, "on_leader", [this] { on_leader(true); });
   for (const auto& one : std::exchange(early_, {}))
     run(one);
@@ -252,7 +252,7 @@ void recipe_actor::lose_lead() {
   watch_whole_tree(false);
   deciding_.clear();
   const quarantine::handler_run hook{handler_kind::hook, "on_leader"};
-  const auto denied = gate_->check(hook, context_.ports.clock.wall());
+  const auto denied = gate_->check(hook);
   if (!std::exchange(halted_, false) && (!denied || denied->is_stall))
     guarded(handler_kind::hook, "on_leader", [this] { on_leader(false); });
   while (!calls_.empty())
@@ -279,7 +279,7 @@ void recipe_actor::submit(std::shared_ptr<const decision> what, finish_decision 
     const auto name = what->name().substr(title_.size() + 2);
     const quarantine::handler_run run{handler_kind::decision, name, {}, {},
                                       asked_by_ == call_identity{}};
-    if (const auto denied = gate_->check(run, context_.ports.clock.wall())) {
+    if (const auto denied = gate_->check(run)) {
       return self<role::coordinator::decider>().send(role::coordinator::transacted{
           token, {}, denied->for_decision(), blob{std::string_view{denied->reason}}});
     }
@@ -338,7 +338,7 @@ void recipe_actor::report_status(std::uint64_t token) {
   counters_.calls_open.set(calls_.size() + early_.size());
   counters_.decisions_open.set(deciding_.size());
   if (keeper_) keeper_->add_facts(facts);
-  if (!gate_ || !gate_->check({handler_kind::message, "add_facts"}, context_.ports.clock.wall()))
+  if (!gate_ || !gate_->check({handler_kind::message, "add_facts"}))
     guarded(handler_kind::message, "add_facts", [&] { add_facts(facts); });
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }

@@ -20,7 +20,7 @@ public:
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     const auto run = guard_run("objection", what.path);
-    if (auto denied = gate_->check(run, tree.now())) {
+    if (auto denied = gate_->check(run)) {
       if (what.what == write::kind::remove) return std::nullopt;
       if (denied->is_stall) throw decision_refused{error_code::throttled, denied->reason};
       return std::move(denied->reason);
@@ -30,20 +30,20 @@ public:
   }
   std::optional<bool> is_holder(tree_view& tree, std::string_view path, zxid token) const override {
     const auto run = guard_run("is_holder", path);
-    gate_->admit(run, tree.now());
+    gate_->admit(run);
     const handler_scope running{*owner_, run.kind, run.name, run.call};
     return inner_->is_holder(tree, path, token);
   }
   std::optional<remnant> remains(tree_view& tree, std::string_view path) const override {
     const auto run = guard_run("remains", path);
-    gate_->admit(run, tree.now());
+    gate_->admit(run);
     const handler_scope running{*owner_, run.kind, run.name, run.call};
     return inner_->remains(tree, path);
   }
   bool receive(decision_tree& tree, const recipe_message& message) const override {
     const handler_scope running{*owner_, handler_kind::hook, "receive"};
     const auto& call = running.handler().call;
-    gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}}, tree.now());
+    gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}});
     if (!checks_senders_) tree.require(owner_->mount, {}, grant_write, message.sender);
     return inner_->receive(tree, message);
   }

@@ -4,27 +4,27 @@
 
 namespace troupe::sdk::quarantine {
 
-std::optional<recipe_gate::denial> recipe_gate::check(const handler_run& run, wall_time now) const {
+std::optional<recipe_gate::denial> recipe_gate::check(const handler_run& run) const {
   if (!may_deny()) return std::nullopt;
   const auto history = faults_->quarantine().history();
-  return denial_of(policy{*history, profile_, now}.judge(run));
+  return denial_of(policy{*history, profile_, clock_.wall()}.judge(run));
 }
 
-void recipe_gate::admit(const handler_run& run, wall_time now) const {
-  if (const auto denied = check(run, now))
+void recipe_gate::admit(const handler_run& run) const {
+  if (const auto denied = check(run))
     throw decision_refused{denied->for_decision(), denied->reason};
 }
 
-std::optional<recipe_gate::denial> recipe_gate::check_recipe(wall_time now) const {
+std::optional<recipe_gate::denial> recipe_gate::check_recipe() const {
   if (!may_deny()) return std::nullopt;
   const auto history = faults_->quarantine().history();
-  return denial_of(policy{*history, profile_, now}.judge_recipe());
+  return denial_of(policy{*history, profile_, clock_.wall()}.judge_recipe());
 }
 
-bool recipe_gate::pauses_self_started(wall_time now) const {
+bool recipe_gate::pauses_self_started() const {
   if (!may_deny()) return false;
   const auto history = faults_->quarantine().history();
-  return policy{*history, profile_, now}.judge_self_started().has_value();
+  return policy{*history, profile_, clock_.wall()}.judge_self_started().has_value();
 }
 
 std::optional<recipe_gate::denial>

@@ -53,7 +53,7 @@ void timer_driver::fire_next(txn& in, const recipe::handlers& handlers,
     }
     const std::string_view stored_name = first->work.handler;
     const auto name = stored_name == session_end_timer ? session_end_hook : stored_name;
-    if (gate.check({handler_kind::timer, name, {}, first->id}, in.now())) {
+    if (gate.check({handler_kind::timer, name, {}, first->id})) {
       found.parked_through = first->id;
       continue;
     }

@@ -27,7 +27,7 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
                  const quarantine::recipe_gate& gate) {
   const handler_scope running{handler_kind::call, method.method.name};
   if (const auto denied =
-          gate.check({handler_kind::call, method.method.name, running.handler().call}, in.now()))
+          gate.check({handler_kind::call, method.method.name, running.handler().call}))
     throw decision_refused{
         denied->for_call(), denied->reason, {.path = gate.profile().mount, .after_lookup = true}};
   const auto with_object = [&in](refusal_facts about) {
@@ -330,7 +330,7 @@ void typed_actor::on_leader(bool leading) {
 }
 
 void typed_actor::start_tasks() {
-  if (gate()->pauses_self_started(context().ports.clock.wall())) {
+  if (gate()->pauses_self_started()) {
     tasks_retry_ = after(retry_pause, [this] {
       const auto running = std::move(tasks_retry_);
       const handler_scope starting{handler_kind::hook, "on_leader"};
@@ -415,7 +415,7 @@ void typed_actor::decide(std::string name, work what, completion then) {
       name,
       [name, body = std::move(what), top = mount(), gate = gate()](decision_tree& tree) {
         // The error is temporary, so that a task keeps its work and tries again.
-        if (const auto denied = gate->check({handler_kind::hook, name, {}, {}, true}, tree.now()))
+        if (const auto denied = gate->check({handler_kind::hook, name, {}, {}, true}))
           throw decision_refused{error_code::throttled, denied->reason};
         const handler_scope running{handler_kind::hook, name};
         txn in{tree, top};

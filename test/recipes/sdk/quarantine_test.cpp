@@ -164,8 +164,10 @@ TEST_CASE("quarantine: a crash suspends the method until the member is back", "[
     CHECK(world.call_run("none")->getRuns() == 2);
     CHECK(world.call_run("crash", 2).error == error_code::quarantined);
     CHECK(world.faults.size() == 1);
-    for (const auto member : {1U, 2U, 3U})
-      CHECK(world.ensemble().server(member).fault_board().pending().empty());
+    for (const auto member : {1U, 2U, 3U}) {
+      world.run_until(
+          [&] { return world.ensemble().server(member).fault_board().pending().empty(); });
+    }
   });
 }
 
@@ -333,6 +335,20 @@ TEST_CASE("quarantine: stalls cost only their own calls and timers", "[quarantin
     world.run(1min);
     CHECK(world.alarms() == 1);
   });
+}
+
+TEST_CASE("quarantine: a stalled timer stays parked while the clocks are wrong", "[quarantine]") {
+  fault_world world{1};
+  world.caller = {};
+  for (const auto member : {1U, 2U, 3U})
+    world.ensemble().server(member).clock().jump_wall(1h);
+  world.begin_arm("slow", 100);
+  world.run_until([&] { return world.faults.size() == 1; });
+  world.run(5s);
+  is_repaired = true;
+  world.bring_back();
+  CHECK(world.alarms() == 0);
+  world.run_until([&] { return world.alarms() == 1; });
 }
 
 TEST_CASE("quarantine: only members with a new version run the method", "[quarantine]") {
