@@ -8,11 +8,13 @@
 #include <cstdlib>
 
 #include "runtime/base/exit_deadline.hpp"
+#include "runtime/base/log_flush.hpp"
 
 namespace troupe {
 namespace {
 
 std::atomic<bool> audits{false};
+std::atomic<void (*)()> log_flush{nullptr};
 
 }  // namespace
 
@@ -20,8 +22,11 @@ bool audits_enabled() noexcept { return audits.load(std::memory_order_relaxed); 
 
 void enable_audits() noexcept { audits.store(true, std::memory_order_relaxed); }
 
+void set_log_flush(void (*flush)()) noexcept { log_flush = flush; }
+
 void check_failed(std::string_view condition, std::string_view explanation, std::string_view file,
                   int line) noexcept {
+  if (auto* const flush = log_flush.load()) flush();
   // The abort lets a recipe's crash be reported, so a full pipe must not end in the deadline.
   constexpr int max_wait_for_room_ms = 1000;
   pollfd output{STDERR_FILENO, POLLOUT, 0};

@@ -14,6 +14,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "runtime/base/log_flush.hpp"
 #include "runtime/observe/error_output.hpp"
 #include "runtime/observe/raw_log.hpp"
 
@@ -131,6 +132,7 @@ namespace troupe::observe {
 line_writer& error_output() {
   static const auto* const writer = [] {
     std::atexit(sdk::log::flush);
+    set_log_flush(sdk::log::flush);
     return new std::shared_ptr{std::make_shared<line_writer>(
         STDERR_FILENO, sdk::log::max_log_backlog_bytes, sdk::log::report_dropped_lines)};
   }();

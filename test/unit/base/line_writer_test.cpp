@@ -15,6 +15,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/line_writer.hpp>
 
+#include "runtime/observe/error_output.hpp"
 #include "test/support/child_process.hpp"
 
 namespace troupe {
@@ -104,6 +105,16 @@ TEST_CASE("log lines: a file gets all in order") {
   CHECK(::pread(file, stored.data(), stored.size(), 0) == std::ssize(stored));
   CHECK(stored == lines);
   ::close(file);
+}
+
+TEST_CASE("log lines: a failed invariant writes the backlog first") {
+  const auto outcome = test::in_child([] {
+    // The pipe takes only a part of this at once.
+    observe::error_output().write(std::string(900'000, 'x') + " the last line\n");
+    check_failed("false", "the test has planted this", __FILE__, __LINE__);
+  });
+  CHECK(outcome.aborted);
+  CHECK(outcome.says(" the last line\ntroupe: broken invariant"));
 }
 
 TEST_CASE("log lines: a failed invariant aborts although standard error is full") {
