@@ -42,7 +42,7 @@ struct changed_path {
 class planner {
 public:
   planner(const subtree_history& history, const tree::state& current, wall_time now)
-      : history_(history), current_(current), now_(now) {}
+      : history_(history), current_(current), elapsed_(now - current.steps().offset()) {}
 
   plan run() && {
     sort_paths();
@@ -122,7 +122,7 @@ private:
     if (is_leaf && wanted->kind == node_kind::container && entry.history->last_sequence != 0)
       skip(entry, reason::empty_container);
     else if (is_leaf && wanted->kind == node_kind::ttl &&
-             now_.ms - wanted->mtime_ms > wanted->ttl_ms)
+             elapsed_.ms - wanted->modified.ms > wanted->ttl_ms)
       skip(entry, reason::expired);
     else
       entry.is_created = true;
@@ -161,7 +161,7 @@ private:
 
   const subtree_history& history_;
   const tree::state& current_;
-  const wall_time now_;
+  const wall_time elapsed_;
   std::vector<changed_path> paths_;  ///< In the order of `precedes`.
   plan plan_;
 };

@@ -42,7 +42,7 @@ struct plan {
   std::vector<skipped_path> skipped;
 };
 
-/// `current` is the state after the last transaction of `history`. TTLs are compared with `now`.
+/// `current` is the state after the last transaction of `history`. `now` is calendar time.
 [[nodiscard]] plan make_plan(const subtree_history& history, const tree::state& current,
                              wall_time now);
 

@@ -57,7 +57,8 @@ path_history* subtree_history::touch(const tree::state& before, std::string_view
   // Before its first change, a znode is what it was at the point.
   if (const auto* const node = is_first ? before.find(path) : nullptr) {
     history = {znode_image{before.nodes().share_data(*node), before.acl_of(*node).list,
-                           node->kind(), node->ttl_ms(), node->mtime_ms},
+                           node->kind(), node->ttl_ms(),
+                           before.steps().elapsed_at(node->mzxid, {node->mtime_ms})},
                node->version, node->aversion, before.nodes().children_created(*node)};
   }
   return &history;

@@ -21,7 +21,7 @@ struct znode_image {
   tree::acl_pointer acl;
   node_kind kind = node_kind::persistent;
   std::int64_t ttl_ms = -1;
-  std::int64_t mtime_ms = 0;
+  wall_time modified = {};  ///< In elapsed time.
 };
 
 /// A path whose znode, or whose list of children, has changed since the point.

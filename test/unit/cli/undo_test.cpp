@@ -214,6 +214,20 @@ TEST_CASE("undo: what cannot be restored is skipped and reported", "[undo]") {
                                    {"/app/ttl", reason::expired}});
 }
 
+TEST_CASE("undo: a clock step neither ends nor prolongs a TTL", "[undo]") {
+  const milliseconds step{GENERATE(3'600'000, -3'600'000)};
+  undo_world world;
+  world.tree_.preparing().level().observe({feature_level::v0_4});
+  world.run_all({create("/app"), with_ttl("/app/long", 60'000), with_ttl("/app/short", 500)});
+  world.set_point("/app");
+  world.run_all({delete_op{"/app/long"}, delete_op{"/app/short"}});
+  world.now_ += step + milliseconds{1000};
+  world.deliver(world.tree_.preparing().record_time(world.now_, step).value());
+  world.revert();
+  CHECK(world.exists("/app/long"));
+  CHECK(world.skipped == skip_list{{"/app/short", reason::expired}});
+}
+
 TEST_CASE("undo: batches keep their limits, and a parent stays with its first child", "[undo]") {
   undo_world world;
   world.run_all({create("/app"), create("/app/a"), create("/app/b", "", node_kind::container),
