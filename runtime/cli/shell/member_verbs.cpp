@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <fstream>
+#include <map>
 #include <memory>
 #include <ostream>
 #include <sstream>
@@ -9,7 +10,10 @@
 #include <vector>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/client/blocking_session.hpp>
 
+#include "runtime/cli/doctor/documents.hpp"
+#include "runtime/cli/shell/printer.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 
 namespace troupe::cli {
@@ -92,6 +96,26 @@ void change_members(workplace& at, const member_list& base, std::string members,
   at.err << "troupe: update `members` in every deployment file; no restart is needed\n";
 }
 
+/// A member that waits for data has no link to the leader, but answers the queried server's probes.
+/// Returns the reasons by member; none if the caller may not read the members' reports.
+std::map<std::string, std::string> waiting_members(workplace& at, const std::string& queried) {
+  const auto reports =
+      at.with.native().call([](client::session& native) { return native.member_reports(); });
+  if (!reports.ok()) return {};
+  doctor::ensemble_state state;
+  doctor::read_member_reports(reports.read.data.view(), state);
+  const auto reporter = std::ranges::find(
+      state.members, queried, [](const auto& member) { return std::to_string(member.id.value); });
+  if (reporter == state.members.end()) return {};
+  std::map<std::string, std::string> reasons;
+  for (const auto& member : state.members) {
+    const auto id = std::to_string(member.id.value);
+    if (auto reason = reporter->status("peer", "member_waiting:" + id); !reason.empty())
+      reasons[id] = std::move(reason);
+  }
+  return reasons;
+}
+
 void list_members(workplace& at, const member_arguments& /*arguments*/) {
   const auto columns = split_words(std::string{member_request::report_header});
   std::map<std::string, std::string> facts;
@@ -101,10 +125,21 @@ void list_members(workplace& at, const member_arguments& /*arguments*/) {
     at.show.lines("members", columns, {{facts["server"], "standalone", "synced", "0", "", ""}});
     return;
   }
-  const auto rows = member_rows(at);
+  auto rows = member_rows(at);
+  const auto is_absent = [](const member_row& row) {
+    return row.at(state_column) == "unreachable";
+  };
+  std::map<std::string, std::string> waiting;
+  if (std::ranges::any_of(rows, is_absent)) waiting = waiting_members(at, facts["server"]);
+  for (auto& row : rows)
+    if (is_absent(row) && waiting.contains(row.at(id_column))) row.at(state_column) = "waiting";
   at.show.lines("members", columns, rows);
   for (const auto& row : rows) {
-    if (row.at(state_column) != "unreachable") continue;
+    if (row.at(state_column) == "waiting") {
+      at.err << "troupe: server " << row.at(id_column) << " runs, but "
+             << harmless(waiting.at(row.at(id_column))) << "; see its /health or its log\n";
+    }
+    if (!is_absent(row)) continue;
     at.err << "troupe: server " << row.at(id_column) << " has not joined the leader; `troupe "
            << "doctor` says whether it is down or waits for data\n";
   }

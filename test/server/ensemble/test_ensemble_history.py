@@ -13,6 +13,7 @@ from kazoo.client import KazooClient
 from support import servers
 from support.case import main
 from support.ensemble import Ensemble
+from support.secure import run_troupe
 from support.servers import wait_until
 
 # So little log is kept that whoever was away for a thousand writes needs a snapshot.
@@ -123,6 +124,9 @@ class History(unittest.TestCase):
         wait_until(lambda: "empty data directory" in ensemble.log_path(3).read_text(),
                    "it says what to do", 30.0)
         self.assertIsNone(ensemble.mode(3))
+        wait_until(lambda: "member_waiting:3" in ensemble.facts(2, "peers"), "a probe of member 3")
+        listed = run_troupe("--server", f"127.0.0.1:{ensemble.native_ports[2]}", "member", "list")
+        self.assertRegex(listed.stdout, r"(?m)^3\s+follower\s+waiting")
         client = self.client(ensemble.hosts_of(1, 2))
         self.assertEqual(client.get_children("/all"), ["ours"])
         client.create("/all/goes on")
