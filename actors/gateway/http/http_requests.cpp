@@ -35,7 +35,8 @@ kj::Promise<page> http_actor::ask(kj::HttpMethod method, kj::StringPtr url, iden
   if (path == "/health/live") return at_once(live_page());
   if (path == "/health" || path == "/health/ready") {
     const auto probe = path == "/health" ? health_probe::everything : health_probe::readiness;
-    return ask_overview(false, [probe](const auto& all) { return health_page(all, probe); });
+    return ask_overview(
+        false, [this, probe](const auto& all) { return health_page(all, probe, stopping_); });
   }
   if (path == "/status")
     return ask_overview(false, [](const auto& all) { return status_page(all); });

@@ -190,8 +190,10 @@ page status_page(const role::overview::report& all) {
   return json_page(200, shown);
 }
 
-page health_page(const role::overview::report& all, health_probe probe) {
-  const auto& verdict = all.verdict;
+page health_page(const role::overview::report& all, health_probe probe, bool is_stopping) {
+  auto verdict = all.verdict;
+  if (is_stopping && !all.stopping)
+    verdict = {"stopping", "the HTTP gateway is stopping", false, all.verdict.findings};
   const bool well = verdict.status == "serving";
   document shown;
   shown["status"] = verdict.status;

@@ -39,8 +39,10 @@ page status_page(const role::overview::report& all);
 /// A failed component that the server does not need, such as a recipe, fails only `everything`: it
 /// must not make a load balancer take the tree away from its clients.
 enum class health_probe { everything, readiness };
-/// Shows the overview's verdict, with status 200 or 503.
-page health_page(const role::overview::report& all, health_probe probe = health_probe::everything);
+/// Shows the overview's verdict, with status 200 or 503. `is_stopping` concerns this gateway,
+/// which can stop while the server goes on.
+page health_page(const role::overview::report& all, health_probe probe = health_probe::everything,
+                 bool is_stopping = false);
 /// 200: whoever can send this lives.
 page live_page();
 

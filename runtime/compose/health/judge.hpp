@@ -3,12 +3,15 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/base/health.hpp>
 #include <troupe/base/member_report.hpp>
+#include <troupe/base/quorum.hpp>
 
 namespace troupe::health {
 
@@ -23,6 +26,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"not_serving", "member"},
     {"writes_stalled", "quorum"},
     {"voter_missing", "quorum"},
+    {"voters", "voters"},
     {"link_down", "member"},
     {"member_lagging", "lag"},
     {"members_differ", "difference"},
@@ -63,6 +67,9 @@ struct circumstances {
   bool stopping = false;
   std::string data_dir = {};
   std::set<std::string> dispensable = {};  ///< The components without which the server is ready.
+  bool is_public = false;  ///< The reader has not logged in, so no text names a port or a file.
+  /// Whether a quorum has this member's `skew_direction`. Only doctor sees all clocks.
+  std::optional<bool> quorum_shares_skew = {};
 };
 
 /// A missing fact means no trouble.
@@ -70,6 +77,17 @@ verdict judge(const member_report& report, const circumstances& known = {});
 
 /// Returns false if the member's disk is full or hangs.
 bool can_store(const member_report& report);
+
+/// 1 if the member's clock is too far ahead of the ensemble's time, -1 if behind it, else 0.
+int skew_direction(const member_report& report);
+
+/// The voters, from the status of a member's broadcast.
+quorum_system voters_in(const member_report::values& broadcast);
+/// Returns the members of `working` without which the others are no quorum.
+std::vector<server_id> indispensable(const quorum_system& quorum,
+                                     const std::vector<server_id>& working);
+/// The finding about voters that tolerate fewer failures than their number suggests.
+std::optional<finding> voters_finding(const quorum_system& quorum);
 
 /// The finding about a server that has no space for its log.
 finding full_disk(const std::string& data_dir = {});

@@ -24,7 +24,8 @@ void set_finding_gauge(sdk::metrics& metrics, std::string_view name, bool is_pre
 health::verdict own_verdict(const role::overview::report& overview) {
   // Unlike the report that other members get, this one shortens no text.
   member_report report{.version = {}, .status = overview.status};
-  health::circumstances known{.stopping = overview.stopping, .data_dir = overview.data_dir};
+  health::circumstances known{
+      .stopping = overview.stopping, .data_dir = overview.data_dir, .is_public = true};
   for (const auto& from : overview.components) {
     report.components.push_back(
         {.name = from.name,

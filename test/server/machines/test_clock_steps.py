@@ -38,9 +38,7 @@ class Steps(MachineCase):
                     "the new calendar time", 2 * FOLLOWED_AFTER_S, poll_s=2)
         with self.subTest("a minute's delay"):
             self.assertGreater(time.monotonic() - began, FOLLOWED_AFTER_S - 2)
-        # Only the leader that has recorded the step reports it.
-        for observe in (self.diagnosed_members, self.prometheus.alerted_members):
-            self.expect(lambda: observe("clock_stepped"), bool, f"some {observe.__name__}")
+        self.expect_finding("clock_stepped", *members)
         self.expect_no_finding("clock_skew")
         self.check_unharmed(offset_s)
         self.stop_all()

@@ -83,6 +83,18 @@ class FullDisks(MachineCase):
         self.expect_finding("disk_full", 1)
         self.check_recovery(1)
 
+    def test_a_small_volume_is_low_only_when_it_is_nearly_full(self):
+        self.start_on_volumes("single.yaml")
+        wait_until(lambda: "free_bytes" in self.ensemble.facts(1, "log"), "a measurement")
+        self.expect_no_finding("disk_low")
+        ballast = self.ensemble.members[1].data_dir / "ballast"
+        volume = os.statvfs(ballast.parent)
+        ballast.write_bytes(bytes(volume.f_bavail * volume.f_frsize - VOLUME_BYTES // 16))
+        self.expect_finding("disk_low", 1)
+        self.expect_status(1, "/health", 200)
+        ballast.unlink()
+        self.expect_no_finding("disk_low")
+
     def test_the_default_log_fits_a_small_volume(self):
         self.start_on_volumes("single.yaml", ["tree.extended_types=true"])
         link = wire.Wire.open(self.ensemble.address(1), 30_000)

@@ -207,7 +207,13 @@ TEST_CASE("doctor judges each member's report", "[doctor]") {
        },
        "critical disk 1"},
       {"a wrong clock", 3, [](patient& p) { p.set(2, "tree", "clock_skew_ms", "31536000000"); },
-       "warning clock 2", "365 days ahead"},
+       "warning clock 2", "365 days ahead of the ensemble's time, which will not follow"},
+      {"a step of most clocks", 3,
+       [](patient& p) {
+         p.set(1, "tree", "clock_skew_ms", "-60000");
+         p.set(3, "tree", "clock_skew_ms", "-60020");
+       },
+       "warning clock 1 3", "which will follow"},
       {"much memory", 3,
        [](patient& p) { put_value(p.members[2].report->status, "memory_resident_bytes", "800"); },
        "warning memory 3", "800B of 1000B"},

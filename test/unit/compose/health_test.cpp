@@ -15,7 +15,7 @@
 namespace troupe::health {
 namespace {
 
-/// The healthy leader of two voters.
+/// The healthy leader of three voters.
 struct judged_server {
   judged_server() {
     for (const char* const role : {"broadcast", "storage", "tree", "peer", "recipe"}) {
@@ -34,7 +34,8 @@ struct judged_server {
     part("broadcast").facts = {{"mode", "leader"},       {"leader", "1"},
                                {"logging", "true"},      {"space_available", "true"},
                                {"member_weight:1", "1"}, {"member_weight:2", "1"},
-                               {"member_weight:3", "0"}, {"learner_synced:2", "true"}};
+                               {"member_weight:3", "0"}, {"learner_synced:2", "true"},
+                               {"member_weight:4", "1"}, {"learner_synced:4", "true"}};
     part("tree").facts = {
         {"max_bytes", "100"}, {"bulk_max_bytes", "100"}, {"mount_max_bytes:/shop", "100"}};
     all.status = {{"memory_limit_bytes", "100"}, {"usable_files", "100"}};
@@ -77,6 +78,8 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{{"broadcast", "commit_pending_ms", "4999"}}, "serving"},
       {{{"broadcast", "commit_pending_ms", "5000"}}, "degraded: writes_stalled"},
       {{{"broadcast", "learner_synced:2", "false"}}, "serving: voter_missing"},
+      {{{"broadcast", "member_weight:2", "2"}}, "serving: voters"},
+      {{{"broadcast", "member_weight:2", "2"}, {"broadcast", "mode", "follower"}}, "serving"},
       {{{"broadcast", "learner_lag:2", "100001"}}, "serving: member_lagging"},
       {{{"process", "member_unlinked:2", "true"}}, "serving: link_down"},
       {{{"process", "member_differences", "2"}}, "serving: members_differ"},
@@ -96,6 +99,11 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
        "degraded, not ready: disk_stalled"},
       {{{"storage", "last_slow_sync_ms", "1200"}}, "serving: disk_slow"},
       {{{"storage", "free_bytes", "1000"}}, "serving: disk_low"},
+      {{{"storage", "free_bytes", "1000"}, {"process", "volume_bytes", "9000"}}, "serving"},
+      {{{"storage", "free_bytes", "899"}, {"process", "volume_bytes", "9000"}},
+       "serving: disk_low"},
+      {{{"storage", "free_bytes", "1000000000"}, {"process", "volume_bytes", "99000000000"}},
+       "serving"},
       {{{"process", "memory_resident_bytes", "80"}}, "serving: memory_low"},
       {{{"process", "open_files", "79"}}, "serving"},
       {{{"process", "open_files", "80"}}, "serving: files_low"},
@@ -155,6 +163,17 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
 
   for (const auto& kind : finding_kinds)
     CHECK_THAT(seen, Catch::Matchers::Contains(": " + std::string{kind.name} + "\n"));
+}
+
+TEST_CASE("health: the public verdict names no open port and no file of a package", "[health]") {
+  judged_server server;
+  server.set("peer", "open_port", "secret:1");
+  server.set("recipe", "open_port", "secret:2");
+  server.set("process", "zookeeper_package:data", "/secret is the package's");
+  server.set("process", "zookeeper_package_advice:data", "move /secret");
+  CHECK(server.outline() == "serving: zookeeper_package: open_port");
+  for (const auto& found : compose::own_verdict(server.all).findings)
+    CHECK_THAT(found.message + found.advice, !Catch::Matchers::Contains("secret"));
 }
 
 TEST_CASE("health: a recipe's finding has a gauge, and changes no status", "[health]") {

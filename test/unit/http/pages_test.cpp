@@ -37,6 +37,9 @@ TEST_CASE("http health: the routes show the verdict, but no detail of a finding"
   };
   CHECK(codes() == std::pair{200U, 200U});
   CHECK(json::parse(http::health_page(one.all).body)["reason"].is_null());
+  const auto stopping = http::health_page(one.all, http::health_probe::readiness, true);
+  CHECK(stopping.status == 503);
+  CHECK(json::parse(stopping.body)["status"] == "stopping");
   one.all.verdict = {"degraded", "the cause", true};
   CHECK(codes() == std::pair{503U, 200U});
   one.all.verdict.ready = false;

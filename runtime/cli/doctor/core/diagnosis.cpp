@@ -135,7 +135,7 @@ bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings)
   }
   for (const auto& member : state.members) {
     if (member.report)
-      check_report(member, state.asked && state.asked->has_access_control, findings);
+      check_report(state, member, findings);
     else if (member.connected)
       findings.push_back(missing_report(member));
   }

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include <troupe/base/membership.hpp>
+#include <troupe/base/quorum.hpp>
 
 #include "runtime/cli/doctor/core/wording.hpp"
 #include "runtime/compose/health/judge.hpp"
@@ -30,7 +30,7 @@ public:
     if (asked.mode == "standalone") return true;
     if (state_.members.empty()) return false;
 
-    const auto quorum = listed_members().voters();
+    const auto quorum = health::voters_in(view_);
     std::vector<server_id> working;
     for (const auto& member : state_.members)
       if (check_member(member, has_leader) && quorum.is_voter(member.id))
@@ -59,18 +59,6 @@ private:
 
   static std::string key_of(const char* name, server_id member) {
     return name + (":" + std::to_string(member.value));
-  }
-
-  [[nodiscard]] member_list listed_members() const {
-    member_list list;
-    for (const auto& member : state_.members) {
-      const auto number = [&](const char* name) {
-        return static_cast<std::uint32_t>(number_in(view_, key_of(name, member.id)).value_or(0));
-      };
-      list.members[member.id] = {.weight = number("member_weight"),
-                                 .group = number("member_group")};
-    }
-    return list;
   }
 
   void add_no_leader() {
@@ -141,18 +129,6 @@ private:
         "link_down");
   }
 
-  /// Returns the members of `working` without which the others are no quorum.
-  static std::vector<server_id> indispensable(const quorum_system& quorum,
-                                              const std::vector<server_id>& working) {
-    std::vector<server_id> needed;
-    for (const auto member : working) {
-      auto others = working;
-      std::erase(others, member);
-      if (!quorum.is_quorum(others)) needed.push_back(member);
-    }
-    return needed;
-  }
-
   void check_margin(const quorum_system& quorum, const std::vector<server_id>& working) {
     std::vector<server_id> missing;
     std::ranges::copy_if(quorum.voters(), std::back_inserter(missing), [&](server_id voter) {
@@ -165,29 +141,17 @@ private:
     if (!quorum.is_quorum(working)) {
       add(severity::critical, check::quorum, {}, share + ", which is not a quorum", advice,
           "voter_missing");
-    } else if (!indispensable(quorum, working).empty()) {
+    } else if (!health::indispensable(quorum, working).empty()) {
       add(severity::warning, check::quorum, {},
           share + " (not " + members_text(missing) + "); one more failure can stop the ensemble",
           advice, "voter_missing");
     }
   }
 
-  /// Judges the configuration. One voter is a choice that promises no redundancy.
   void check_voters(const quorum_system& quorum) {
-    const auto& voters = quorum.voters();
-    if (voters.size() == 1) return;
-    const std::string procedure = "; see docs/operate/ensembles.md#add-remove-or-move-a-member";
-    const auto count = std::to_string(voters.size());
-    if (auto needed = indispensable(quorum, voters); !needed.empty()) {
-      add(severity::warning, check::voters, std::move(needed),
-          "the ensemble stops if any member named here fails, although it has " + count + " voters",
-          "add voters, or change weights or groups, until a quorum remains after any one failure" +
-              procedure);
-    } else if (voters.size() % 2 == 0 && quorum == quorum_system::majority(voters)) {
-      add(severity::warning, check::voters, {},
-          count + " voters tolerate no more failures than " + std::to_string(voters.size() - 1) +
-              " would",
-          "add a voter, or make one an observer" + procedure);
+    if (auto found = health::voters_finding(quorum)) {
+      add(found->level, check::voters, health::indispensable(quorum, quorum.voters()),
+          std::move(found->message), std::move(found->advice), "voters");
     }
   }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,7 +16,7 @@ namespace {
 
 /// One member sees only a part of these. Doctor words them from the reports of all members.
 constexpr auto compared_findings = std::to_array<std::string_view>(
-    {"not_serving", "voter_missing", "link_down", "members_differ", "quarantine"});
+    {"not_serving", "voter_missing", "voters", "link_down", "members_differ", "quarantine"});
 
 finding finding_about(server_id reporter, health::finding found) {
   const auto source = std::ranges::find(check_names, std::string_view{found.check});
@@ -51,11 +52,26 @@ void add_gaps(const member_state& member, std::vector<finding>& findings) {
   }
 }
 
+/// Returns nothing without the report of a leader, which knows the voters.
+std::optional<bool> quorum_shares_skew(const ensemble_state& state, int direction) {
+  const auto* const leader = state.leader();
+  const auto* const broadcast = leader != nullptr ? leader->component("broadcast") : nullptr;
+  if (broadcast == nullptr) return std::nullopt;
+  std::vector<server_id> sharing;
+  for (const auto& member : state.members)
+    if (member.report && health::skew_direction(*member.report) == direction)
+      sharing.push_back(member.id);
+  return health::voters_in(broadcast->status).is_quorum(sharing);
+}
+
 }  // namespace
 
-void check_report(const member_state& member, bool has_access_control,
+void check_report(const ensemble_state& state, const member_state& member,
                   std::vector<finding>& findings) {
-  auto verdict = health::judge(*member.report, {.has_access_control = has_access_control});
+  auto verdict = health::judge(
+      *member.report,
+      {.has_access_control = state.asked && state.asked->has_access_control,
+       .quorum_shares_skew = quorum_shares_skew(state, health::skew_direction(*member.report))});
   for (auto& found : verdict.findings) {
     if (std::ranges::count(compared_findings, std::string_view{found.name}) == 0)
       findings.push_back(finding_about(member.id, std::move(found)));

@@ -10,7 +10,7 @@ namespace troupe::cli::doctor {
 
 /// Appends the findings.
 /// @pre `member.report` is set.
-void check_report(const member_state& member, bool has_access_control,
+void check_report(const ensemble_state& state, const member_state& member,
                   std::vector<finding>& findings);
 
 /// The finding about a server whose log cannot be written.
