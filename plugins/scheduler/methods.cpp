@@ -11,10 +11,13 @@
 #include "core/text.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/native.hpp"
+#include "decisions/runs/announcing.hpp"
+#include "decisions/runs/backfill_report.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/logs.hpp"
+#include "decisions/tasks/watching.hpp"
 
 namespace scheduler {
 namespace {
@@ -55,11 +58,14 @@ void normalize_schedule(std::string& schedule_text, std::string& zone) {
   schedule_text = portable_schedule(std::move(schedule_text));
 }
 
-void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
-  auto schedule_text = string_of(params.getJob().getSchedule());
-  plan.zone = string_of(params.getJob().getZone());
+void plan_definition(wire::Job::Reader job, call_plan& plan) {
+  auto schedule_text = string_of(job.getSchedule());
+  plan.zone = string_of(job.getZone());
   normalize_schedule(schedule_text, plan.zone);
-  plan.object.name = string_of(params.getJob().getName());
+  plan.object.name = string_of(job.getName());
+  const auto action = job.getOnFailure();
+  plan.announces_failures = action.getWebhook().size() > 0 || action.getQueue().size() > 0 ||
+                            action.getTopic().size() > 0 || action.getJob().size() > 0;
 }
 
 /// A job learns of the runs of the jobs that it follows, and takes places in its pools.
@@ -73,16 +79,32 @@ void require_references(call_context& in, const job_definition& job) {
       tree.require(in.with.paths().pool(task.needs.pool), {}, troupe::permission_read, in.call.who);
 }
 
-void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
-                      calls::DefineJobResults::Builder results) {
-  auto job = job_of(params.getJob());
+job_definition definition_param(call_context& in, wire::Job::Reader from) {
+  auto job = job_of(from);
   if (!job) {
     throw bad_call("the job uses a rule or policy that this server does not know; remove it, or "
                    "upgrade the server");
   }
   normalize_schedule(job->schedule, job->zone);
   require_references(in, *job);
-  results.setRevision(define_job(in.with, *job));
+  return std::move(*job);
+}
+
+void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
+                     calls::CheckJobResults::Builder) {
+  const auto job = definition_param(in, params.getJob());
+  std::vector<std::string> pending;
+  for (const auto name : params.getPending())
+    pending.push_back(checked_name("job", name));
+  check_definition(in.with, job, pending);
+  check_failure_action(in.with, job, in.call.who, pending);
+}
+
+void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
+                      calls::DefineJobResults::Builder results) {
+  const auto job = definition_param(in, params.getJob());
+  results.setRevision(define_job(in.with, job));
+  store_failure_action(in.with, job, in.call.who);
   results.setKeepsCommands(true);
   results.setKeepsResultModes(true);
 }
@@ -96,7 +118,7 @@ void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
 }
 
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
-                    calls::BackfillResults::Builder) {
+                    calls::BackfillResults::Builder results) {
   backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(),
            params.getAtATime());
   // The call itself stores almost nothing, because its runs start later.
@@ -107,12 +129,33 @@ void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
                                    "tree.znode; delete runs or other znodes, or raise that limit",
                                    {in.with.paths().root()}};
   }
+  const auto report =
+      report_backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs());
+  results.setFireTimes(static_cast<std::uint32_t>(report.fire_times));
+  put_each(report.existing, results.initExisting(list_size(report.existing)));
+  results.setMore(report.more);
+}
+
+void plan_call(calls::RerunParams::Reader params, call_plan& plan) {
+  plan.awaits = run_name{job_param(params), run_param(params)};
+}
+
+void serve_rerun(call_context& in, calls::RerunParams::Reader params,
+                 calls::RerunResults::Builder results) {
+  const auto job = job_param(params);
+  const auto run = run_param(params);
+  const auto task = params.getTask().size() > 0 ? task_param(params).task : std::string{};
+  const auto tasks = rerun(in.with, job, run, {task, params.getLatest()});
+  results.setTasks(static_cast<std::uint32_t>(tasks));
+  results.setRevision(in.with.run(job, run)->revision);
+  results.setNewestRevision(in.with.job(job)->revision);
 }
 
 void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
   using wire::Action;
   const auto action = params.getAction();
-  if (action == Action::CANCEL_RUN || action == Action::RERUN || action == Action::DELETE_RUN)
+  if (action == Action::CANCEL_RUN || action == Action::RERUN || action == Action::DELETE_RUN ||
+      action == Action::SKIP_TASK || action == Action::MARK_SUCCESS)
     plan.awaits = run_name{job_param(params), run_param(params)};
   if (action == Action::PAUSE_ALL || action == Action::RESUME_ALL) plan.object = {};
 }
@@ -203,10 +246,11 @@ void plan_call(calls::ListWorkersParams::Reader /*params*/, call_plan& plan) {
 void serve_describe_run(call_context& in, calls::DescribeRunParams::Reader params,
                         calls::DescribeRunResults::Builder results) {
   const auto job = job_param(params);
-  const auto outcome =
-      load_outcome(in.with, job, params.getRun().size() > 0 ? run_param(params) : "");
+  const auto run = params.getRun().size() > 0 ? run_param(params) : "";
+  auto outcome = load_outcome(in.with, job, run);
   results.setText(text_of(outcome.text));
   if (!outcome.summary) return;
+  outcome.summary->archived = in.with.run(job, run) == nullptr;
   put_fields(*outcome.summary, results.initSummary());
   put_each(outcome.tasks, results.initTasks(list_size(outcome.tasks)));
 }
@@ -241,8 +285,8 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
 
 void serve_list_jobs(call_context& in, calls::ListJobsParams::Reader params,
                      calls::ListJobsResults::Builder results) {
-  const auto page =
-      list_jobs(in.with, string_of(params.getAfter()), in.call.who, string_of(params.getSearch()));
+  const auto page = list_jobs(in.with, string_of(params.getAfter()), in.call.who,
+                              string_of(params.getSearch()), params.getFailing());
   put_each(page.jobs, results.initJobs(list_size(page.jobs)));
   results.setNext(text_of(page.next));
   results.setAllPaused(page.all_paused);
@@ -274,7 +318,14 @@ void serve_register(call_context& in, calls::RegisterParams::Reader params,
       checked_name("resource", resource.getName());
     for (const auto job : given.getJobs())
       if (!is_job_pattern(worker.jobs.emplace_back(string_of(job)))) checked_name("job", job);
+    for (const auto feature : given.getFeatures())
+      worker.features.push_back(checked_name("feature", feature));
     record = write_worker(worker);
+  }
+  if (const auto key = string_of(params.getTakeoverKey()); !key.empty()) {
+    const auto hash = sdk::hashed_name(key);
+    record = with_takeover_hash(record, hash);
+    end_earlier_registration(in.with, string_of(params.getWorker()), hash, in.call.session);
   }
   in.with.common().logins->note(in.call.session, in.call.who);
   register_worker(in.with, string_of(params.getWorker()), record, in.call.session);
@@ -395,6 +446,7 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
       }
       if constexpr (requires { params.getJob().cStr(); })
         plan.object.name = string_of(params.getJob());
+      if constexpr (requires { params.getJob().getTasks(); }) plan_definition(params.getJob(), plan);
       if constexpr (requires { params.getWorker(); })
         plan.object = {"workers", string_of(params.getWorker())};
       // The pool without a name limits all jobs.
@@ -410,8 +462,9 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
       return encoded<Results>([&](auto results) { handler(in, params, results); });
     });
   };
-  const bool keeps_results = needs == right::to_control || needs == right::to_run_once;
-  const bool writes = needs != right::to_look && !std::is_same_v<Params, calls::PollParams>;
+  const bool writes = needs != right::to_look && !std::is_same_v<Params, calls::PollParams> &&
+                      !std::is_same_v<Params, calls::CheckJobParams>;
+  const bool keeps_results = writes && (needs == right::to_control || needs == right::to_run_once);
   return {
       in_snake_case(sdk::detail::method_of(method)), needs, writes, keeps_results, make_plan, run};
 }
@@ -424,6 +477,8 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::startRunRequest, right::to_control, serve_start_run),
       typed_method(&calls::Client::backfillRequest, right::to_control, serve_backfill),
       typed_method(&calls::Client::controlRequest, right::to_control, serve_control),
+      typed_method(&calls::Client::rerunRequest, right::to_control, serve_rerun),
+      typed_method(&calls::Client::checkJobRequest, right::to_control, serve_check_job),
       typed_method(&calls::Client::setPoolRequest, right::to_control, serve_set_pool),
       typed_method(&calls::Client::deletePoolRequest, right::to_control, serve_delete_pool),
       typed_method(&calls::Client::runOnceRequest, right::to_run_once, serve_run_once),

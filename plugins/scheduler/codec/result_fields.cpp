@@ -78,6 +78,7 @@ void put_fields(const run_facts& run, wire::RunFacts::Builder to) {
   to.setOverdue(run.overdue);
   to.setJob(text_of(run.job));
   to.setRevision(run.revision);
+  to.setArchived(run.archived);
 }
 
 void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
@@ -108,6 +109,9 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setTasks(job.tasks);
   to.setNextMs(job.next);
   to.setActiveRuns(job.active_runs);
+  to.setFailing(job.failing);
+  to.setLastSuccessMs(job.last_success);
+  to.setJobSet(text_of(job.job_set));
   put_each(job.runs, to.initRuns(list_size(job.runs)));
 }
 

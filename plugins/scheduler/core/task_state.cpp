@@ -97,6 +97,7 @@ constexpr edge allowed[] = {
     {s::paused, s::succeeded, r::marked_success},
     // Once more
     {s::dead, s::blocked, r::rerun},
+    {s::succeeded, s::blocked, r::rerun},
     {s::skipped, s::blocked, r::rerun},
     {s::cancelled, s::blocked, r::rerun},
     {s::dead, s::ready, r::rerun},

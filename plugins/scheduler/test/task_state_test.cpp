@@ -68,7 +68,7 @@ TEST_CASE("what is over goes on only when somebody wants it", "[states]") {
   for (const auto& one : edges()) {
     if (!is_over(one.from)) continue;
     CHECK(one.why == reason::rerun);
-    CHECK(one.from != task_state::succeeded);
+    CHECK_FALSE(is_over(one.to));
   }
 }
 

@@ -25,6 +25,20 @@ task_record& existing(book& with, const task_name& name) {
   return *task;
 }
 
+void override_outcome(book& with, const task_name& name, task_state to) {
+  auto& task = existing(with, name);
+  if (task.state == task_state::dead) return resolve_dead_task(with, name, to);
+  end_by_request(with, name, task, to);
+  settle(with);
+}
+
+void change_priority(book& with, const task_name& name, task_record& task, std::int32_t priority) {
+  task.priority = priority;
+  if (task.state != task_state::ready) return;
+  remove_ready(with, task);
+  task.place = add_ready(with, name, task);
+}
+
 /// How many tasks workers have.
 std::uint32_t handed_out(book& with) {
   std::uint32_t tasks = 0;
@@ -63,6 +77,7 @@ void pause_job(book& with, const std::string& job, bool paused) {
     refuse(error_code::no_node,
            "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
   }
+  if (record->paused && !paused) end_pause(with, job);
   record->paused = paused;
   arm_trigger(with, job);
 }
@@ -139,13 +154,11 @@ void cancel_all(book& with, const std::string& job, const std::string& run) {
 }
 
 void skip_task(book& with, const task_name& name) {
-  move(with, name, existing(with, name), task_state::skipped, reason::skip_requested);
-  settle(with);
+  override_outcome(with, name, task_state::skipped);
 }
 
 void mark_success(book& with, const task_name& name) {
-  move(with, name, existing(with, name), task_state::succeeded, reason::marked_success);
-  settle(with);
+  override_outcome(with, name, task_state::succeeded);
 }
 
 void set_priority(book& with, const task_name& name, std::int32_t priority) {
@@ -155,10 +168,13 @@ void set_priority(book& with, const task_name& name, std::int32_t priority) {
                " is invalid; write 0 (lowest) to 9 (highest)");
   }
   auto& task = existing(with, name);
-  task.priority = priority;
-  if (task.state != task_state::ready) return;
-  remove_ready(with, task);
-  task.place = add_ready(with, name, task);
+  change_priority(with, name, task, priority);
+  for (std::uint32_t i = 0; i < task.items; ++i) {
+    const auto item = item_name(name, i);
+    // Succeeded items are left out, because their results could exceed a decision's bytes.
+    if (auto* record = with.task(item); record != nullptr && record->state != task_state::succeeded)
+      change_priority(with, item, *record, priority);
+  }
 }
 
 }  // namespace scheduler

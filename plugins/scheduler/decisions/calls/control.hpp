@@ -5,6 +5,7 @@
 
 #include "decisions/nodes/book.hpp"
 #include "decisions/runs/bulk.hpp"
+#include "decisions/runs/repair.hpp"
 
 namespace scheduler {
 
@@ -33,11 +34,12 @@ void cancel_task(book& with, const task_name& name);
 /// All tasks of a run that are not over.
 void cancel_all(book& with, const std::string& job, const std::string& run);
 
-/// Ends a task that no worker has as if it were not needed, or as if it had succeeded.
+/// Ends a task that no worker has as if it were not needed, or as if it had succeeded. The task
+/// may also be dead; its run then goes on.
 void skip_task(book& with, const task_name& name);
 void mark_success(book& with, const task_name& name);
 
-/// Also of a task that waits.
+/// Also of a task that waits, and of its shards and items.
 void set_priority(book& with, const task_name& name, std::int32_t priority);
 
 }  // namespace scheduler

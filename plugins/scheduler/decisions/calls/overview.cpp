@@ -70,14 +70,17 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
   if (const auto* const trigger = with.trigger(job)) {
     status.active_runs = static_cast<std::uint32_t>(trigger->active.size());
     status.next = trigger->next;
+    status.failing = trigger->failing;
+    status.last_success = trigger->last_success;
   }
+  status.job_set = definition.job_set;
   return status;
 }
 
 }  // namespace
 
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
-                   const std::string& search) {
+                   const std::string& search, bool only_failing) {
   job_page page;
   page.all_paused = !with.aside().has(with.paths().pool(all_tasks)) && all_are_paused(with);
   const auto scan = scan_readable(with, "jobs", after, caller, search);
@@ -91,14 +94,16 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
     }
     const auto& job = names[i];
     if (with.aside().has_job(with.paths(), job)) {
-      page.jobs.push_back({job, true});
+      if (!only_failing) page.jobs.push_back({job, true});
       continue;
     }
     const auto* const record = live_job(with, job);
     if (record == nullptr ||
         !may_read(with.tree(), with.paths().definition(job, record->revision), caller))
       continue;
-    page.jobs.push_back(status_of(with, job, *record));
+    auto status = status_of(with, job, *record);
+    if (only_failing && !status.failing) continue;
+    page.jobs.push_back(std::move(status));
     page.jobs.back().runs = newest_runs(with, job, runs_in_list, accesses);
   }
   return page;

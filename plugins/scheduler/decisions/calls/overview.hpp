@@ -19,6 +19,9 @@ struct job_status {
   std::uint32_t tasks = 0, active_runs = 0;
   instant next = 0;                  ///< The next fire time; 0 if there is none.
   std::vector<run_facts> runs = {};  ///< The newest first.
+  bool failing = false;              ///< The newest finished run has failed.
+  instant last_success = 0;
+  std::string job_set = {};
 };
 
 struct job_page {
@@ -49,7 +52,7 @@ struct worker_page {
 /// Leaves out deleted jobs, and jobs whose definition `caller` may not read.
 /// @param search a part of the name, in any case
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
-                   const std::string& search);
+                   const std::string& search, bool only_failing);
 
 /// Refuses if the job or the revision does not exist, or if `caller` may not read the definition.
 /// @param revision 0 for the current one

@@ -1,8 +1,12 @@
 #include "decisions/runs/bulk.hpp"
 
+#include <algorithm>
+
 #include <troupe/base/check.hpp>
 
+#include "decisions/nodes/timers.hpp"
 #include "decisions/runs/deleting.hpp"
+#include "decisions/runs/repair_rules.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
@@ -22,12 +26,6 @@ task_record* group_record(book& with, const task_name& name) {
   return with.task({name.job, name.run, name.task.substr(0, tilde)});
 }
 
-/// The items of a group that an operator marked as succeeded before they started stay skipped.
-bool needs_rerun(const task_record& task, const task_record* group) {
-  if (!is_over(task.state) || task.state == task_state::succeeded) return false;
-  return group == nullptr || group->state != task_state::succeeded || group->expanded;
-}
-
 /// Removes the task's outcome from the counters of its run and of the tasks that wait for it.
 void uncount_outcome(book& with, const task_name& name, const task_record& task, run_record& run) {
   --run.over;
@@ -40,7 +38,19 @@ void uncount_outcome(book& with, const task_name& name, const task_record& task,
   const auto& known = with.definition(name.job, run.revision);
   for (const auto next : known.downstream.at(task.definition)) {
     auto* successor = with.task({name.job, name.run, known.job.tasks[next].name});
-    if (successor != nullptr && !successor->expanded) successor->upstream.take_back(task.state);
+    if (successor != nullptr && counts_upstream(*successor))
+      successor->upstream.take_back(task.state);
+  }
+}
+
+/// For a task that has stopped counting (`counts_upstream`). Does nothing to a shard or an item.
+void count_upstream_anew(book& with, const task_name& name, task_record& task) {
+  if (group_record(with, name) != nullptr) return;
+  const auto& upstream = with.definition(name, task).upstream;
+  task.upstream = {static_cast<std::uint32_t>(upstream.size()), 0, 0, 0};
+  for (const auto& before : upstream) {
+    const auto* other = with.task({name.job, name.run, before});
+    if (other != nullptr && is_over(other->state)) task.upstream.add(other->state);
   }
 }
 
@@ -50,9 +60,11 @@ class bulk_batch {
 public:
   bulk_batch(book& with, const std::string& job, const std::string& run, run_record& record)
       : with_(with), job_(job), run_name_(run), run_(record), bulk_(*with.bulk(job, run)),
-        tasks_(with.definition(job, record.revision).job.tasks) {
+        known_(with.definition(job, record.revision)) {
     TROUPE_CHECK(bulk_.phase != bulk_phase::remove,
                  "a deletion must not run as a batch with a cursor");
+    if (!bulk_.plan.empty() && bulk_.plan.size() != known_.job.tasks.size())
+      refuse_unreadable(with.paths().bulk(job, run));
   }
 
   /// Returns true if more remains.
@@ -73,15 +85,48 @@ public:
 private:
   /// Moves the cursor until the batch is full. Returns true if it has passed the last task.
   bool advance() {
-    for (; bulk_.definition < tasks_.size(); ++bulk_.definition, bulk_.position = 0) {
-      const task_name group{job_, run_name_, tasks_[bulk_.definition].name};
-      const auto* record = with_.task(group);
+    // A plan resets a source before it deletes the source's items. If a cancellation interrupts
+    // it, the next rerun therefore deletes the remaining ones.
+    const auto order = bulk_.plan.empty() ? std::vector<std::uint32_t>{} : upstream_first(known_);
+    const auto& tasks = known_.job.tasks;
+    for (; bulk_.definition < tasks.size(); ++bulk_.definition, bulk_.position = 0) {
+      const auto index = order.empty() ? bulk_.definition : order[bulk_.definition];
+      const auto step = order.empty() ? repair_step::unsuccessful : bulk_.plan[index];
+      if (step == repair_step::keep) continue;
+      const task_name group{job_, run_name_, tasks[index].name};
+      auto* record = with_.task(group);
       if (record == nullptr) continue;  // A leader of release 0.1.0 has begun to archive the run.
       for (; bulk_.position <= record->items; ++bulk_.position) {
-        if (visited_++ >= max_tasks_visited || is_batch_full(with_)) return false;
+        if (step == repair_step::new_items && bulk_.position > 0) {
+          if (!delete_items(group, *record)) return false;
+          break;
+        }
+        if (!may_visit()) return false;
         const auto name = name_at_cursor(group, record->items);
-        if (auto* task = with_.task(name)) visit(name, *task);
+        if (auto* task = with_.task(name)) visit(name, *task, step);
       }
+    }
+    return true;
+  }
+
+  bool may_visit() { return visited_++ < max_tasks_visited && !is_batch_full(with_); }
+
+  /// Deletes from the last item, so that the group always has all items below `items`. The next
+  /// items begin with the group's fence. Returns false if the batch is full.
+  bool delete_items(const task_name& name, task_record& group) {
+    for (; group.items > 0; --group.items, --run_.tasks) {
+      if (!may_visit()) return false;
+      const auto item = item_name(name, group.items - 1);
+      const auto path = with_.paths().task(item);
+      auto* task = with_.task(item);
+      if (task == nullptr) refuse_unreadable(path);
+      TROUPE_CHECK(!is_held(task->state) && task->place.empty(), "a started item is deleted");
+      ++with_.followed;
+      if (is_over(task->state)) uncount_outcome(with_, item, *task, run_);
+      arm(with_, timer_of(item), 0, task->timer);
+      group.fence = std::max(group.fence, task->fence);
+      with_.forget_task(item);
+      must(with_.tree().remove(path, troupe::any_version), "remove", path);
     }
     return true;
   }
@@ -94,61 +139,39 @@ private:
     return bulk_.position == 0 ? group : item_name(group, bulk_.position - 1);
   }
 
-  void visit(const task_name& name, task_record& task) {
+  void visit(const task_name& name, task_record& task, repair_step step) {
     if (bulk_.phase == bulk_phase::cancel) {
       cancel_unfinished(with_, name, task, bulk_.why);
     } else if (bulk_.phase == bulk_phase::reset) {
-      if (needs_rerun(task, group_record(with_, name))) reset(name, task);
+      repair(name, task, step);
     } else if (task.state == task_state::blocked) {
       count_in_batch(with_, task);
       reconsider(with_, name, task);
     }
   }
 
-  void reset(const task_name& name, task_record& task) {
-    count_in_batch(with_, task);
-    reactivate_run(with_, job_, run_name_, run_);
-    uncount_outcome(with_, name, task, run_);
-    task.forgiven = task.attempt;
-    task.losses = 0;
-    task.first_ready = 0;
-    move(with_, name, task, task_state::blocked, reason::rerun);
+  void repair(const task_name& name, task_record& task, repair_step step) {
+    if (step == repair_step::succeed_items || step == repair_step::skip_items) {
+      if (task.state != task_state::dead && task.state != task_state::cancelled) return;
+      reset_task(with_, name, task);
+      return end_by_request(with_, name, task,
+                            step == repair_step::skip_items ? task_state::skipped
+                                                            : task_state::succeeded);
+    }
+    if (!is_repeated(step, task, group_record(with_, name))) return;
+    reset_task(with_, name, task);
+    if (!task.expanded || step == repair_step::unsuccessful) return;
+    task.expanded = false;
+    count_upstream_anew(with_, name, task);
   }
 
   book& with_;
   const std::string job_, run_name_;
   run_record& run_;
   bulk_record& bulk_;
-  const std::vector<task_definition>& tasks_;
+  const known_job& known_;
   std::size_t visited_ = 0;  ///< Tasks that this batch has read.
 };
-
-/// Reads a task without keeping it in the transaction context, which would encode it again.
-task_record read_for_rerun(book& with, const task_name& name) {
-  const auto path = with.paths().task(name);
-  const auto node = with.tree().node(path);
-  if (!node) {
-    refuse(troupe::error_code::no_node,
-           "run " + name.run +
-               " is moving to the history, and some of its tasks are deleted; start a new run");
-  }
-  task_record task;
-  if (!decode(node->data.view(), task)) refuse_unreadable(path);
-  return task;
-}
-
-std::size_t count_tasks_to_rerun(book& with, const std::string& job, const std::string& run) {
-  with.commit();
-  std::size_t count = 0;
-  for (const auto& definition : with.definition(job, with.run(job, run)->revision).job.tasks) {
-    const task_name name{job, run, definition.name};
-    const auto group = read_for_rerun(with, name);
-    count += needs_rerun(group, nullptr) ? 1 : 0;
-    for (std::uint32_t i = 0; i < group.items; ++i)
-      count += needs_rerun(read_for_rerun(with, item_name(name, i)), &group) ? 1 : 0;
-  }
-  return count;
-}
 
 }  // namespace
 
@@ -161,25 +184,22 @@ void cancel_run(book& with, const std::string& job, const std::string& run, reas
   continue_bulk(with, job, run);
 }
 
-std::size_t rerun(book& with, const std::string& job, const std::string& run) {
-  auto* record = with.run(job, run);
-  if (record == nullptr) {
-    refuse(troupe::error_code::no_node,
-           "there is no run " + run +
-               ", or it has moved to the history; `troupe tasks runs` lists the runs");
-  }
-  refuse_during_bulk(with, job, run);
-  if (is_being_deleted(with, job, run))
-    refuse(troupe::error_code::no_node,
-           "job \"" + job +
-               "\" is being deleted; when it is gone, define it again and start a new run");
-  const auto count = count_tasks_to_rerun(with, job, run);
-  if (count == 0) return 0;
-  record->withdrawn = false;
-  reactivate_run(with, job, run, *record);
-  with.set_bulk(job, run, {bulk_phase::reset});
-  continue_bulk(with, job, run);
-  return count;
+void reset_task(book& with, const task_name& name, task_record& task) {
+  count_in_batch(with, task);
+  auto& run = *with.run(name.job, name.run);
+  reactivate_run(with, name.job, name.run, run);
+  uncount_outcome(with, name, task, run);
+  if (task.state == task_state::succeeded && !task.expanded) count_upstream_anew(with, name, task);
+  task.forgiven = task.attempt;
+  task.losses = 0;
+  task.first_ready = 0;
+  task.result.clear();
+  move(with, name, task, task_state::blocked, reason::rerun);
+}
+
+void end_by_request(book& with, const task_name& name, task_record& task, task_state to) {
+  move(with, name, task, to,
+       to == task_state::succeeded ? reason::marked_success : reason::skip_requested);
 }
 
 bool continue_bulk(book& with, const std::string& job, const std::string& run) {

@@ -1,11 +1,10 @@
-/// Cancels and reruns whole runs, in as many transactions as their size requires.
+/// Cancels and repairs (repair.hpp) whole runs, in as many transactions as their size requires.
 ///
 /// Each function does the first batch at once. If tasks remain, the znode `runs/JOB/RUN/~bulk`
 /// holds the operation and its cursor, so that any leader can call `continue_bulk`. While that
 /// znode exists, the run does not end and does not move to the history.
 #pragma once
 
-#include <cstddef>
 #include <string>
 
 #include "decisions/nodes/book.hpp"
@@ -16,9 +15,12 @@ namespace scheduler {
 /// cancellation that is in progress.
 void cancel_run(book& with, const std::string& job, const std::string& run, reason why);
 
-/// Repeats the tasks that ended without success; their earlier attempts do not count. Returns the
-/// number of these tasks. Refuses a run that is partly in the history or has a bulk operation.
-std::size_t rerun(book& with, const std::string& job, const std::string& run);
+/// Makes a finished task BLOCKED, and takes its outcome back from its run and its successors. Its
+/// earlier attempts do not count. The run must be in the phase `reset`.
+void reset_task(book& with, const task_name& name, task_record& task);
+
+/// Makes an unfinished task without a worker SUCCEEDED or SKIPPED, as an operator has asked.
+void end_by_request(book& with, const task_name& name, task_record& task, task_state to);
 
 /// Does the next batch of the run's bulk operation, if it has one. Returns true if more remains.
 bool continue_bulk(book& with, const std::string& job, const std::string& run);

@@ -5,6 +5,7 @@
 
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/announcing.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
@@ -28,6 +29,24 @@ bool remove_logs(book& with, const std::string& owner, std::size_t& allowance) {
   return log_store{with.tree(), with.paths(), with.common().max_log_bytes}.erase(owner, allowance);
 }
 
+/// Returns null if the definition is corrupt or missing.
+const known_job* readable_definition(book& with, const std::string& job, std::uint32_t revision) {
+  try {
+    return &with.definition(job, revision);
+  } catch (const troupe::decision_refused&) {
+    return nullptr;
+  }
+}
+
+/// Overwrites a corrupt record. The transaction context must not have read it.
+template <class Record>
+void replace_if_corrupt(book& with, const std::string& path, const Record& replacement) {
+  const auto node = with.tree().node(path);
+  Record probe;
+  if (!node || decode(node->data.view(), probe)) return;
+  must(with.tree().set_data(path, encode(replacement), troupe::any_version), "write", path);
+}
+
 /// Takes a task out of indexes, timers and inboxes.
 void let_go(book& with, const task_name& name, task_record& task) {
   if (std::exchange(task.behind, false)) rearm(with, name, task);
@@ -49,10 +68,14 @@ std::size_t remove_child(book& with, const task_name& name, bool run_is_readable
   std::size_t cost = 1;
   // What cannot be read is in indexes that find out by themselves that it is gone.
   task_record probe;
-  if (run_is_readable && node && !name.task.starts_with('~') && decode(node->data.view(), probe)) {
+  if (node && !name.task.starts_with('~') && decode(node->data.view(), probe)) {
     auto& task = *with.task(name);
     if (!is_over(task.state) && task.state != task_state::blocked) cost = 2;
-    let_go(with, name, task);
+    if (run_is_readable) {
+      let_go(with, name, task);
+    } else if (is_held(task.state)) {
+      ++task.fence;
+    }
     keep_fence(with, name.job, task);
   }
   with.forget_task(name);
@@ -67,12 +90,13 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   const auto facts = with.tree().node(path);
   run_record whole;
   const bool known = facts && decode(facts->data.view(), whole);
+  const bool is_readable = known && readable_definition(with, job, whole.revision) != nullptr;
   const auto limit = spent + most_tasks_removed;
   auto children = with.tree().children(path);
   std::erase(children, bulk_znode);
   auto child = children.begin();
   for (; child != children.end() && spent < limit; ++child)
-    spent += remove_child(with, {job, run, *child}, known);
+    spent += remove_child(with, {job, run, *child}, is_readable);
   with.ended.clear();  // nobody is left to hear of it
   if (child != children.end()) return true;
   const auto allowance = limit - std::min(limit, spent);
@@ -84,7 +108,10 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   with.drop_bulk(job, run);
   remove_node(with, path);
   with.forget_run(job, run);
-  if (auto* trigger = with.trigger(job)) std::erase(trigger->active, run);
+  if (auto* trigger = with.trigger(job)) {
+    std::erase(trigger->active, run);
+    if (trigger->newest_finished == run) trigger->failing = false;
+  }
   ++spent;
   return false;
 }
@@ -112,18 +139,21 @@ std::string history_of(book& with, const std::string& job, const std::string& ru
 }  // namespace
 
 void delete_job(book& with, const std::string& job) {
+  replace_if_corrupt(with, with.paths().job(job), job_record{1, false, false, {}});
+  replace_if_corrupt(with, with.paths().trigger(job), trigger_record{});
   auto* record = with.job(job);
   if (record == nullptr) {
     refuse(error_code::no_node,
            "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
   }
-  if (!record->followers.empty()) {
-    refuse(error_code::not_empty, "job \"" + job + "\" is followed by \"" +
-                                      record->followers.front() +
+  if (const auto follower = first_follower(with, job); !follower.empty()) {
+    refuse(error_code::not_empty, "job \"" + job + "\" is followed by \"" + follower +
                                       "\"; first remove it from that job's `follows`");
   }
   if (record->deleted) return;
-  if (record->revision > 0) unfollow(with, with.definition(job, record->revision).job);
+  if (const auto* known = readable_definition(with, job, record->revision))
+    unfollow(with, known->job);
+  if (with.trigger(job) == nullptr) with.add_trigger(job, {});
   record->deleted = true;
   arm_trigger(with, job);
 }
@@ -142,6 +172,7 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
     }
   }
   bequeath_fence(with, job);
+  forget_failure_action(with, job);
   auto left = most - std::min(removed, most);
   if (remove_logs(with, job, left)) return true;
   for (const auto& path : {with.paths().history(job), with.paths().runs(job),
@@ -163,6 +194,8 @@ void delete_run(book& with, const std::string& job, const std::string& run) {
            "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
   }
   remove_node(with, path);
+  if (auto* trigger = with.trigger(job); trigger != nullptr && trigger->newest_finished == run)
+    trigger->failing = false;
   // No call can read any further segments, and newer logs replace them.
   auto allowance = most_tasks_removed;
   remove_logs(with, job + "." + run, allowance);

@@ -9,7 +9,7 @@
 namespace scheduler {
 
 /// Marks a job as deleted: it begins nothing any more, and what is left of it goes with
-/// `delete_some`. Refuses while others follow it.
+/// `delete_some`. Refuses while others follow it. The job's records may be corrupt.
 void delete_job(book& with, const std::string& job);
 
 /// Removes at most `most` nodes of a job that is marked, or one larger run, or a part of one with

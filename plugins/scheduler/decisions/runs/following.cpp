@@ -17,7 +17,7 @@ namespace {
 
 /// How a run ended; nothing if it is active, or not there.
 std::optional<run_state> end_of(book& with, const std::string& job, const std::string& run) {
-  if (const auto* record = with.run(job, run)) {
+  if (const auto* record = current_run(with, job, run)) {
     return record->state == run_state::active ? std::nullopt : std::optional{record->state};
   }
   const auto path = past_run(with, job, run);
@@ -37,12 +37,14 @@ upstream_counts counts_of(book& with, const job_definition& follower, const std:
   return counts;
 }
 
-void tell_follower(book& with, const std::string& follower, const std::string& run) {
+void tell_follower(book& with, const std::string& job, const std::string& follower,
+                   const std::string& run) {
   const auto* record = with.job(follower);
   if (record == nullptr || record->deleted) return;
   const auto& definition = with.definition(follower, record->revision).job;
+  if (std::ranges::count(definition.follows, job) == 0) return;  // See `first_follower`.
   auto& trigger = trigger_of(with, follower);
-  const bool known = with.run(follower, run) != nullptr ||
+  const bool known = current_run(with, follower, run) != nullptr ||
                      std::count(trigger.following.begin(), trigger.following.end(), run) > 0;
   if (known || judge(definition.follow_rule, counts_of(with, definition, run)) != readiness::go ||
       !past_run(with, follower, run).empty()) {
@@ -57,8 +59,10 @@ void tell_follower(book& with, const std::string& follower, const std::string& r
 }
 
 /// Whether `job` follows `wanted`, itself or by others.
-bool leads_to(book& with, const std::string& job, const std::string& wanted, std::size_t depth) {
+bool leads_to(book& with, const std::string& job, const std::string& wanted, std::size_t depth,
+              const std::vector<std::string>& pending) {
   if (job == wanted) return true;
+  if (std::ranges::count(pending, job) > 0) return false;
   if (depth == 0) {
     refuse(error_code::bad_arguments,
            "a job can come after at most " + std::to_string(most_follow_depth) +
@@ -67,8 +71,9 @@ bool leads_to(book& with, const std::string& job, const std::string& wanted, std
   const auto* record = with.job(job);
   if (record == nullptr || record->revision == 0) return false;
   const auto& before = with.definition(job, record->revision).job.follows;
-  return std::any_of(before.begin(), before.end(),
-                     [&](const auto& one) { return leads_to(with, one, wanted, depth - 1); });
+  return std::any_of(before.begin(), before.end(), [&](const auto& one) {
+    return leads_to(with, one, wanted, depth - 1, pending);
+  });
 }
 
 }  // namespace
@@ -79,33 +84,52 @@ void tell_followers(book& with, const std::string& job, const std::string& run) 
       ++with.seen.dropped;
       continue;
     }
-    on_behalf_of(with.paths().job(follower), [&] { tell_follower(with, follower, run); });
+    on_behalf_of(with.paths().job(follower), [&] { tell_follower(with, job, follower, run); });
   }
 }
 
-void follow(book& with, const job_definition& job) {
+void check_follows(book& with, const job_definition& job, const std::vector<std::string>& pending) {
   for (const auto& before : job.follows) {
-    auto* record = with.job(before);
-    if (before == job.name || record == nullptr || record->deleted) {
+    const auto* record = with.job(before);
+    const bool is_missing =
+        record == nullptr ? std::ranges::count(pending, before) == 0 : record->deleted;
+    if (before == job.name || is_missing) {
       refuse(error_code::bad_arguments, "job \"" + job.name + "\" follows \"" + before +
                                             "\", which is this job itself, does not exist or is "
                                             "being deleted; define that job first, or correct "
                                             "`follows`");
     }
-    if (leads_to(with, before, job.name, most_follow_depth)) {
+    if (leads_to(with, before, job.name, most_follow_depth, pending)) {
       refuse(error_code::bad_arguments,
              "jobs \"" + job.name + "\" and \"" + before +
                  "\" would follow each other in a cycle; remove \"" + before +
                  "\" from the `follows` of \"" + job.name + "\"");
     }
-    if (record->followers.size() >= most_followers) {
+    if (record != nullptr && record->followers.size() >= most_followers &&
+        std::ranges::count(record->followers, job.name) == 0) {
       refuse(error_code::quota_exceeded, "job \"" + before + "\" is followed by " +
                                              std::to_string(most_followers) +
                                              " jobs, which is the limit"
                                              "; follow one of its followers instead");
     }
-    record->followers.push_back(job.name);
   }
+}
+
+void follow(book& with, const job_definition& job) {
+  for (const auto& before : job.follows) {
+    auto& followers = with.job(before)->followers;
+    if (std::ranges::count(followers, job.name) == 0) followers.push_back(job.name);
+  }
+}
+
+std::string first_follower(book& with, const std::string& job) {
+  for (const auto& follower : with.job(job)->followers) {
+    const auto* record = with.job(follower);
+    if (record == nullptr || record->deleted) continue;
+    if (std::ranges::count(with.definition(follower, record->revision).job.follows, job) > 0)
+      return follower;
+  }
+  return {};
 }
 
 void unfollow(book& with, const job_definition& job) {

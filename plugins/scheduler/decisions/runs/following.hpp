@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "decisions/nodes/book.hpp"
 
@@ -12,8 +13,16 @@ namespace scheduler {
 /// follow. More are refused, or dropped.
 inline constexpr std::size_t most_followers = 64, most_follow_depth = 8, most_following = 1000;
 
-/// Notes at the jobs that this one follows that it does, or no longer does. Refuses jobs that are
-/// not there, and circles.
+/// Refuses followed jobs that do not exist, and cycles. The jobs in `pending` count as defined, and
+/// their stored `follows` are ignored.
+void check_follows(book& with, const job_definition& job, const std::vector<std::string>& pending);
+
+/// Returns a job that follows `job`, or an empty text. The job's record can name others, which were
+/// deleted while their definitions were corrupt.
+std::string first_follower(book& with, const std::string& job);
+
+/// Notes at the jobs that this one follows that it does, or no longer does. `follow` needs a
+/// definition that has passed `check_follows`.
 void follow(book& with, const job_definition& job);
 void unfollow(book& with, const job_definition& job);
 

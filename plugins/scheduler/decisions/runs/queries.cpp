@@ -44,15 +44,6 @@ bool fits(const run_query& query, const run_facts& run) {
          run.due <= query.until;
 }
 
-/// Decodes a run's record, or its text in the history.
-std::optional<run_facts> read(bool record, const std::string& name, std::string_view bytes) {
-  if (!record) return facts_in(bytes);
-  run_record run;
-  if (!decode(bytes, run)) return std::nullopt;
-  return run_facts{name, run.state, run.due, run.begun, run.ended, run.tasks,
-                   run.overdue, {}, run.revision};
-}
-
 class lister {
 public:
   lister(book& with, const run_query& query)
@@ -112,8 +103,7 @@ private:
         return false;
       }
       ++looked_at_;
-      const auto facts = with_.tree().node(folder + "/" + *name);
-      auto run = facts ? read(where == "/r/", *name, facts->data.view()) : std::nullopt;
+      auto run = read_run(with_, folder, *name, where != "/r/");
       if (run && fits(query_, *run)) {
         run->job = job;
         page_.runs.push_back(std::move(*run));
@@ -131,6 +121,21 @@ private:
 };
 
 }  // namespace
+
+std::optional<run_facts> read_run(book& with, const std::string& folder, const std::string& name,
+                                  bool archived) {
+  const auto node = with.tree().node(folder + "/" + name);
+  if (!node) return std::nullopt;
+  if (archived) {
+    auto summary = facts_in(node->data.view());
+    if (summary) summary->archived = true;
+    return summary;
+  }
+  run_record run;
+  if (!decode(node->data.view(), run)) return std::nullopt;
+  return run_facts{name,      run.state,   run.due, run.begun,   run.ended,
+                   run.tasks, run.overdue, {},      run.revision};
+}
 
 run_page list_runs(book& with, const run_query& query) {
   if (!query.job.empty() && !with.tree().node(with.paths().job(query.job))) {
@@ -154,8 +159,7 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
       if (due_of(*name).value_or(0) > with.now()) continue;
       if (due_of(*name) ? ++scheduled > count : ++keyed > most_looked_at) continue;
       ++accesses;
-      const auto node = with.tree().node(parent + "/" + *name);
-      auto run = node ? read(records, *name, node->data.view()) : std::nullopt;
+      auto run = read_run(with, parent, *name, !records);
       if (run && run->begun <= with.now()) runs.push_back(std::move(*run));
     }
   };

@@ -28,6 +28,7 @@ struct run_facts {
   bool overdue = false;  ///< later than its job promises
   std::string job = {};
   std::uint32_t revision = 0;  ///< The revision of the definition that the run uses.
+  bool archived = false;       ///< The run is in the history.
 };
 
 struct run_page {
@@ -42,6 +43,11 @@ run_page list_runs(book& with, const run_query& query);
 
 /// What the first line of an outcome in the history says; nothing for other texts.
 std::optional<run_facts> facts_in(std::string_view outcome);
+
+/// Reads the run `name` in a job's folder of runs, or in a folder of its history. Returns nothing
+/// if it is missing or corrupt.
+std::optional<run_facts> read_run(book& with, const std::string& folder, const std::string& name,
+                                  bool archived);
 
 /// Returns up to `count` runs of a job, from the history too, with the latest start first. Adds the
 /// number of znodes that it reads to `accesses`: about 16,000 at most.

@@ -5,6 +5,7 @@
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "decisions/runs/following.hpp"
+#include "decisions/runs/history.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -92,6 +93,7 @@ bool has_room(book& with, const std::string& job) {
 
 bool begin_run(book& with, const std::string& job, const std::string& run, instant due,
                run_cause cause, std::string_view parameters) {
+  vacate_key(with, job, run);
   if (with.run(job, run) != nullptr) return false;
   const auto revision = with.job(job)->revision;
   const auto& definition = with.definition(job, revision).job;
@@ -130,13 +132,16 @@ void make_folders(book& with) {
 
 namespace {
 
-void make_job(book& with, const std::string& job) {
+void check_room_for_job(book& with) {
   const auto all = with.tree().node(with.paths().folder("jobs"));
   if (all && static_cast<std::size_t>(all->stat.num_children) >= most_jobs) {
     refuse(error_code::quota_exceeded, "there are " + std::to_string(most_jobs) +
                                            " jobs, the limit of a mount: delete some, or mount "
                                            "another scheduler");
   }
+}
+
+void make_job(book& with, const std::string& job) {
   with.add_job(job, {});
   trigger_record trigger;
   trigger.last = with.now();
@@ -162,21 +167,36 @@ bool are_due_together(const job_definition& a, const job_definition& b) {
 
 }  // namespace
 
-std::uint32_t define_job(book& with, const job_definition& job) {
+void check_definition(book& with, const job_definition& job,
+                      const std::vector<std::string>& pending) {
   if (const auto checked = check_new_job(job); !checked) {
     refuse(error_code::bad_arguments, checked.error().message);
   }
+  if (const auto key = first_key_of_level_4(job); !key.empty()) {
+    with.tree().require_level(troupe::feature_level::v0_4,
+                              "the job key `" + std::string{key} + "`");
+  }
   schedule_of(with, job);
-  if (with.job(job.name) == nullptr) make_job(with, job.name);
-  auto& record = *with.job(job.name);
-  if (record.deleted) {
+  const auto* record = with.job(job.name);
+  if (record == nullptr) {
+    check_room_for_job(with);
+  } else if (record->deleted) {
     refuse(error_code::not_empty,
            "job \"" + job.name + "\" is being deleted; define it again when it is gone");
+  } else if (record->revision > 0) {
+    if (with.definition(job.name, record->revision).job == job) return;
+    check_room_for_definition(with, job.name);
   }
+  check_follows(with, job, pending);
+}
+
+std::uint32_t define_job(book& with, const job_definition& job) {
+  check_definition(with, job, {});
+  if (with.job(job.name) == nullptr) make_job(with, job.name);
+  auto& record = *with.job(job.name);
   if (record.revision > 0) {
     const auto& present = with.definition(job.name, record.revision).job;
     if (present == job) return record.revision;
-    check_room_for_definition(with, job.name);
     unfollow(with, present);
     // Nobody has missed what another schedule would have had before.
     if (!are_due_together(present, job)) trigger_of(with, job.name).last = with.now();
@@ -202,7 +222,7 @@ run_reply request_run(book& with, const run_request& request) {
                std::to_string(most_parameters) +
                    " are allowed, so pass a reference to the data instead");
   }
-  if (with.run(request.job, run) != nullptr) return {run, false};
+  if (current_run(with, request.job, run) != nullptr) return {run, false};
   if (with.job(request.job)->deleted) {
     refuse(error_code::no_node, "job \"" + request.job +
         "\" is being deleted; define it again when it is gone");
@@ -237,7 +257,7 @@ void reactivate_run(book& with, const std::string& job, const std::string& run,
                     run_record& record) {
   if (record.state == run_state::active) return;
   record.state = run_state::active;
-  record.ended = 0;
+  record.ended = record.retained_end = 0;
   trigger_of(with, job).active.push_back(run);
   arm_promise(with, job, run, record);
 }

@@ -17,9 +17,15 @@ inline constexpr std::size_t most_jobs = 15'000;
 /// other, until some are gone.
 inline constexpr std::size_t most_definitions = 4'000;
 
+/// Refuses what `check_new_job` refuses, a schedule or zone that is not understood, and what does
+/// not fit the mount or its other jobs. Changes nothing.
+/// @param pending jobs that the caller is going to define first
+void check_definition(book& with, const job_definition& job,
+                      const std::vector<std::string>& pending);
+
 /// Defines a job, or gives it a new definition; runs that are active keep theirs. The same
 /// again changes nothing. Another schedule counts from now on. Returns the revision. Refuses what
-/// `check_new_job` refuses, and a schedule or zone that is not understood.
+/// `check_definition` refuses.
 std::uint32_t define_job(book& with, const job_definition& job);
 
 /// What somebody starts by hand.

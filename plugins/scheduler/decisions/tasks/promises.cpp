@@ -4,6 +4,7 @@
 
 #include "core/attempt.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/triggers.hpp"
 
 namespace scheduler {
 
@@ -14,8 +15,7 @@ std::optional<instant> late_at(book& with, const std::string& job, const std::st
                                const run_record& record) {
   const auto promise = with.definition(job, record.revision).job.promise;
   if (promise == 0 || record.overdue) return std::nullopt;
-  // A backfill stands for instants that were over long ago.
-  const auto from = record.cause == run_cause::backfill ? record.begun : record.due;
+  const auto from = sla_start(with, job, record);
   return with.tree().elapsed_at(with.run_zxids(job, run).created, {from}).ms + promise;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "decisions/runs/announcing.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/runs.hpp"
@@ -162,6 +163,7 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
                                        : seen.runs_cancelled);
   note_job_outcome(trigger_of(with, job), name, run);
   check_promise(with, job, name, run);
+  if (run.state == run_state::failed) announce_failure(with, job, name);
   run_ended(with, job, name);
 }
 

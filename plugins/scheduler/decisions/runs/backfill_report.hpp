@@ -1,0 +1,20 @@
+/// What a backfill finds in its range.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "decisions/runs/queries.hpp"
+
+namespace scheduler {
+
+struct backfill_report {
+  std::size_t fire_times = 0;       ///< At most 1,000.
+  std::vector<run_facts> existing;  ///< The runs that these fire times have, oldest first.
+  bool more = false;                ///< The report does not cover the whole range.
+};
+
+backfill_report report_backfill(book& with, const std::string& job, instant from, instant until);
+
+}  // namespace scheduler
