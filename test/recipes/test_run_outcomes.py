@@ -44,10 +44,12 @@ class RunOutcomes(CommandCase):
         self.server.stop()
         self.server.start()  # A new leader compacts at once.
         wait_until(self.api.serves, "the API")
-        wait_until(lambda: self.api.get("/tree/troupe/tasks/runs/copy/k-1").status == 404,
-                   "the move to the history")
         self.assertEqual(self.describe(), recent)
-        self.assertTrue(self.call("start_run", job="copy", key="1")["started"])
+        wait_until(lambda: self.call("start_run", job="copy", key="1")["started"], "a free key")
+        # The new run has moved the failed one to the history, and hides it.
+        self.call("control", action="delete_run", job="copy", run="k-1")
+        recent["summary"]["archived"] = True
+        self.assertEqual(self.describe(), recent)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 /// Everything at once, from chance: workers that die, come back, are slow and talk nonsense;
-/// decisions that do not come to pass and run again; timers, cancelling, pausing, marking, reruns.
+/// decisions that do not come to pass and run again; timers, cancelling, pausing, marking, repairs.
 /// After every step what must always hold is looked at, and in the end all tasks are over.
 
 #include <catch2/catch.hpp>
@@ -9,6 +9,7 @@
 
 #include "codec/record_codec.hpp"
 #include "core/text.hpp"
+#include "decisions/tasks/settle.hpp"
 #include "decisions/workers/preempting.hpp"
 #include "decisions/workers/rebalancing.hpp"
 #include "desk.hpp"
@@ -47,7 +48,7 @@ public:
     shards.shards = 3;
     shards.needs.spread = "zone";
     if (chance_.chance(1, 2)) shards.upstream = {"timed"};
-    auto what = job("j", {list, each, late, timed, other, shards});
+    auto& what = definition_ = job("j", {list, each, late, timed, other, shards});
     what.promise = 30'000;
     for (auto& one : what.tasks) {
       one.retry.backoff = 500;
@@ -165,7 +166,9 @@ private:
     if (beliefs_.empty()) return;
     const auto& who = beliefs_[chance_.below(beliefs_.size())];
     const claim by{who.worker, who.attempt, who.fence};
-    const auto before = desk_.record(who.name);
+    // A repeated source deletes its items.
+    const auto before = desk_.has_node(desk_.common.paths.task(who.name)) ? desk_.record(who.name)
+                                                                          : task_record{};
     const auto what = chance_.below(6);
     const auto heard = decide([&](book& with) {
       if (what == 0) return fail(with, who.name, by, "", "chance", false);
@@ -180,7 +183,7 @@ private:
     INFO(entry_of(who.name) << " " << to_string(before.state) << " " << what);
     if (heard == hearing::known) {
       CHECK_FALSE(live);
-      CHECK((what <= 3 || before.state == s::succeeded));
+      CHECK((what <= 3 || before.state == s::succeeded || repeated_.contains(who.name.run)));
     } else {
       CHECK((heard != hearing::stale) == live);
     }
@@ -200,7 +203,9 @@ private:
     auto which = names.begin();
     std::advance(which, static_cast<std::ptrdiff_t>(chance_.below(names.size())));
     const task_name name{"j", run, *which};
-    const auto what = chance_.below(10);
+    const auto what = chance_.below(12);
+    if (what == 11) redefine();
+    std::size_t repeated = 0;
     try {
       desk_.decide([&](book& with) {
         if (what == 0) cancel_task(with, name);
@@ -208,14 +213,40 @@ private:
         if (what == 3 || what == 4) resume_task(with, name);
         if (what == 5) skip_task(with, name);
         if (what == 6) set_priority(with, name, 7);
-        if (what == 7 && chance_.chance(1, 2)) rerun(with, "j", run);
-        if (what >= 8) mark_success(with, name);
+        if (what == 7 && chance_.chance(1, 2)) repeated = rerun(with, "j", run);
+        if (what == 8 || what == 9) mark_success(with, name);
+        if (what == 10) repeated = rerun(with, "j", run, {name.task, false});
+        if (what == 11) repeated = rerun(with, "j", run, {"", true});
       });
     } catch (const troupe::decision_refused& refused) {
       // The table of states says no; and nothing has changed, which `check` looks at.
       CHECK(refused.error() == troupe::error_code::bad_arguments);
     }
-    if (what == 7) completions_.clear();
+    if (repeated == 0) return;
+    repeated_.insert(run);
+    std::erase_if(completions_,
+                  [&](const auto& entry) { return entry.first.starts_with("j." + run + "."); });
+  }
+
+  /// Changes what the indexes count, and keeps the graph.
+  void redefine() {
+    auto& one = definition_.tasks[chance_.below(definition_.tasks.size())];
+    one.needs.pool = one.needs.pool.empty() ? "p" : "";
+    desk_.decide([&](book& with) { define_job(with, definition_); });
+  }
+
+  /// A task counts exactly those of its upstream tasks, or of its items, that have ended.
+  static void check_counts(book& with, const task_name& name, const task_record& one) {
+    if (name.task.find('~') != std::string::npos || (!one.expanded && !counts_upstream(one))) return;
+    auto awaited = with.definition(name, one).upstream;
+    if (one.expanded) awaited.clear();
+    for (std::uint32_t i = 0; one.expanded && i < one.items; ++i)
+      awaited.push_back(item_name(name, i).task);
+    upstream_counts counts{static_cast<std::uint32_t>(awaited.size()), 0, 0, 0};
+    for (const auto& other : awaited)
+      if (const auto state = with.task({name.job, name.run, other})->state; is_over(state))
+        counts.add(state);
+    CHECK(one.upstream == counts);
   }
 
   /// What must hold at any time.
@@ -231,11 +262,13 @@ private:
         const auto& run = *with.run("j", key);
         if (!run.timer.empty()) CHECK(timers.contains(run.timer));
         has_timer += run.timer.empty() ? 0 : 1;
-        std::uint32_t over = 0, all = 0;
+        std::uint32_t over = 0, all = 0, dead = 0;
         for (const auto& name : tasks_of(with, "j", key)) {
           const auto& one = *with.task(name);
           ++all;
           if (is_over(one.state)) ++over;
+          if (one.state == s::dead) ++dead;
+          check_counts(with, name, one);
           CHECK(one.state != s::failed);
           CHECK((one.state == s::ready) == !one.place.empty());
           if (one.state == s::ready) CHECK(ready.contains(one.place));
@@ -253,6 +286,7 @@ private:
         }
         CHECK(run.tasks == all);
         CHECK(run.over == over);
+        CHECK(run.failed == dead);
         CHECK((run.state == run_state::active) == (over < all));
       }
       CHECK(with.pool("p")->used == in_pool);
@@ -348,6 +382,8 @@ private:
   std::map<std::string, std::uint64_t> sessions_;
   std::vector<belief> beliefs_;
   std::map<std::string, int> completions_;
+  std::set<std::string> repeated_;  ///< Runs in which a succeeded task may have been reset.
+  job_definition definition_;
 };
 
 TEST_CASE("whatever happens: no task is lost or done twice, and there is one live fence",

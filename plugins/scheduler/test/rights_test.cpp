@@ -58,6 +58,8 @@ TEST_CASE("the history of a closed job is closed too", "[simulation]") {
       client.write(troupe::set_acl_op{"/tasks/runs/j", {{troupe::permission_all, ann}}});
   REQUIRE((closed && closed->front().error == error_code::ok));
   w.start("j", "1");
+  w.ensemble.run_for(1s);
+  w.start("j", "2");  // The newest finished run stays out of the history.
   client.act_as({ann});
   for (int i = 0; i < 90 && client.children("/tasks/history/j").empty(); ++i) {
     w.work(1);

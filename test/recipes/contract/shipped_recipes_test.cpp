@@ -87,6 +87,8 @@ TEST_CASE("recipe.scheduler") {
       {"describe_task", reads, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"read_log", reads, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"describe_job", reads, R"({"job": "etl"})"},
+      {"check_job", reads, R"({"job": {"name": "etl", "tasks": [{"name": "new"}]}})"},
+      {"rerun", updates, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"list_runs", reads},
       {"list_jobs", reads},
       {"list_workers", reads},

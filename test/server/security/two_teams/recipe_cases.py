@@ -135,6 +135,7 @@ def tasks():
             job("list_runs"), Call("list_jobs", {}, lists=True),
             Call("list_workers", {}, lists=True), Call("run_once", {"name": NAME, "slot": 1})], [
             worker("report", reports=[report | {"state": "succeeded", "output": SECRET}]),
+            run("rerun", task="t"), Call("check_job", {"job": definition}),
             job("control", action="pause_job"),
             job("backfill", from_ms=1_600_000_000_000, until_ms=1_610_000_000_000, max_active=1),
             Call("control", {"action": "pause_all"}, admin=True),
