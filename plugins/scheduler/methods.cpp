@@ -446,7 +446,8 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
       }
       if constexpr (requires { params.getJob().cStr(); })
         plan.object.name = string_of(params.getJob());
-      if constexpr (requires { params.getJob().getTasks(); }) plan_definition(params.getJob(), plan);
+      if constexpr (requires { params.getJob().getTasks(); })
+        plan_definition(params.getJob(), plan);
       if constexpr (requires { params.getWorker(); })
         plan.object = {"workers", string_of(params.getWorker())};
       // The pool without a name limits all jobs.

@@ -237,7 +237,8 @@ private:
 
   /// A task counts exactly those of its upstream tasks, or of its items, that have ended.
   static void check_counts(book& with, const task_name& name, const task_record& one) {
-    if (name.task.find('~') != std::string::npos || (!one.expanded && !counts_upstream(one))) return;
+    if (name.task.find('~') != std::string::npos) return;
+    if (!one.expanded && !counts_upstream(one)) return;
     auto awaited = with.definition(name, one).upstream;
     if (one.expanded) awaited.clear();
     for (std::uint32_t i = 0; one.expanded && i < one.items; ++i)

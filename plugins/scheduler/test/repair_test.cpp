@@ -106,10 +106,9 @@ task_definition sharded(const std::string& name, std::vector<std::string> upstre
 }
 
 TEST_CASE("a rerun repeats the tasks that have run on the failure", "[repair]") {
-  repair_bench f{{task("a"), task("b"),
-                  with_rule(task("clean", {"a", "b"}), dependency_rule::all_done),
-                  with_rule(task("any", {"a", "b"}), dependency_rule::one_success),
-                  task("mail", {"clean"})}};
+  repair_bench f{
+      {task("a"), task("b"), with_rule(task("clean", {"a", "b"}), dependency_rule::all_done),
+       with_rule(task("any", {"a", "b"}), dependency_rule::one_success), task("mail", {"clean"})}};
   f.execute({"b"});
   CHECK(f.repeat() == 3);
   CHECK(f.state("clean") == task_state::blocked);
@@ -118,8 +117,8 @@ TEST_CASE("a rerun repeats the tasks that have run on the failure", "[repair]") 
 }
 
 TEST_CASE("a rerun of one task repeats it and all below it", "[repair]") {
-  repair_bench f{{task("c", {"parts"}), task("a"), task("b", {"a"}), sharded("parts", {"b"}),
-                  task("other")}};
+  repair_bench f{
+      {task("c", {"parts"}), task("a"), task("b", {"a"}), sharded("parts", {"b"}), task("other")}};
   f.execute({"other"});
   CHECK(f.repeat("b") == 5);
   CHECK(f.record(f.name("b")).result.empty());
