@@ -2,7 +2,8 @@
 # "troupe" in the job's name. After a change, run `promtool test rules alerts_test.yaml`.
 #
 # An alert with the label `finding` covers that finding of docs/operate/health.md. Most such rules
-# read its gauge. The others read a metric whose labels name the component, mount or member.
+# read its gauge. The others read a metric whose labels name the component, mount or member, or
+# that a member of release 0.3.0 also has.
 
 groups:
   - name: troupe
@@ -44,17 +45,19 @@ groups:
           description: The event no_leader in a member's log names the missing members.
 
       - alert: TroupeMemberNotServing
-        expr: troupe_health_finding{finding="not_serving"} == 1
+        expr: troupe_broadcast_serving == 0
         for: 1m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: not_serving }
         annotations:
           summary: "{{ $labels.instance }} does not serve clients."
           description: Check its links to the other members.
 
       - alert: TroupeVoterMissing
-        expr: troupe_health_finding{finding="voter_missing"} == 1
+        expr: >-
+          troupe_broadcast_synced_followers + 1 < troupe_broadcast_voters
+          and troupe_broadcast_leading == 1
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: voter_missing }
         annotations:
           summary: "A voter of {{ $labels.job }} does not follow the leader."
           description: Repair it before you restart another member.
@@ -87,8 +90,8 @@ groups:
           description: Run `troupe doctor`. Start that member, or remove it.
 
       - alert: TroupeHistoryConflict
-        expr: troupe_health_finding{finding="history_conflict"} == 1
-        labels: { severity: critical }
+        expr: troupe_peer_history_conflict == 1
+        labels: { severity: critical, finding: history_conflict }
         annotations:
           summary: "{{ $labels.instance }} sees a second ensemble, or a member with other data."
           description: GET /health says what to do. Change no data directory before you read it.
@@ -110,8 +113,9 @@ groups:
 
       - alert: TroupeNotWritable
         expr: >-
-          troupe_health_finding{finding=~"disk_full|disk_stalled"} == 1 and on (job, instance)
-          troupe_broadcast_writable
+          troupe_broadcast_writable * on (job, instance) group_left (finding)
+          (troupe_health_finding{finding=~"disk_full|disk_stalled"} == 1)
+          or on (job, instance) troupe_broadcast_writable == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -120,8 +124,9 @@ groups:
 
       - alert: TroupeMemberNotLogging
         expr: >-
-          troupe_health_finding{finding=~"disk_full|disk_stalled"} == 1 and on (job, instance)
-          troupe_broadcast_logging
+          troupe_broadcast_logging * on (job, instance) group_left (finding)
+          (troupe_health_finding{finding=~"disk_full|disk_stalled"} == 1)
+          or on (job, instance) troupe_broadcast_logging == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -129,17 +134,21 @@ groups:
           description: The member does not count towards the quorum until its disk works.
 
       - alert: TroupeDiskNearlyFull
-        expr: troupe_health_finding{finding="disk_low"} == 1
+        expr: >-
+          troupe_storage_free_bytes and on (job, instance)
+          troupe_health_finding{finding="disk_low"} == 1
+          or troupe_storage_free_bytes < 1e9 unless on (job, instance) troupe_health_finding
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: disk_low }
         annotations:
           summary: "{{ $labels.instance }} is running out of disk space."
           description: Free space. Run `troupe doctor` to see how much the next snapshot needs.
 
       - alert: TroupeSlowDisk
         expr: >-
-          max by (job, instance) (troupe_health_finding{finding="disk_slow"} == 1 or
-          histogram_quantile(0.99, rate(troupe_storage_sync_seconds_bucket[5m])) > 0.1)
+          histogram_quantile(0.99, rate(troupe_storage_sync_seconds_bucket[5m])) > 0.1
+          or on (job, instance) troupe_storage_free_bytes and on (job, instance)
+          troupe_health_finding{finding="disk_slow"} == 1
         for: 10m
         labels: { severity: warning, finding: disk_slow }
         annotations:
@@ -170,9 +179,9 @@ groups:
           description: Check that the clocks are right now. Schedules follow the new time.
 
       - alert: TroupeTreeNearlyFull
-        expr: troupe_health_finding{finding="tree_nearly_full"} == 1
+        expr: troupe_tree_nearly_full == 1
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: tree_nearly_full }
         annotations:
           summary: "The tree of {{ $labels.instance }} has reached 80 % of its limit."
           description: Run `troupe doctor` to find the largest subtree, or raise tree.max_bytes.
@@ -269,17 +278,19 @@ groups:
           description: Consume or delete its data, or raise the limit.
 
       - alert: TroupeBulkDataNearlyFull
-        expr: troupe_health_finding{finding="bulk_nearly_full"} == 1
+        expr: troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0) > 0.8
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: bulk_nearly_full }
         annotations:
           summary: "{{ $labels.instance }} is running out of room for messages and events."
           description: Run `troupe top` to find the largest mount, and consume or delete its data.
 
       - alert: TroupeFileDescriptorsLow
-        expr: troupe_health_finding{finding="files_low"} == 1
+        expr: >-
+          process_open_fds and on (job, instance) troupe_health_finding{finding="files_low"} == 1
+          or process_open_fds / process_max_fds > 0.8 and on (job, instance) troupe_build_info
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: files_low }
         annotations:
           summary: "{{ $labels.instance }} is running out of file descriptors."
           description: Raise the limit of open files, or set max_connections.
@@ -303,7 +314,7 @@ groups:
       - alert: TroupeUnsafeSetup
         expr: >-
           max by (job, finding)
-          (troupe_health_finding{finding=~"open_port|open_acl|zookeeper_package"}) == 1
+          (troupe_health_finding{finding=~"open_port|open_acl|zookeeper_package|voters"}) == 1
         for: 10m
         labels: { severity: info }
         annotations:
@@ -311,16 +322,16 @@ groups:
           description: Run `troupe doctor`, which says what to do. Silence this if it is intended.
 
       - alert: TroupeCertificateExpiring
-        expr: troupe_health_finding{finding="certificate_expiring"} == 1
-        labels: { severity: warning }
+        expr: troupe_tls_expiry_seconds < 7 * 86400
+        labels: { severity: warning, finding: certificate_expiring }
         annotations:
           summary: "A TLS file of {{ $labels.instance }} expires within a week."
           description: Renew the certificate, the CA or the revocation list.
 
       - alert: TroupeTlsReloadFailing
-        expr: troupe_health_finding{finding="tls_reload_failing"} == 1
+        expr: troupe_tls_reload_failing == 1
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, finding: tls_reload_failing }
         annotations:
           summary: "{{ $labels.instance }} cannot load its new TLS files."
           description: The event tls_reload_failed gives the reason.
@@ -387,23 +398,35 @@ groups:
           summary: "{{ $labels.component }} of {{ $labels.job }} has missed events."
           description: Run `troupe trigger list`. Receivers must read their znodes again.
 
+      # These two name the job if it has series of its own. To alert on a job that has stopped
+      # succeeding, see docs/recipes/job-failures.md.
       - alert: TroupeRunsFailed
         expr: >-
-          max by (job, component, finding) (troupe_health_finding{finding="scheduler_runs_failed"})
-          == 1
-        labels: { severity: warning }
+          max by (job, component, job_name) (scheduler_job_failing) == 1
+          or on (job, component)
+          max by (job, component) (troupe_health_finding{finding="scheduler_runs_failed"}) == 1
+        labels: { severity: warning, finding: scheduler_runs_failed }
         annotations:
-          summary: "A run in {{ $labels.component }} of {{ $labels.job }} has failed."
+          summary: '{{ or $labels.job_name "A job" }} in {{ $labels.component }} of {{ $labels.job }} has failed.'
           description: Run `troupe tasks runs --state failed`.
 
       - alert: TroupeRunsMissed
         expr: >-
-          max by (job, component, finding) (troupe_health_finding{finding="scheduler_runs_missed"})
-          == 1
+          max by (job, component, job_name) (scheduler_job_last_missed_timestamp_seconds > 0)
+          > time() - 3600
+          or on (job, component)
+          max by (job, component) (troupe_health_finding{finding="scheduler_runs_missed"}) == 1
+        labels: { severity: warning, finding: scheduler_runs_missed }
+        annotations:
+          summary: '{{ or $labels.job_name "A job" }} in {{ $labels.component }} of {{ $labels.job }} has missed a fire time.'
+          description: Run `troupe tasks explain JOB`, and backfill the runs that you need.
+
+      - alert: TroupeFailureNotAnnounced
+        expr: sum by (job, component) (increase(scheduler_unannounced_total[1h])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.component }} of {{ $labels.job }} has skipped fire times."
-          description: Run `troupe tasks jobs`, and backfill the runs that you need.
+          summary: "A failed run in {{ $labels.component }} of {{ $labels.job }} did not reach its on_failure."
+          description: The event scheduler_failure_not_announced names the run and the reason.
 
       - alert: TroupeJobQuarantined
         expr: >-

@@ -97,25 +97,27 @@ tests:
         values: 0+60x20
       - series: 'troupe_zookeeper_request_seconds_bucket{job="troupe", instance="a", le="+Inf"}'
         values: 0+60x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="not_serving"}'
+      - series: 'troupe_broadcast_serving{job="troupe", instance="a"}'
+        values: 0x20
+      - series: 'troupe_broadcast_voters{job="troupe", instance="a"}'
+        values: 3x20
+      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="voter_missing"}'
+      - series: 'troupe_peer_history_conflict{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="history_conflict"}'
+      - series: 'troupe_storage_free_bytes{job="troupe", instance="old"}'
+        values: 5e8x20
+      - series: 'troupe_tree_nearly_full{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_full"}'
+      - series: 'troupe_build_info{job="troupe", instance="a"}'
         values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_slow"}'
-        values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_low"}'
-        values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="tree_nearly_full"}'
-        values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="files_low"}'
-        values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="certificate_expiring"}'
-        values: 1x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="tls_reload_failing"}'
+      - series: 'process_max_fds{job="troupe", instance="a"}'
+        values: 1000x20
+      - series: 'process_open_fds{job="troupe", instance="a"}'
+        values: 900x20
+      - series: 'troupe_tls_expiry_seconds{job="troupe", instance="a"}'
+        values: 86400x20
+      - series: 'troupe_tls_reload_failing{job="troupe", instance="a"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="log_stalled"}'
         values: 1x20
@@ -204,8 +206,10 @@ tests:
         values: 90x20
       - series: 'troupe_mount_max_bytes{job="troupe", instance="c"}'
         values: 1000x20
-      - series: 'troupe_health_finding{job="troupe", instance="a", finding="bulk_nearly_full"}'
-        values: 1x20
+      - series: 'troupe_tree_bulk_bytes{job="troupe", instance="a"}'
+        values: 90x20
+      - series: 'troupe_tree_bulk_max_bytes{job="troupe", instance="a"}'
+        values: 100x20
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -306,6 +310,43 @@ tests:
           - { labels: '{alertname="TroupeJobQuarantined"}', value: 1 }
           - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
 
+  - name: alerts name the jobs that fail, miss a fire time or have stopped succeeding
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="b"}'
+        values: 1x20
+      - series: 'scheduler_job_failing{job="troupe", instance="a", component="tasks", job_name="etl"}'
+        values: 1x9 stale
+      - series: 'scheduler_job_failing{job="troupe", instance="b", component="tasks", job_name="etl"}'
+        values: _x10 1x10
+      - series: 'scheduler_job_failing{job="troupe", instance="b", component="tasks", job_name="report"}'
+        values: 0x20
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="tasks", finding="scheduler_runs_failed"}'
+        values: 1x20
+      - series: 'scheduler_job_last_missed_timestamp_seconds{job="troupe", instance="b", component="tasks", job_name="etl"}'
+        values: 0x20
+      - series: 'scheduler_job_last_missed_timestamp_seconds{job="troupe", instance="b", component="tasks", job_name="report"}'
+        values: 60x20
+      - series: 'scheduler_job_last_success_timestamp_seconds{job="troupe", instance="b", component="tasks", job_name="etl"}'
+        values: -93000x20
+      - series: 'scheduler_unannounced_total{job="troupe", instance="b", component="tasks"}'
+        values: 0x10 1x10
+    promql_expr_test:
+      - expr: count by (alertname, job_name) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeRunsFailed", job_name="etl"}', value: 1 }
+          - { labels: '{alertname="TroupeRunsMissed", job_name="report"}', value: 1 }
+          - { labels: '{alertname="TroupeFailureNotAnnounced"}', value: 1 }
+      # The rule in docs/recipes/job-failures.md, before and after the 26 hours.
+      - expr: &stale time() - max by (job_name) (scheduler_job_last_success_timestamp_seconds{job_name="etl"}) > 26 * 3600
+        eval_time: 5m
+        exp_samples: []
+      - expr: *stale
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{job_name="etl"}', value: 94200 }
+
   - name: working recipes raise nothing
     interval: 1m
     input_series:
@@ -341,6 +382,8 @@ tests:
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_slow"}'
         values: 1x70
+      - series: 'troupe_storage_free_bytes{job="troupe", instance="a"}'
+        values: 5e8x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="component_warning"}'
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="watches_refused"}'
@@ -393,8 +436,45 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="voter_missing"}'
         values: 1x20
+      - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_broadcast_voters{job="troupe", instance="a"}'
+        values: 3x20
+      - series: 'troupe_broadcast_synced_followers{job="troupe", instance="a"}'
+        values: 1x20
     promql_expr_test:
       - expr: count by (alertname, finding) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="TroupeVoterMissing", finding="voter_missing"}', value: 1 }
+
+  - name: an alert from a finding keeps the label of its component
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_storage_free_bytes{job="troupe", instance="a", component="log"}'
+        values: 2e9x20
+      - series: 'troupe_broadcast_writable{job="troupe", instance="a", component="broadcast"}'
+        values: 1x20
+      - series: 'process_open_fds{job="troupe", instance="a"}'
+        values: 10x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_low"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_slow"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="disk_stalled"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="files_low"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="voters"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (finding, component) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{finding="disk_low", component="log"}', value: 1 }
+          - { labels: '{finding="disk_slow", component="log"}', value: 1 }
+          - { labels: '{finding="disk_stalled", component="broadcast"}', value: 1 }
+          - { labels: '{finding="files_low"}', value: 1 }
+          - { labels: '{finding="voters"}', value: 1 }

@@ -1,4 +1,4 @@
-/// Tells those who keep watch of what is late.
+/// Sends alerts about failed, missed and late runs.
 #pragma once
 
 #include <cstddef>

@@ -50,8 +50,9 @@ troupe::sdk::component_type component_type() {
   options.push_back(
       option_spec::duration(
           "keep_runs",
-          "How long a finished run keeps its tasks and results before it moves to the history. It "
-          "moves earlier if its job has over 4,000 runs.")
+          "How long a finished run keeps its key, tasks and results before it moves to the "
+          "history. A failed run keeps its tasks for seven days, and a job's newest finished run "
+          "until the next one finishes. Runs move earlier if their job has over 4,000.")
           .must_agree()
           .by_default(1h)
           .between(0s, 30 * 24h));
@@ -79,7 +80,7 @@ troupe::sdk::component_type component_type() {
                         .by_default(true));
   options.push_back(option_spec::text("alerts",
                                       "The URL of an Alertmanager, or a compatible receiver, for "
-                                      "alerts about runs and tasks that miss their SLA.")
+                                      "alerts about failed and missed runs, and missed SLAs.")
                         .for_example("http://alertmanager:9093/api/v2/alerts")
                         .secret()  // the path or the query may hold a token
                         .not_required());
@@ -88,6 +89,14 @@ troupe::sdk::component_type component_type() {
                                       "of the system's.")
                         .for_example("/etc/troupe/alerts-ca.pem")
                         .not_required());
+  options.push_back(option_spec::integer("max_job_metrics",
+                                         "Maximum number of jobs that have metrics of their own. "
+                                         "Without it, that is 1,000, or 0 under access control, "
+                                         "because /metrics needs no login.")
+                        .for_example("1000")
+                        .not_required()
+                        .between(0, 15'000)
+                        .counted_in("jobs"));
   return {.name = "recipe.scheduler",
           .summary = "Starts jobs, and assigns their tasks to workers.",
           .gives = {troupe::role::recipe::name, troupe::role::recipe::version},

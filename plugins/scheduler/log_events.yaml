@@ -9,12 +9,18 @@ sections:
     scheduler_alerts_refused:
       meaning: The `alerts` receiver rejected an alert.
       action: Check its URL.
+    scheduler_backfill_shortened:
+      meaning: >-
+        The clock stepped back, so a backfill's range now ends at the present; the schedule starts the later fire times.
     scheduler_cannot_begin:
       meaning: The scheduler failed to start on a new leader and retries.
       action: Follow `reason`.
     scheduler_event_refused:
       meaning: A znode below `events/` was invalid and was removed.
       action: Correct it and create it again.
+    scheduler_failure_not_announced:
+      meaning: A failed run did not reach its job's [`on_failure`](../recipes/job-failures.md#undelivered-events).
+      action: Follow `reason`, and look at the run.
     scheduler_instant_dropped:
       meaning: The scheduler began to skip a job's fire times.
       action: Run `troupe tasks explain`.
@@ -29,6 +35,9 @@ sections:
     scheduler_report_refused:
       meaning: A worker's report is invalid.
       action: Fix the worker.
+    scheduler_run_failed:
+      meaning: A run has [failed](../recipes/job-failures.md).
+      action: Run `troupe tasks explain`.
     scheduler_set_aside:
       meaning: >-
         A job, run or worker is quarantined: its znode is unreadable, or its next step fails.

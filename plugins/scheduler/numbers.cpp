@@ -18,8 +18,7 @@ troupe::sdk::counter runs(troupe::sdk::component_context& context, const char* e
 
 troupe::sdk::gauge workers(troupe::sdk::component_context& context, const char* use) {
   return context.metrics->gauge("scheduler_workers",
-                                "Non-draining workers, by use. "
-                                "May be stale with over 256 workers or many kinds of tasks.",
+                                "Non-draining workers, by use.",
                                 {{"use", use}});
 }
 
@@ -44,10 +43,12 @@ numbers::numbers(troupe::sdk::component_context& context)
           "Fire times, events and follow-up runs dropped by an overlap rule, limit or error.")),
       missed_(context.metrics->counter(
           "scheduler_missed_total",
-          "Occasions on which fire times were noticed too late and skipped.")),
+          "Missed fire times that started no run; at most 4,000 per gap of a cron schedule.")),
       dropped_log_bytes_(
           context.metrics->counter("scheduler_log_dropped_bytes_total",
                                    "Bytes of task output not stored for lack of space.")),
+      unannounced_(context.metrics->counter("scheduler_unannounced_total",
+                                            "Failed runs that did not reach their `on_failure`.")),
       runs_succeeded_(runs(context, "succeeded")), runs_failed_(runs(context, "failed")),
       runs_cancelled_(runs(context, "cancelled")),
       runs_overdue_(
@@ -59,18 +60,14 @@ numbers::numbers(troupe::sdk::component_context& context)
       classes_(
           context.metrics->gauge(
               "scheduler_waiting_kinds",
-              "Groups of similar waiting tasks, not counting paused jobs. "
-              "May be stale with over 256 workers or many kinds of tasks.")),
+              "Groups of similar waiting tasks, not counting paused jobs.")),
       stuck_(context.metrics->gauge("scheduler_unschedulable_kinds",
                                     "Groups of similar waiting tasks that cannot start now, not "
-                                    "counting paused jobs. "
-                                    "May be stale with over 256 workers or many kinds of tasks.")),
+                                    "counting paused jobs.")),
       slots_(context.metrics->gauge("scheduler_slots",
-                                    "Task slots of non-draining workers. "
-                                    "May be stale with over 256 workers or many kinds of tasks.")),
+                                    "Task slots of non-draining workers.")),
       free_slots_(context.metrics->gauge("scheduler_free_slots",
-                                         "Unused slots of non-draining workers. May be stale with "
-                                         "over 256 workers or many kinds of tasks.")),
+                                         "Unused slots of non-draining workers.")),
       idle_(workers(context, "idle")), busy_(workers(context, "busy")),
       full_(workers(context, "full")) {}
 
@@ -85,6 +82,7 @@ void numbers::count(const tally& seen) const {
   dropped_.add(seen.dropped);
   missed_.add(seen.missed);
   dropped_log_bytes_.add(seen.dropped_log_bytes);
+  unannounced_.add(seen.unannounced);
   runs_succeeded_.add(seen.runs_succeeded);
   runs_failed_.add(seen.runs_failed);
   runs_cancelled_.add(seen.runs_cancelled);

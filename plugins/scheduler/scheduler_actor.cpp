@@ -30,6 +30,11 @@ std::size_t log_budget_of(const troupe::sdk::option_values& options) {
   return mount == 0 ? logs : std::min(logs, mount / 4);
 }
 
+std::optional<std::size_t> job_metrics_limit(const troupe::sdk::option_values& options) {
+  if (!options.has("max_job_metrics")) return std::nullopt;
+  return static_cast<std::size_t>(options.integer("max_job_metrics"));
+}
+
 bool is_transient(troupe::error_code error) {
   return error == troupe::error_code::throttled || error == troupe::error_code::not_read_only ||
          error == troupe::error_code::operation_timeout || error == troupe::error_code::quarantined;
@@ -68,6 +73,7 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
       max_log_bytes_(log_budget_of(context.options)),
       definitions_(std::make_shared<definition_cache>()),
       zones_(std::make_shared<const zone_table>(zone_table{{"", time_zone{}}})), numbers_(context),
+      job_monitor_(context.metrics, job_metrics_limit(context.options)),
       alerts_(context.options.has("alerts")
                   ? std::make_unique<alert_sender>(context.options.text("alerts"), mount(), context)
                   : nullptr) {
@@ -78,7 +84,14 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
 
 scheduler_actor::~scheduler_actor() = default;
 
+caf::behavior scheduler_actor::make_behavior() {
+  const caf::message_handler own{
+      [this](const troupe::role::overview::report& report) { take_overview(report); }};
+  return own.or_else(caf::message_handler{recipe_actor::make_behavior().as_behavior_impl()});
+}
+
 void scheduler_actor::on_exit() {
+  restart_surveys(false);
   alerts_.reset();
   polls_.clear();
   timer_.reset();
@@ -99,7 +112,8 @@ std::shared_ptr<const settings> scheduler_actor::common() {
                    const auto found = zones->find(name);
                    return found == zones->end() ? nullptr : &found->second;
                  },
-                 growth_, definitions_, set_aside{aside_}, logins_, max_log_bytes_});
+                 growth_, definitions_, set_aside{aside_}, logins_, max_log_bytes_,
+                 announcements_});
   }
   return common_;
 }
@@ -134,6 +148,10 @@ void scheduler_actor::on_change(const troupe::sdk::recipe_change& change) {
   if (folder == "timers" && !deleted && rest.find('/') == rest.npos) time_ = true;
   if (folder == "jobs")
     compact_.try_emplace(std::string{rest.substr(0, rest.find('/'))});  // perhaps deleted
+  if (folder == "jobs" || folder == "triggers") {
+    unsurveyed_.emplace(rest.substr(0, rest.find('/')));
+    survey_soon();
+  }
   if (folder == "runs" && !deleted && troupe::base_name(change.path) == bulk_znode) {
     const auto run = troupe::parent_path(change.path);
     bulk_.push({std::string{troupe::base_name(troupe::parent_path(run))},
@@ -309,7 +327,7 @@ void scheduler_actor::worked(const work& what, const troupe::sdk::decided<work_d
   if (what.balance) balanced_ = result.balanced;
   if (result.assigned) {
     numbers_.given_out.add(result.assigned->given_out);
-    numbers_.show(*result.assigned);
+    show_batch(*result.assigned);
     turns_.count(*result.assigned);
     stuck_ = result.assigned->stuck > 0 || (stuck_ && !result.assigned->saw_all);
   }

@@ -10,12 +10,14 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/roles/overview.hpp>
 #include <troupe/sdk/recipe.hpp>
 
 #include "bulk_queue.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/work.hpp"
 #include "decisions/workers/batch_turns.hpp"
+#include "job_monitor.hpp"
 #include "methods.hpp"
 #include "numbers.hpp"
 #include "zone_files.hpp"
@@ -32,6 +34,7 @@ public:
                   troupe::sdk::component_context& context);
   ~scheduler_actor() override;
 
+  caf::behavior make_behavior() override;
   void on_exit() override;
   const char* name() const override { return "recipe.scheduler"; }
 
@@ -67,9 +70,22 @@ private:
   auto decision_for(const planned_call& planned);
   void decide(const planned_call& planned);
   void poll(const planned_call& planned);
+  /// Finds the trigger component, which a reload may have added, and then decides the call.
+  void find_triggers(const planned_call& planned);
+  void take_overview(const troupe::role::overview::report& report);
 
   /// Counts what a decision did, and logs what people should hear of.
   void tell(const tally& seen);
+  /// Forgets what the metrics and findings show. A new leader reads it from the tree.
+  void restart_surveys(bool leading);
+  void survey_all_jobs();
+  /// Reads the health of `unsurveyed_` after a pause, so that many changes share a decision.
+  void survey_soon();
+  void survey();
+  /// Shows the workers and waiting tasks that a batch has seen. If that was not all, counts them.
+  void show_batch(const batch_reply& batch);
+  void census_soon();
+  void take_census(const census& so_far);
   /// Logs what is tried again several times a second: once, as long as the reason stays the same.
   void complain(const char* event, troupe::error_code error, std::string why);
   [[nodiscard]] std::shared_ptr<const settings> common();
@@ -151,7 +167,14 @@ private:
   std::map<std::uint64_t, waiting_poll> polls_;
   troupe::sdk::timer timer_, compacting_, balancing_, preempting_, measuring_, retry_, looking_;
   const numbers numbers_;
-  recent_count failed_runs_, missed_runs_;
+  job_monitor job_monitor_;
+  std::set<std::string> unsurveyed_;  ///< Jobs that have changed since `job_monitor_` got them.
+  bool surveying_ = false, counting_ = false;  ///< A survey or census is planned or under way.
+  bool is_batch_partial_ = false;              ///< The newest batch has not seen everything.
+  bool is_census_stale_ = false;               ///< There was a batch after the census began.
+  troupe::sdk::timer survey_timer_, census_timer_;
+  std::map<std::uint64_t, planned_call> awaiting_overview_;  ///< By the number of the call.
+  announcement_route announcements_;
   std::unique_ptr<alert_sender> alerts_;  ///< null if nobody wants to be told
 };
 

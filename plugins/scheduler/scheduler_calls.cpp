@@ -17,6 +17,25 @@ namespace {
 
 constexpr std::int64_t longest_poll_ms = 60'000;
 
+/// Chooses the trigger component with the default name, or else the only one.
+announcement_route route_in(const troupe::role::overview::report& report, std::string sender) {
+  std::map<std::string, std::string> mounts;
+  for (const auto& component : report.components) {
+    for (const auto& [option, value] : component.options)
+      if (component.type == "recipe.trigger" && option == "mount") mounts[component.name] = value;
+  }
+  const auto chosen = mounts.size() == 1 ? mounts.begin() : mounts.find("triggers");
+  if (chosen != mounts.end()) return {std::move(sender), chosen->second};
+  return {std::move(sender),
+          {},
+          mounts.empty()
+              ? "no component has the type recipe.trigger; in the deployment file, add `trigger` "
+                "to `plugins`, and `triggers: { type: recipe.trigger, mount: /troupe/triggers }` "
+                "to `components`"
+              : "several components have the type recipe.trigger; in the deployment file, name "
+                "one of them `triggers`"};
+}
+
 /// The results of a call, and what was done for it.
 struct call_reply {
   troupe::blob bytes;
@@ -79,6 +98,7 @@ void scheduler_actor::handle(const recipe_call& call, method how) {
     if (std::string why; !know_zone(planned.plan.zone, why)) throw bad_call(why);
     audit_as(call.number, planned.plan.object.path(paths_));
     numbers_.reports.add(planned.plan.reports);
+    if (planned.plan.announces_failures) return find_triggers(planned);
     planned.plan.polling_worker.empty() ? decide(planned) : poll(planned);
   } catch (const bad_call& wrong) {
     refuse(call.number, troupe::error_code::bad_arguments, wrong.what());
@@ -106,6 +126,26 @@ void scheduler_actor::decide(const planned_call& planned) {
              bulk_.add_call({number, planned.plan.awaits.value(), outcome.value->bytes});
              pump();
            });
+}
+
+void scheduler_actor::find_triggers(const planned_call& planned) {
+  const auto number = planned.call.number;
+  awaiting_overview_.emplace(number, planned);
+  if (!context().overview) {
+    troupe::role::overview::report empty;
+    empty.token = number;
+    return take_overview(empty);
+  }
+  context().overview.send(
+      troupe::role::overview::request{self<troupe::role::overview::asker>(), number, false});
+}
+
+void scheduler_actor::take_overview(const troupe::role::overview::report& report) {
+  const auto waiting = awaiting_overview_.extract(report.token);
+  if (waiting.empty()) return;
+  announcements_ = route_in(report, context().name);
+  common_.reset();
+  go_on_with(report.token, [&] { decide(waiting.mapped()); });
 }
 
 // ---------------------------------------------------- workers that wait for something
@@ -153,18 +193,21 @@ void scheduler_actor::look_again(std::uint64_t call, bool last) {
 /// A worker may have gained the permission for waiting tasks.
 void scheduler_actor::on_policy_change() {
   assign_ = true;
+  if (leads()) survey_soon();  // Access control decides whether findings name jobs.
   pump();
 }
 
 void scheduler_actor::on_cancel(std::uint64_t call) {
   const auto early =
       std::erase_if(early_, [&](const auto& one) { return one.first.number == call; });
-  if (polls_.erase(call) > 0 || early > 0 || bulk_.remove_call(call))
+  if (polls_.erase(call) > 0 || awaiting_overview_.erase(call) > 0 || early > 0 ||
+      bulk_.remove_call(call))
     refuse(call, troupe::error_code::operation_timeout, "cancelled");
 }
 
 void scheduler_actor::on_forget(std::uint64_t call) {
   polls_.erase(call);
+  awaiting_overview_.erase(call);
   bulk_.remove_call(call);
   std::erase_if(early_, [&](const auto& one) { return one.first.number == call; });
 }

@@ -50,7 +50,7 @@ void scheduler_actor::on_leader(bool leading) {
   // Only who leads knows how it stands.
   measured_ = {};
   numbers_.oldest.set(0.0);
-  numbers_.show({});
+  restart_surveys(leading);
   numbers_.set_aside.set(std::uint64_t{0});
   if (leading) begin();
 }

@@ -12,8 +12,8 @@ troupe_publish_schema(trigger.capnp schema)
 troupe_add_plugin(
   trigger
   DEFAULT_COMPONENT "triggers: { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }"
-  SOURCES capture.cpp component.cpp dispatcher.cpp methods.cpp ownership.cpp rule.cpp webhook.cpp
-          webhook_signer.cpp core/path_pattern.cpp
+  SOURCES announcements.cpp capture.cpp component.cpp dispatcher.cpp methods.cpp ownership.cpp
+          rule.cpp webhook.cpp webhook_signer.cpp core/path_pattern.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::triggers
   LIBRARIES nlohmann_json::nlohmann_json OpenSSL::Crypto

@@ -10,6 +10,7 @@
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/plugin.hpp>
 
+#include "announcements.hpp"
 #include "capture.hpp"
 #include "dispatcher.hpp"
 #include "methods.hpp"
@@ -147,6 +148,9 @@ void define(sdk::recipe& recipe) {
   recipe.hold_bulk_data();
   serve_methods(recipe, options);
   define_capture(recipe, options);
+  recipe.on_message([options](sdk::txn& txn, const troupe::recipe_message& message) {
+    receive_announcement(txn, *options, message);
+  });
   recipe.while_leading(
       [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
         return std::make_unique<dispatcher>(context, options, mount);

@@ -7,6 +7,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "announcements.hpp"
 #include "ownership.hpp"
 #include "rule.hpp"
 
@@ -85,8 +86,8 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
          dispatcher::step& found) {
   found = {};
   auto acting = find_rule(txn, name);
-  found.rule_exists = acting.has_value();
-  if (!acting || !acting->paused.empty()) return;
+  found.rule_exists = acting && !remove_if_drained(txn, *acting);
+  if (!found.rule_exists || !acting->paused.empty()) return;
   const auto pending = pending_events(txn, *acting);
   if (txn.child_count(pending) == 0) return;
   if (acting->retry_at_ms > txn.elapsed().ms) {
@@ -99,7 +100,11 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     const auto event = txn.find(pending / id).value().data;
     if (objection.empty()) objection = event_objection(txn, *acting, event.view());
     if (!objection.empty()) {
-      pause_for(txn, *acting, objection);
+      // A dead letter raises a finding, and defining the job again needs no `resume`.
+      if (acting->announces)
+        fail(txn, options, *acting, pending / id, {objection});
+      else
+        pause_for(txn, *acting, objection);
       break;
     }
     if (found.event_id.empty()) found.event_id = id;
@@ -123,18 +128,30 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
 dispatcher::dispatcher(sdk::leader_context& context, shared_settings options,
                        const std::string& mount)
     : context_(context), options_(std::move(options)), rules_prefix_(mount + "/.sdk/data/rules/"),
+      announcements_prefix_(mount + "/.sdk/data/announcements/"),
       events_prefix_(mount + "/.sdk/data/events/"), webhooks_(context, *options_) {
-  find_rules();
+  find_rules({});
 }
 
-void dispatcher::find_rules() {
+void dispatcher::find_rules(const std::string& after) {
   const auto names = std::make_shared<std::vector<std::string>>();
   context_.decide(
       "find rules",
-      [names](sdk::txn& txn) { *names = txn.children(rules_parent(txn), max_rule_znodes); },
-      [this, names](error_code error, const std::string&) {
-        if (error != error_code::ok)
-          finding_ = context_.start_timer(busy_pause, [this] { find_rules(); });
+      [names, after](sdk::txn& txn) {
+        names->clear();
+        if (after.empty()) *names = txn.children(rules_parent(txn), max_rule_znodes);
+        for (auto& name : txn.children(announcements_parent(txn), max_rules, after))
+          names->push_back(std::move(name));
+      },
+      [this, names, after](error_code error, const std::string&) {
+        if (error != error_code::ok) {
+          finding_ = context_.start_timer(busy_pause, [this, after] { find_rules(after); });
+          return;
+        }
+        if (names->size() >= max_rules) {
+          finding_ =
+              context_.start_timer(busy_pause, [this, last = names->back()] { find_rules(last); });
+        }
         for (const auto& name : *names)
           start(name);
       });
@@ -144,6 +161,8 @@ void dispatcher::changed(const sdk::recipe_change& change) {
   const auto& path = change.path;
   if (path.starts_with(rules_prefix_)) {
     start(path.substr(rules_prefix_.size()));
+  } else if (path.starts_with(announcements_prefix_)) {
+    start(path.substr(announcements_prefix_.size()));
   } else if (path.starts_with(events_prefix_) && change.kind == troupe::event_kind::node_created) {
     const auto rest = path.substr(events_prefix_.size());
     start(rest.substr(0, rest.find('/')));

@@ -40,7 +40,8 @@ private:
     kj::Promise<void> call = nullptr;
   };
 
-  void find_rules();
+  /// Starts the lanes of the rules, and of the announcing rules whose names follow `after`.
+  void find_rules(const std::string& after);
   void start(const std::string& name);
   void stepped(const std::string& name, const step& found, troupe::error_code error,
                const std::string& why);
@@ -49,7 +50,7 @@ private:
 
   sdk::leader_context& context_;
   const shared_settings options_;
-  const std::string rules_prefix_, events_prefix_;
+  const std::string rules_prefix_, announcements_prefix_, events_prefix_;
   webhook_client webhooks_;
   std::map<std::string, lane> lanes_;
   sdk::timer finding_;

@@ -30,13 +30,14 @@ void require_owner(sdk::txn& txn, const rule& of) {
 constexpr const char* corrupt_rule = "its record is corrupt; delete the rule and define it again";
 
 void require_no_record(sdk::txn& txn, const std::string& name) {
-  if (!txn.find(rules_parent(txn) / name)) return;
+  if (!txn.find(rule_record(txn, name))) return;
   sdk::txn::refuse(error_code::marshalling_error, "the rule " + name + ": " + corrupt_rule);
 }
 
 rule open_rule(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wanted) {
-  txn.require(txn.mount() / name, wanted);
-  if (auto found = find_rule(txn, view_of(name))) return *std::move(found);
+  auto found = find_rule(txn, view_of(name));
+  txn.require(found ? governing_znode(txn, *found) : txn.mount() / name, wanted);
+  if (found) return *std::move(found);
   require_no_record(txn, name);
   sdk::txn::refuse(error_code::no_node, "there is no rule " + std::string{view_of(name)} +
                                             "; `troupe trigger list` lists them");
@@ -53,13 +54,7 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
   }
   if (!txn.policy().has_grant_below(txn.caller(), troupe::grant_read, pattern->prefix()))
     txn.require_grant(sdk::znode{pattern->prefix()}, troupe::grant_read);
-  if (defined.kind != action::webhook) {
-    auto message = defined.message(options);
-    message.check_only = true;
-    txn.send(message);
-  } else if (const auto objection = webhook_objection(options, defined.target)) {
-    sdk::txn::refuse(error_code::bad_arguments, *objection);
-  }
+  check_action(txn, options, defined);
 }
 
 void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams::Reader params,
@@ -67,6 +62,11 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
   const auto node = txn.mount() / params.getRule().getName();
   auto defined = find_rule(txn, node.name());
   txn.require(node, defined ? troupe::permission_write : troupe::permission_create);
+  if (defined ? defined->announces : node.name().starts_with(announcement_prefix)) {
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "names that begin with " + std::string{announcement_prefix} +
+                         " belong to the scheduler's jobs; choose another name");
+  }
   if (defined) {
     require_owner(txn, *defined);
   } else {
@@ -120,6 +120,13 @@ void list_rules(sdk::txn& txn, Triggers::ListParams::Reader params,
     }
     rules.push_back(*std::move(found));
   }
+  for (const auto& name : txn.children(announcements_parent(txn), max_rule_znodes, after)) {
+    auto found = find_rule(txn, name);
+    if (!found) continue;
+    const auto job = governing_znode(txn, *found);
+    if (txn.may_list(job, job)) rules.push_back(*std::move(found));
+  }
+  std::ranges::sort(rules, {}, &rule::name);
   if (rules.empty()) txn.require_list(txn.mount(), after);
   auto all = results.initRules(static_cast<unsigned>(rules.size()));
   for (unsigned i = 0; i < all.size(); ++i)
@@ -213,7 +220,7 @@ void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
   const auto node = txn.mount() / params.getName();
   txn.require(node, troupe::permission_delete);
   // The record is not read, so that a corrupt rule can be deleted.
-  const auto record = rules_parent(txn) / node.name();
+  const auto record = rule_record(txn, node.name());
   if (!txn.find(record)) {
     sdk::txn::refuse(error_code::no_node,
                      "there is no rule " + node.name() + "; `troupe trigger list` lists them");

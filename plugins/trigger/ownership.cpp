@@ -27,6 +27,10 @@ std::vector<troupe::identity> lasting_identities(const rule& of) {
 
 }  // namespace
 
+sdk::znode governing_znode(const sdk::txn& txn, const rule& of) {
+  return of.announces ? sdk::znode{of.path} : txn.mount() / of.name;
+}
+
 bool is_same_user(const sdk::txn& txn, const rule& of) {
   const auto caller = caller_of(txn);
   const auto has = [&](const auto& subject) { return std::ranges::count(caller, subject) > 0; };
@@ -54,10 +58,13 @@ std::string owner_name(const rule& of) {
 
 std::string owner_objection(const sdk::txn& txn, const rule& of) {
   const auto owner = of.identities();
-  if (txn.policy().is_revoked(owner))
-    return "the credentials of its owner are revoked or have expired; resume the rule as its "
-           "owner, with valid ones";
-  const auto path = (txn.mount() / of.name).path();
+  if (txn.policy().is_revoked(owner)) {
+    return of.announces ? "the credentials with which the job was defined are revoked or have "
+                          "expired; define the job again"
+                        : "the credentials of its owner are revoked or have expired; resume the "
+                          "rule as its owner, with valid ones";
+  }
+  const auto path = governing_znode(txn, of).path();
   if (txn.policy().grants(owner, troupe::grant_write, path)) return {};
   return txn.policy().denial(owner, troupe::grant_write, path);
 }

@@ -8,6 +8,8 @@
 
 namespace triggers {
 
+/// Returns the znode whose grants and ACL apply to the rule: its own, or that of its job.
+[[nodiscard]] sdk::znode governing_znode(const sdk::txn& txn, const rule& of);
 /// Whether the caller is the rule's owner or an administrator.
 [[nodiscard]] bool is_owner(sdk::txn& txn, const rule& of);
 /// Whether the caller and the owner are the same user, with whatever credentials.

@@ -3,9 +3,11 @@
 #include <array>
 #include <memory>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "core/path_pattern.hpp"
+#include "webhook.hpp"
 
 namespace triggers {
 
@@ -58,22 +60,46 @@ troupe::identities rule::identities() const {
 }
 
 troupe::recipe_message rule::message(const settings& options) const {
+  // A job's failure starts a job of the same scheduler; `path` is MOUNT/jobs/JOB.
+  if (announces && kind == action::job)
+    return {troupe::parent_path(troupe::parent_path(path)), target, {}, {}, identities()};
   const auto& mount = kind == action::queue   ? options.queues
                       : kind == action::topic ? options.topics
                                               : options.tasks;
   return {mount, target, {}, {}, identities()};
 }
 
+void check_action(sdk::txn& txn, const settings& options, const rule& of) {
+  if (of.kind != action::webhook) {
+    auto message = of.message(options);
+    message.check_only = true;
+    txn.send(message);
+  } else if (const auto objection = webhook_objection(options, of.target)) {
+    sdk::txn::refuse(troupe::error_code::bad_arguments, *objection);
+  }
+}
+
 sdk::znode rules_parent(sdk::txn& txn) { return txn.private_data() / "rules"; }
+
+sdk::znode announcements_parent(sdk::txn& txn) { return txn.private_data() / "announcements"; }
+
+sdk::znode rule_record(sdk::txn& txn, std::string_view name) {
+  auto record = rules_parent(txn) / name;
+  // Earlier releases have let clients use the prefix.
+  if (!name.starts_with(announcement_prefix) || txn.find(record)) return record;
+  return announcements_parent(txn) / name;
+}
 
 namespace {
 
 std::optional<rule> read_rule(sdk::txn& txn, std::string_view name) {
-  const auto record = sdk::read_record<api::StoredRule>(txn, rules_parent(txn) / name);
+  const auto node = rule_record(txn, name);
+  const auto record = sdk::read_record<api::StoredRule>(txn, node);
   if (!record) return std::nullopt;
   const auto stored = **record;
   const auto status = stored.getStatus();
   rule found;
+  found.announces = troupe::parent_path(node.path()) != rules_parent(txn).path();
   found.take_definition(status.getRule());
   for (const auto identity : stored.getOwner())
     found.owner.push_back({identity.getScheme(), identity.getId()});
@@ -97,7 +123,8 @@ std::optional<rule> read_rule(sdk::txn& txn, std::string_view name) {
 std::optional<rule> find_rule(sdk::txn& txn, std::string_view name) {
   try {
     auto found = read_rule(txn, name);
-    if (found && (found->name != name || !path_pattern::parse(found->path))) found.reset();
+    if (found && (found->name != name || (!found->announces && !path_pattern::parse(found->path))))
+      found.reset();
     return found;
   } catch (const troupe::decision_refused&) {
     return std::nullopt;  // `list` and the rule's own methods report the corruption.
@@ -114,7 +141,7 @@ std::vector<rule> all_rules(sdk::txn& txn) {
 }
 
 void save_rule(sdk::txn& txn, const rule& changed) {
-  sdk::write_record<api::StoredRule>(txn, rules_parent(txn) / changed.name, [&](auto record) {
+  sdk::write_record<api::StoredRule>(txn, rule_record(txn, changed.name), [&](auto record) {
     changed.write_status(record.initStatus());
     auto owner = record.initOwner(static_cast<unsigned>(changed.owner.size()));
     for (unsigned i = 0; i < owner.size(); ++i) {

@@ -23,6 +23,8 @@ inline constexpr std::size_t max_rule_znodes = 10 * max_rules;
 inline constexpr std::size_t max_event_bytes = std::size_t{32} << 10U;
 /// Its key is a rule's name, a slash, and the name of a folder of events.
 inline constexpr const char* erase_batch = "erase";
+/// The names of announcing rules begin with it.
+inline constexpr std::string_view announcement_prefix = "on_failure:";
 
 enum class action : std::uint8_t { queue, topic, job, webhook };
 
@@ -43,6 +45,9 @@ struct rule {
   std::int64_t retry_at_ms = 0;
   std::int64_t minute_start_ms = 0;
   std::uint32_t actions_in_minute = 0;
+  /// Another recipe adds the events, which are about the job at `path`. Such a rule watches no
+  /// znode, does not count for `max_rules`, and exists only while it has events.
+  bool announces = false;
 
   /// Copies the fields that a caller defines. Refuses the call unless there is exactly one action.
   void take_definition(api::Rule::Reader given);
@@ -53,10 +58,17 @@ struct rule {
   [[nodiscard]] troupe::recipe_message message(const settings& options) const;
 };
 
+/// Refuses the call unless the rule's owner may take its action.
+void check_action(sdk::txn& txn, const settings& options, const rule& of);
+
 [[nodiscard]] sdk::znode rules_parent(sdk::txn& txn);
+/// Has the records of the announcing rules.
+[[nodiscard]] sdk::znode announcements_parent(sdk::txn& txn);
+/// Returns the znode of a rule's record, below one of those parents. It need not exist.
+[[nodiscard]] sdk::znode rule_record(sdk::txn& txn, std::string_view name);
 /// Returns nothing if the rule is missing or its record is corrupt.
 [[nodiscard]] std::optional<rule> find_rule(sdk::txn& txn, std::string_view name);
-/// Leaves out the corrupt ones.
+/// Leaves out the corrupt and the announcing ones.
 [[nodiscard]] std::vector<rule> all_rules(sdk::txn& txn);
 void save_rule(sdk::txn& txn, const rule& changed);
 /// Pauses the rule and logs the reason. The caller saves the rule.

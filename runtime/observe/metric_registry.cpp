@@ -12,6 +12,8 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
+#include <troupe/sdk/removable_metrics.hpp>
+
 namespace troupe::observe {
 namespace {
 
@@ -91,7 +93,7 @@ struct metric_registry::state {
   std::map<std::string, family> families;
 };
 
-class metric_registry::view final : public sdk::metrics {
+class metric_registry::view final : public sdk::removable_metrics {
 public:
   view(std::shared_ptr<state> all, sdk::metric_labels labels)
       : all_(std::move(all)), labels_(std::move(labels)) {}
@@ -109,6 +111,13 @@ public:
                            std::vector<double> bounds, const sdk::metric_labels& labels) override {
     if (!std::is_sorted(bounds.begin(), bounds.end())) mistake(name, "its bounds must ascend");
     return all_->get(name, help, with(labels), sdk::histogram{std::move(bounds)});
+  }
+  void remove(const std::string& name, const sdk::metric_labels& labels) override {
+    const std::lock_guard guard{all_->mutex};
+    const auto family = all_->families.find(name);
+    if (family == all_->families.end()) return;
+    family->second.series.erase(with(labels));
+    if (family->second.series.empty()) all_->families.erase(family);
   }
 
 private:

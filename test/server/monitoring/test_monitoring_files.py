@@ -12,6 +12,7 @@ import unittest
 import yaml
 
 from support import pki, servers
+from support.api import Api
 from support.case import main
 from support.ensemble import Ensemble
 from support.http import Http
@@ -24,7 +25,7 @@ PANEL_QUERIES = [target["expr"].replace("$__rate_interval", "1m")
                  for panel in DASHBOARD["panels"] for target in panel["targets"]]
 VARIABLE_QUERIES = [re.fullmatch(r"label_values\((.*), \w+\)", variable["query"])[1]
                     for variable in DASHBOARD["templating"]["list"] if variable["type"] == "query"]
-GROUPING = re.compile(r"\b(?:by|on) \(([^)]*)\)")
+GROUPING = re.compile(r"\b(?:by|on|group_left) \(([^)]*)\)")
 MATCHER = re.compile(r'(\w+)(=~|!=|=)"([^"]*)"')
 # Prometheus adds these labels, and the series `up`.
 TARGET_LABELS = {"job", "instance"}
@@ -90,6 +91,11 @@ class RealMetrics(unittest.TestCase):
                           + "  audit: { type: audit.file }\n")
         with servers.Troupe(str(config), {"http.listen": f"127.0.0.1:{port}"}):
             servers.wait_until(lambda: Http(port).answers("/health"), "a healthy server")
+            job = {"name": "example", "tasks": [{"name": "only", "command": "date"}]}
+            servers.wait_until(Api(port).serves, "the API")
+            Api(port).call("tasks", "define_job", job=job).ok()
+            servers.wait_until(lambda: "scheduler_job_failing" in Http(port).metrics(),
+                               "the job's series")
             return {**scrape(Http(port)), **scrape(ensemble.http(leader))}
 
     def test_the_rules_and_the_dashboard_fit_the_metrics(self):

@@ -22,6 +22,13 @@ namespace scheduler {
 /// one; the empty name is UTC.
 using zone_finder = std::function<const time_zone*(std::string_view name)>;
 
+/// Where a job that is defined now announces its failures.
+struct announcement_route {
+  std::string sender = {};  ///< The name of the scheduler's component.
+  std::string mount = {};   ///< Of the trigger component; empty if there is none.
+  std::string problem = {};  ///< Why there is none.
+};
+
 /// What all decisions of a namespace have in common.
 struct settings {
   layout paths;
@@ -32,6 +39,7 @@ struct settings {
   set_aside aside = {};
   std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>();  ///< Never null.
   std::size_t max_log_bytes = 0;  ///< Of all task logs together.
+  announcement_route announcements = {};
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.
@@ -48,11 +56,12 @@ struct tally {
   std::size_t moved = 0, preempted = 0;  ///< tasks that left a worker for another, or for others
   std::size_t dropped = 0;  ///< instants, events and runs to follow that became no runs
   std::size_t overdue = 0;  ///< tasks that are later than promised
-  std::size_t missed = 0;   ///< times that missed instants were not made up for
+  std::size_t missed = 0;   ///< fire times that were not made up for
   /// Runs that ended, and those that are later than their job promises.
   std::size_t runs_succeeded = 0, runs_failed = 0, runs_cancelled = 0, runs_overdue = 0;
   std::size_t dropped_log_bytes = 0;  ///< Output of tasks for which there was no room.
   std::vector<notice> notices;
+  std::size_t unannounced = 0;  ///< Failed runs that did not reach their `on_failure`.
 };
 
 /// The scheduler's nodes while a decision looks at and changes them. What is changed through the
@@ -126,6 +135,8 @@ public:
   std::size_t looked_back = 0;
   /// Accesses to the history that have checked whether fire times have runs.
   std::size_t history_checks = 0;
+  /// The failed runs that this decision has described, and about how many accesses that took.
+  std::size_t announced_runs = 0, announcing_cost = 0;
   tally seen;
 
   /// Tasks that are over, and whose successors and run have not heard of it.

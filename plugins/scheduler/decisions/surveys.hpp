@@ -1,0 +1,38 @@
+/// Read-only decisions for metrics and findings.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "decisions/nodes/book.hpp"
+#include "decisions/workers/assigning.hpp"
+
+namespace scheduler {
+
+struct job_health {
+  std::string job;
+  bool exists = false;  ///< False also if the job is being deleted, or is corrupt.
+  bool failing = false;
+  instant last_success = 0;
+  instant last_missed = 0;  ///< When the newest missed fire time was noticed.
+};
+
+struct job_survey {
+  std::vector<job_health> jobs;
+  instant now = 0;
+  bool names_are_public = false;  ///< Access control is off.
+};
+
+inline constexpr std::size_t max_surveyed_jobs = 500;
+job_survey survey_jobs(book& with, std::span<const std::string> jobs);
+
+/// A count of all workers and kinds of waiting tasks, for a mount that has more than a batch sees.
+struct census {
+  batch_reply totals = {};  ///< Its `last_worker` and `last_class` say how far the count has come.
+  bool has_all_workers = false, is_complete = false;
+};
+
+census continue_census(book& with, census so_far);
+
+}  // namespace scheduler

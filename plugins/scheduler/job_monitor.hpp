@@ -1,0 +1,59 @@
+/// The metrics and findings about single jobs.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/time.hpp>
+#include <troupe/sdk/metrics.hpp>
+
+#include "decisions/surveys.hpp"
+
+namespace scheduler {
+
+/// Holds the leader's copy of each job's health. The tree has the original, so a new leader shows
+/// the same. The number of jobs with series is limited; the findings cover all.
+class job_monitor {
+public:
+  /// `/metrics` needs no login, so without `max_jobs`, access control turns the series off.
+  job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::optional<std::size_t> max_jobs);
+
+  void update(const job_survey& survey, troupe::monotonic_time now);
+  /// The next `update` of the job shows it.
+  void count_failed_run(const std::string& job) { ++jobs_[job].failed_runs; }
+  /// Forgets all jobs, and removes their series.
+  void clear();
+
+  void add_findings(std::vector<std::pair<std::string, std::string>>& facts,
+                    troupe::monotonic_time now) const;
+
+private:
+  struct job_entry {
+    job_health health = {};
+    bool has_series = false;
+    troupe::monotonic_time missed_until = {};  ///< The finding lasts until then.
+    std::uint64_t failed_runs = 0;
+  };
+
+  [[nodiscard]] std::size_t limit() const;
+  void show(job_entry& entry);
+  void hide(job_entry& entry);
+  /// Appends the first names, unless access control hides them. Findings are public.
+  [[nodiscard]] std::string with_names(std::string subject,
+                                       const std::vector<std::string>& jobs) const;
+
+  const std::shared_ptr<troupe::sdk::metrics> metrics_;
+  const std::optional<std::size_t> max_jobs_;
+  const troupe::sdk::gauge omitted_;
+  std::map<std::string, job_entry> jobs_;
+  std::size_t shown_ = 0;  ///< The entries with `has_series`.
+  bool names_are_public_ = false;
+};
+
+}  // namespace scheduler

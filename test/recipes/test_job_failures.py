@@ -1,0 +1,85 @@
+#!/usr/bin/python3
+"""A job's `on_failure`, from a real worker's failure to each kind of receiver."""
+
+import json
+import subprocess
+
+from support.case import main
+from support.messaging import MessagingCase, drain
+from support.servers import troupe_program, wait_until
+from support.webhooks import Receiver
+
+FAILING = {"name": "load", "command": "echo no such table; exit 3", "max_attempts": 1}
+
+
+class JobFailures(MessagingCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.receiver = Receiver()
+        cls.addClassCleanup(cls.receiver.close)
+        cls.options = {"triggers.webhook_hosts": cls.receiver.host, "triggers.retry_delay": "1ms"}
+        super().setUpClass()
+
+    def setUp(self):
+        super().setUp()
+        self.receiver.reset()
+
+    def fail_once(self, **action):
+        self.define(self.name, FAILING, on_failure=action)
+        worker = self.enterContext(subprocess.Popen(
+            [troupe_program(), "worker", "--shell"], env=self.environment, cwd=self.home,
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        self.addCleanup(worker.terminate)
+        self.troupe("tasks", "run", self.name, "--key", "1")
+
+    def rules(self):
+        return [rule for rule in self.json("trigger", "list")["rules"]
+                if rule["name"] == f"on_failure:tasks:{self.name}"]
+
+    def refusal(self, name, **action):
+        job = json.dumps({"name": name, "tasks": [FAILING], "on_failure": action})
+        done = subprocess.run([troupe_program(), "tasks", "define", "-"], input=job, text=True,
+                              env=self.environment, capture_output=True, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        return done.stderr
+
+    def test_a_webhook_gets_each_failure_of_a_run(self):
+        self.fail_once(webhook=self.receiver.url)
+        event = wait_until(lambda: self.receiver.posts, "the webhook")[0].event
+        self.assertEqual((event["event"], event["job"], event["run"]),
+                         ("run_failed", self.name, "k-1"))
+        self.assertIn(f"Job {self.name} failed in run k-1: task load", event["text"])
+        self.assertIn("no such table", event["failed_tasks"][0]["log"])
+        self.troupe("tasks", "rerun", self.name, "k-1")
+        wait_until(lambda: len({post.event["id"] for post in self.receiver.posts}) == 2,
+                   "the second failure")
+        wait_until(lambda: not self.rules(), "the end of the drained rule")
+        self.assertRegex(self.server.log(), f"scheduler_run_failed .*job={self.name}")
+        wait_until(lambda: self.name in json.dumps(self.http.json("/health")), "the finding")
+
+    def test_a_dead_letter_goes_to_the_corrected_action(self):
+        self.receiver.answer = lambda event: 500
+        self.fail_once(webhook=self.receiver.url)
+        wait_until(lambda: [rule for rule in self.rules() if rule["dead"] == 1], "a dead letter")
+        self.define(self.name, FAILING, on_failure={"queue": self.name})
+        self.troupe("trigger", "redrive", f"on_failure:tasks:{self.name}")
+        wait_until(lambda: not self.rules(), "the delivery")
+        self.assertEqual([json.loads(data)["job"] for data in drain(self.client.queue(self.name))],
+                         [self.name])
+
+    def test_a_handler_runs_and_cannot_start_a_loop(self):
+        handler = f"{self.name}-handler"
+        self.define(handler, {"name": "page", "command": "true"})
+        self.fail_once(job=handler)
+        wait_until(lambda: "k-" in self.troupe("tasks", "runs", handler).stdout, "the handler")
+        self.assertIn(f"{handler} -> {self.name} -> {handler}",
+                      self.refusal(handler, job=self.name))
+
+    def test_define_refuses_what_could_not_be_delivered(self):
+        self.assertIn("webhook_hosts", self.refusal(self.name, webhook="http://127.0.0.1:1/"))
+        self.assertIn('no job "absent"', self.refusal(self.name, job="absent"))
+
+
+if __name__ == "__main__":
+    main()
