@@ -1,5 +1,6 @@
 #include "codec/job_codec.hpp"
 
+#include <capnp/any.h>
 #include <schemas/scheduler.capnp.h>
 
 #include "codec/amounts.hpp"
@@ -9,6 +10,60 @@
 namespace scheduler {
 
 namespace {
+
+/// The sizes of `Job` and `Task` in format version 3. A definition without later keys keeps them,
+/// and so has the bytes that release 0.3.0 writes.
+constexpr std::uint16_t v3_job_words = 9, v3_job_pointers = 5;
+constexpr std::uint16_t v3_task_words = 12, v3_task_pointers = 8;
+constexpr unsigned tasks_pointer = 1;  ///< The position of `Job.tasks`.
+
+void put_variables(const variables& env, capnp::List<wire::Variable>::Builder to) {
+  unsigned i = 0;
+  for (const auto& [name, value] : env) {
+    to[i].setName(text_of(name));
+    to[i++].setValue(text_of(value));
+  }
+}
+
+/// `to` is a job or a task.
+void put_environment(const variables& env, const std::vector<std::string>& secrets, auto to) {
+  if (!env.empty()) put_variables(env, to.initEnv(static_cast<unsigned>(env.size())));
+  if (!secrets.empty()) put_texts(to.initSecrets(static_cast<unsigned>(secrets.size())), secrets);
+}
+
+void read_environment(auto from, variables& env, std::vector<std::string>& secrets) {
+  for (const auto variable : from.getEnv())
+    env[string_of(variable.getName())] = string_of(variable.getValue());
+  for (const auto name : from.getSecrets())
+    secrets.push_back(string_of(name));
+}
+
+/// Touches no field that the job does not use, because `to` may be too short for it.
+void put_v4_keys(const job_definition& job, wire::Job::Builder to) {
+  if (!job.parameters.empty()) to.setParameters(data_of(job.parameters));
+  put_environment(job.env, job.secrets, to);
+  if (!job.skip_dates.empty())
+    put_texts(to.initSkipDates(static_cast<unsigned>(job.skip_dates.size())), job.skip_dates);
+  if (const auto& action = job.on_failure; action != failure_action{}) {
+    auto stored = to.initOnFailure();
+    if (!action.webhook.empty()) stored.setWebhook(text_of(action.webhook));
+    if (!action.queue.empty()) stored.setQueue(text_of(action.queue));
+    if (!action.topic.empty()) stored.setTopic(text_of(action.topic));
+    if (!action.job.empty()) stored.setJob(text_of(action.job));
+  }
+  if (!job.job_set.empty()) to.setJobSet(text_of(job.job_set));
+}
+
+void read_v4_keys(wire::Job::Reader from, job_definition& to) {
+  to.parameters = string_of(from.getParameters());
+  read_environment(from, to.env, to.secrets);
+  for (const auto date : from.getSkipDates())
+    to.skip_dates.push_back(string_of(date));
+  const auto action = from.getOnFailure();
+  to.on_failure = {string_of(action.getWebhook()), string_of(action.getQueue()),
+                   string_of(action.getTopic()), string_of(action.getJob())};
+  to.job_set = string_of(from.getJobSet());
+}
 
 void put(const demand& what, wire::Demand::Builder to) {
   put_amounts(what.needs, to.initNeeds(static_cast<unsigned>(what.needs.size())));
@@ -78,6 +133,21 @@ void put(const task_definition& task, wire::Task::Builder to) {
   to.setPromiseMs(task.promise);
   if (!task.command.empty()) to.setCommand(text_of(task.command));
   to.setResult(task.discards_result ? wire::ResultMode::NONE : wire::ResultMode::KEEP);
+  put_environment(task.env, task.secrets, to);
+}
+
+void put_tasks(const job_definition& job, wire::Job::Builder root) {
+  const auto count = static_cast<unsigned>(job.tasks.size());
+  if (first_key_of_level_4(job).empty()) {
+    auto pointer = capnp::AnyStruct::Builder{kj::mv(root)}.getPointerSection()[tasks_pointer];
+    auto tasks = pointer.initAsListOfAnyStruct(v3_task_words, v3_task_pointers, count);
+    for (unsigned i = 0; i < count; ++i)
+      put(job.tasks[i], tasks[i].as<wire::Task>());
+    return;
+  }
+  auto tasks = root.initTasks(count);
+  for (unsigned i = 0; i < count; ++i)
+    put(job.tasks[i], tasks[i]);
 }
 
 bool read(wire::Task::Reader from, task_definition& to) {
@@ -99,6 +169,7 @@ bool read(wire::Task::Reader from, task_definition& to) {
   to.promise = from.getPromiseMs();
   to.command = string_of(from.getCommand());
   to.discards_result = from.getResult() == wire::ResultMode::NONE;
+  read_environment(from, to.env, to.secrets);
   return read_enum(from.getRule(), 4, to.rule) && from.getResult() <= wire::ResultMode::NONE;
 }
 
@@ -106,9 +177,7 @@ bool read(wire::Task::Reader from, task_definition& to) {
 
 void put(const job_definition& job, wire::Job::Builder root) {
   root.setName(text_of(job.name));
-  auto tasks = root.initTasks(static_cast<unsigned>(job.tasks.size()));
-  for (unsigned i = 0; i < tasks.size(); ++i)
-    put(job.tasks[i], tasks[i]);
+  put_tasks(job, root);
   root.setSchedule(text_of(job.schedule));
   root.setZone(text_of(job.zone));
   root.setRepeatDst(job.repeat_dst);
@@ -126,6 +195,7 @@ void put(const job_definition& job, wire::Job::Builder root) {
   put_texts(root.initFollows(static_cast<unsigned>(job.follows.size())), job.follows);
   root.setFollowRule(static_cast<std::uint8_t>(job.follow_rule));
   root.setPromiseMs(job.promise);
+  put_v4_keys(job, root);
 }
 
 std::optional<job_definition> job_of(wire::Job::Reader root) {
@@ -148,6 +218,7 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
   for (const auto one : root.getFollows())
     job.follows.push_back(string_of(one));
   job.promise = root.getPromiseMs();
+  read_v4_keys(root, job);
   if (!read_enum(root.getMisfire(), 3, job.misfire.policy) ||
       !read_enum(root.getOverlap(), 4, job.overlap.policy) ||
       !read_enum(root.getFollowRule(), 4, job.follow_rule)) {
@@ -157,7 +228,11 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
 }
 
 troupe::blob encode(const job_definition& job) {
-  return encoded<wire::Job>([&](wire::Job::Builder root) { put(job, root); });
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    put(job, first_key_of_level_4(job).empty()
+                 ? pointer.initAsAnyStruct(v3_job_words, v3_job_pointers).as<wire::Job>()
+                 : pointer.initAs<wire::Job>());
+  });
 }
 
 std::optional<job_definition> decode_job(std::string_view bytes) {

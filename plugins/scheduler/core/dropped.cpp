@@ -6,6 +6,16 @@
 
 namespace scheduler {
 
+namespace {
+
+bool continues_series(const dropped_range& series, const dropped_range& more) {
+  constexpr duration max_gap = 3'600'000;
+  if (!more.repeated) return !more.active.empty() && series.why == more.why;
+  return series.repeated && more.first > series.last && more.first - series.last <= max_gap;
+}
+
+}  // namespace
+
 drop_reason reason_of(const misfire_rules& rules, instant last, instant now) noexcept {
   if (rules.start_deadline > 0 && last < now - rules.start_deadline) return drop_reason::too_late;
   switch (rules.policy) {
@@ -26,8 +36,7 @@ drop_reason reason_of(overlap_policy policy) noexcept {
 
 bool remember(dropped_record& record, dropped_range more) {
   auto& ranges = record.ranges;
-  const bool goes_on = !more.active.empty() && !ranges.empty() && ranges.back().why == more.why;
-  if (goes_on) {
+  if (!ranges.empty() && continues_series(ranges.back(), more)) {
     more.first = std::min(more.first, ranges.back().first);
     ranges.back() = std::move(more);
     return false;
@@ -38,8 +47,15 @@ bool remember(dropped_record& record, dropped_range more) {
 }
 
 std::string why_dropped(const dropped_range& what) {
-  const auto missed = "it was noticed only at " + run_of(what.noticed) +
-                      ", for example because there was no leader or the job was paused, and ";
+  if (what.repeated) {
+    return "the clock stepped back, and this fire time already has a run from before that step";
+  }
+  const auto missed =
+      what.step_seconds > 0
+          ? "the clock stepped forward by " + std::to_string(what.step_seconds) + " s, to " +
+                run_of(what.noticed) + ", and "
+          : "it was noticed only at " + run_of(what.noticed) +
+                ", for example because there was no leader or the job was paused, and ";
   const auto active = "another run was active, most recently " + what.active + ", ";
   switch (what.why) {
   case drop_reason::missed_but_newest:

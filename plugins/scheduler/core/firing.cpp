@@ -25,12 +25,12 @@ std::vector<instant> made_up(const schedule& when, instant last, instant until, 
 }  // namespace
 
 due_instants due_within(const schedule& when, instant last, instant now, const misfire_rules& rules,
-                        std::size_t most) {
+                        std::size_t most, instant missed_until) {
   due_instants result;
   const auto patience =
       rules.start_deadline > 0 ? std::min(rules.tolerance, rules.start_deadline) : rules.tolerance;
   // Up to here they are missed, afterwards they are in time.
-  const auto border = std::max(last, now - patience - 1);
+  const auto border = std::max({last, now - patience - 1, std::min(missed_until, now)});
   if (const auto newest = last_within(when, last, border)) {
     result.newest = newest;
     result.fire = made_up(when, last, border, now, rules);

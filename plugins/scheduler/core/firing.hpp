@@ -45,9 +45,10 @@ struct due_instants {
 };
 
 /// What is due in (last, now]. Instants that are not missed are all fired, at most `most` per call;
-/// if there are more, `newest` is where the next call goes on.
+/// if there are more, `newest` is where the next call goes on. Fire times up to `missed_until` are
+/// missed even within the tolerance.
 due_instants due_within(const schedule& when, instant last, instant now, const misfire_rules& rules,
-                        std::size_t most);
+                        std::size_t most, instant missed_until = 0);
 
 struct overlap_rules {
   overlap_policy policy = overlap_policy::allow;

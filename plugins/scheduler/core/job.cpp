@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/dag.hpp"
+#include "core/job_inputs.hpp"
 
 namespace scheduler {
 
@@ -151,6 +152,19 @@ bool is_name(std::string_view text) noexcept {
   });
 }
 
+std::string_view first_key_of_level_4(const job_definition& job) noexcept {
+  if (!job.env.empty()) return "env";
+  if (!job.secrets.empty()) return "secrets";
+  for (const auto& task : job.tasks) {
+    if (!task.env.empty()) return "env";
+    if (!task.secrets.empty()) return "secrets";
+  }
+  if (!job.parameters.empty()) return "parameters";
+  if (!job.skip_dates.empty()) return "skip_dates";
+  if (job.on_failure != failure_action{}) return "on_failure";
+  return job.job_set.empty() ? "" : "job_set";
+}
+
 troupe::result<bool> check_job(const job_definition& job) {
   const auto name = "job " + quote(job.name) + ": ";
   if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};
@@ -166,6 +180,7 @@ troupe::result<bool> check_job(const job_definition& job) {
     if (problem.empty()) problem = problem_of_upstream(task, names);
     if (!problem.empty()) return failure{name + "the task " + quote(task.name) + " " + problem};
   }
+  if (auto problem = problem_of_inputs(job); !problem.empty()) return failure{name + problem};
   if (const auto cycle = find_cycle(job.tasks)) {
     std::string text = name + "its dependencies form a cycle: ";
     for (std::size_t i = 0; i < cycle->size(); ++i)
@@ -178,6 +193,12 @@ troupe::result<bool> check_job(const job_definition& job) {
 troupe::result<bool> check_new_job(const job_definition& job) {
   if (auto checked = check_job(job); !checked) return checked;
   for (const auto& task : job.tasks) {
+    for (const auto& rule : task.retry.errors) {
+      if (is_length(rule.backoff)) continue;
+      return failure{"job " + quote(job.name) + ": the task " + quote(task.name) +
+                     " has a backoff for the error class " + quote(rule.error_class) +
+                     " that is negative or over ten years; write 0 to ten years"};
+    }
     if (task.each_of.empty()) continue;
     const auto many = std::any_of(job.tasks.begin(), job.tasks.end(), [&](const auto& one) {
       return one.name == task.each_of && (one.shards > 0 || !one.each_of.empty());

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/dependency.hpp"
@@ -134,6 +135,9 @@ std::size_t tasks_at_first(const job_definition& job) noexcept;
 /// Whether something may be the name of a job, task, pool, label or worker: 1 to 64 of
 /// a-z A-Z 0-9 _ and -.
 bool is_name(std::string_view text) noexcept;
+
+/// Returns a key of the job that releases before 0.4.0 would drop; empty if it has none.
+std::string_view first_key_of_level_4(const job_definition& job) noexcept;
 
 /// Everything that can be wrong with a definition but its schedule: names, bounds, dependencies
 /// and cycles. The message says which task.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/job_inputs.hpp"
+
 namespace scheduler {
 
 namespace {
@@ -32,6 +34,8 @@ std::string_view to_string(obstacle what) noexcept {
     return "no worker may take this job";
   case obstacle::label:
     return "a label is missing";
+  case obstacle::feature:
+    return "the worker does not support env or secrets";
   case obstacle::slots:
     return "no slot is free";
   case obstacle::resource:
@@ -47,9 +51,9 @@ std::string_view to_string(obstacle what) noexcept {
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept {
   if (worker.jobs && !worker.jobs->admits(task.job)) return obstacle::job;
   const auto& needs = *task.needs;
-  const bool labelled = std::all_of(needs.labels.begin(), needs.labels.end(),
-                                    [&](const auto& one) { return worker.labels.contains(one); });
-  if (!labelled) return obstacle::label;
+  for (const auto& label : needs.labels)
+    if (!worker.labels.contains(label))
+      return label.starts_with(feature_label_prefix) ? obstacle::feature : obstacle::label;
   if (!needs.apart.empty() && worker.apart.contains(needs.apart)) return obstacle::apart;
   if (worker.slots == 0) return obstacle::slots;
   for (const auto& [name, wanted] : needs.needs)

@@ -51,7 +51,17 @@ struct open_worker {
 };
 
 /// Why a task cannot be on a worker.
-enum class obstacle : std::uint8_t { none, no_worker, job, label, slots, resource, apart, pool };
+enum class obstacle : std::uint8_t {
+  none,
+  no_worker,
+  job,
+  label,
+  feature,
+  slots,
+  resource,
+  apart,
+  pool
+};
 std::string_view to_string(obstacle what) noexcept;
 
 /// What stands in the way of this task on this worker.

@@ -67,6 +67,43 @@ std::optional<instant> next_of(const single_schedule& when, instant after) {
   return when.at;
 }
 
+std::optional<troupe::failure> adopt_zone(const std::string& named, std::string& zone) {
+  if (!zone.empty() && zone != named) {
+    return troupe::failure{"the schedule names the time zone " + named + ", but the job names " +
+                           zone + "; remove one of them"};
+  }
+  zone = named;
+  return std::nullopt;
+}
+
+std::optional<troupe::failure> move_leading_zone(std::string& text, std::string& zone) {
+  const auto words = cron_words(text);
+  const auto equals = words.empty() ? text.npos : words.front().find('=');
+  if (equals == text.npos) return std::nullopt;
+  const auto variable = words.front().substr(0, equals);
+  if (!equal_ignoring_case(variable, "CRON_TZ") && !equal_ignoring_case(variable, "TZ"))
+    return std::nullopt;
+  const std::string named{words.front().substr(equals + 1)};
+  if (named.empty() || words.size() == 1) {
+    return troupe::failure{"\"" + text +
+                           "\" is incomplete; write a time zone and a schedule, such as "
+                           "CRON_TZ=Europe/Berlin 0 5 * * *"};
+  }
+  if (auto error = adopt_zone(named, zone)) return error;
+  text.erase(0, static_cast<std::size_t>(words[1].data() - text.data()));
+  return std::nullopt;
+}
+
+/// The zone that a schedule's last word names; empty for a cron field, such as MON/2.
+std::string trailing_zone(std::string_view word) {
+  if (equal_ignoring_case(word, "UTC")) return "UTC";
+  if (equal_ignoring_case(word, "GMT")) return "GMT";
+  const auto slash = word.find('/');
+  if (slash == std::string_view::npos || !is_zone_name(word)) return {};
+  const auto is_capital = [](char c) { return c >= 'A' && c <= 'Z'; };
+  return is_capital(word.front()) && is_capital(word[slash + 1]) ? std::string{word} : "";
+}
+
 }  // namespace
 
 troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& zone,
@@ -102,31 +139,34 @@ troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& 
 }
 
 std::optional<troupe::failure> move_zone_prefix(std::string& text, std::string& zone) {
+  if (auto error = move_leading_zone(text, zone)) return error;
   const auto words = cron_words(text);
-  const auto equals = words.empty() ? text.npos : words.front().find('=');
-  if (equals == text.npos) return std::nullopt;
-  const auto variable = words.front().substr(0, equals);
-  if (!equal_ignoring_case(variable, "CRON_TZ") && !equal_ignoring_case(variable, "TZ"))
-    return std::nullopt;
-  const std::string named{words.front().substr(equals + 1)};
-  if (named.empty() || words.size() == 1) {
-    return troupe::failure{"\"" + text +
-                           "\" is incomplete; write a time zone and a schedule, such as "
-                           "CRON_TZ=Europe/Berlin 0 5 * * *"};
-  }
-  if (!zone.empty() && zone != named) {
-    return troupe::failure{"the schedule names the time zone " + named + ", but the job names " +
-                           zone + "; remove one of them"};
-  }
-  zone = named;
-  text.erase(0, static_cast<std::size_t>(words[1].data() - text.data()));
+  if (words.size() < 2) return std::nullopt;
+  const auto named = trailing_zone(words.back());
+  if (named.empty()) return std::nullopt;
+  if (auto error = adopt_zone(named, zone)) return error;
+  const auto last = words[words.size() - 2];
+  text.resize(static_cast<std::size_t>(last.data() - text.data()) + last.size());
   return std::nullopt;
 }
 
 std::optional<instant> next_after(const schedule& when, instant after) {
   after = std::clamp(after, -farthest, farthest);
-  const auto found = std::visit([&](const auto& one) { return next_of(one, after); }, when);
-  return found && *found <= farthest ? found : std::nullopt;
+  for (const auto limit = after + twelve_years_s * 1000; after < limit;) {
+    const auto found = std::visit([&](const auto& one) { return next_of(one, after); }, when);
+    if (!found || *found > farthest) break;
+    if (!when.skipped.contains(*found)) return found;
+    after = when.skipped.next_date_change(*found) - 1;
+  }
+  return std::nullopt;
+}
+
+std::size_t count_within(const schedule& when, instant after, instant until) {
+  constexpr std::size_t max_enumerated = 4'000;
+  const auto* interval = std::get_if<interval_schedule>(&when);
+  if (interval == nullptr || !when.skipped.dates.empty() || after < 0 || until < after)
+    return oldest_within(when, after, until, max_enumerated).size();
+  return static_cast<std::size_t>(until / interval->every - after / interval->every);
 }
 
 std::optional<instant> last_within(const schedule& when, instant after, instant until) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/cron.hpp"
+#include "core/dates.hpp"
 #include "core/time_zone.hpp"
 
 namespace scheduler {
@@ -35,15 +36,19 @@ struct interval_schedule {
 struct single_schedule {
   instant at = 0;
 };
-using schedule = std::variant<cron_schedule, interval_schedule, single_schedule>;
+struct schedule : std::variant<cron_schedule, interval_schedule, single_schedule> {
+  using variant::variant;
+  date_filter skipped = {};  ///< The functions below leave out the fire times on these dates.
+};
 
 /// Reads `@every 90s`, `@at 1766000000000` (milliseconds since the epoch), or a cron expression,
 /// which is meant for `zone`. Periods are whole seconds, at least one.
 troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& zone,
                                         bool repeat_dst);
 
-/// Moves the zone of a leading `CRON_TZ=ZONE` or `TZ=ZONE` from a new job's schedule into `zone`,
-/// so that the stored job has one zone. Fails if `zone` names another one.
+/// Moves the zone of a leading `CRON_TZ=ZONE` or `TZ=ZONE`, or a trailing `UTC` or `Area/City`,
+/// from a new job's schedule into `zone`, so that the stored job has one zone. Fails if `zone`
+/// names another one.
 std::optional<troupe::failure> move_zone_prefix(std::string& text, std::string& zone);
 
 /// The first instant after `after` when it is due. Nothing if there is none, or none for twelve
@@ -57,6 +62,9 @@ std::vector<instant> newest_within(const schedule& when, instant after, instant 
 /// The oldest instants in (after, until], at most `most` of them, oldest first.
 std::vector<instant> oldest_within(const schedule& when, instant after, instant until,
                                    std::size_t most);
+
+/// The number of fire times in (after, until]. Where they must be enumerated, it stops at 4,000.
+std::size_t count_within(const schedule& when, instant after, instant until);
 
 /// A delay in [0, most], always the same for the same job and instant, so that jobs that are due
 /// at the same time do not all begin at the same time.

@@ -30,6 +30,7 @@ public:
 
   /// The period that contains a moment.
   [[nodiscard]] period at(std::int64_t utc) const;
+  [[nodiscard]] absl::TimeZone rules() const noexcept { return zone_; }
 
 private:
   absl::TimeZone zone_;

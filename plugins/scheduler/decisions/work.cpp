@@ -96,9 +96,9 @@ work_done do_work(book& with, const work& what) {
   if (what.balance) {
     done.balanced = rebalance(with, what.balancing, what.balance_after).last_worker;
   }
-  if (!what.compact.empty() && !with.aside().has_job(with.paths(), what.compact)) {
-    auto compacted =
-        compact(with, what.compact, with.elapsed() - what.keep, most_compacted, what.compact_from);
+  if (!what.compact.empty()) {
+    auto compacted = compact(with, what.compact, with.elapsed() - what.keep, most_compacted,
+                             what.compact_from, repair_window);
     done.compact_again = compacted.more;
     done.compact_next = std::move(compacted.next);
     for (const auto& run : compacted.bulk_runs)

@@ -22,6 +22,15 @@ struct stepping : triggered {
     tree.step_calendar(troupe::milliseconds{by});
     review();
   }
+  tally fire_now() {
+    return decide([](book& with) {
+      fire(with, "j");
+      return with.seen;
+    });
+  }
+  std::string explain(const std::string& run) {
+    return decide([&](book& with) { return find_outcome(with, "j", run); });
+  }
   void pass_minute() {
     pass(minute);
     tick();
@@ -55,18 +64,91 @@ TEST_CASE("after a step backwards, only a fire time with a recorded run is skipp
   stepping f;
   f.pass(10'000);
   f.step(3 * minute);
-  REQUIRE(f.runs() ==
-          std::set<std::string>{run_of(1'000'002 * minute), run_of(1'000'003 * minute)});
+  REQUIRE(f.runs() == std::set<std::string>{run_of(1'000'003 * minute)});
   f.work();
   if (GENERATE(false, true)) f.archive();
   auto expected = f.runs();
   f.step(-3 * minute);
   for (int i = 0; i < 4; ++i)
     f.pass_minute();
-  for (const instant due : {1'000'001, 1'000'004})
+  for (const instant due : {1'000'001, 1'000'002, 1'000'004})
     expected.insert(run_of(due * minute));
   CHECK(f.runs() == expected);
-  CHECK(f.trigger().active.size() == 2);
+  CHECK(f.trigger().active.size() == 3);
+  CHECK_THAT(f.explain(""),
+             Catch::Contains("no run " + run_of(1'000'003 * minute) + ": the clock stepped back"));
+}
+
+TEST_CASE("the fire times that a step skips are missed, counted and explained", "[clock]") {
+  stepping f;
+  auto frequent = job("j", {task("a")});
+  frequent.schedule = GENERATE("@every 2s", "*/2 * * * * *");
+  f.define(frequent);
+  f.tree.step_calendar(troupe::milliseconds{60 * minute});
+  const auto seen = f.fire_now();
+  CHECK(f.runs() == std::set<std::string>{run_of(1'000'060 * minute)});
+  CHECK(seen.missed == 1'799);
+  REQUIRE(seen.notices.size() == 1);
+  CHECK_THAT(seen.notices[0].reason, Catch::Contains("stepped forward by 3600 s"));
+  CHECK_THAT(f.explain(run_of(1'000'030 * minute)), Catch::Contains("stepped forward by 3600 s"));
+}
+
+TEST_CASE("a job that is defined after a step ignores that step", "[clock]") {
+  stepping f;
+  f.tree.step_calendar(troupe::milliseconds{60 * minute});
+  auto later = job("k", {task("a")});
+  later.schedule = "* * * * *";
+  f.define(later);
+  CHECK_FALSE(f.decide([](book& with) { return is_off_schedule(with, "k"); }));
+}
+
+TEST_CASE("a fire time whose run was made under a wrong date is reported", "[clock]") {
+  stepping f;
+  f.step(3 * minute);
+  f.step(-3 * minute);
+  f.pass_minute();
+  f.pass_minute();
+  f.pass(minute);
+  const auto seen = f.fire_now();
+  CHECK(seen.missed == 1);
+  REQUIRE(seen.notices.size() == 1);
+  CHECK(seen.notices[0].event == "scheduler_instant_dropped");
+  CHECK(seen.notices[0].run == run_of(1'000'003 * minute));
+}
+
+TEST_CASE("a small setback repeats no fire time", "[clock]") {
+  stepping f;
+  f.pass_minute();
+  f.step(-1'000);
+  CHECK(f.trigger().last == 1'000'001 * minute);
+  f.pass(2'000);
+  CHECK(f.fire_now().missed == 0);
+}
+
+TEST_CASE("a backfill that a step backwards shortens is reported", "[clock]") {
+  stepping f;
+  f.decide([](book& with) { backfill(with, "j", 999'900 * minute, 1'000'000 * minute, 1); });
+  f.tree.step_calendar(troupe::milliseconds{-30 * minute});
+  const auto seen = f.fire_now();
+  REQUIRE(seen.notices.size() == 1);
+  CHECK(seen.notices[0].event == "scheduler_backfill_shortened");
+  CHECK(f.trigger().backfill_until <= f.tree.now().ms);
+}
+
+TEST_CASE("the SLA of a fire time that a step skipped counts from the step", "[clock]") {
+  stepping f;
+  auto hourly = job("j", {task("a")});
+  hourly.schedule = "@every 1h";
+  hourly.promise = 5 * minute;
+  f.define(hourly);
+  f.step(60 * minute);
+  const auto run = run_of(1'000'020 * minute);
+  f.pass(4 * minute);
+  f.tick();
+  CHECK_FALSE(f.run("j", run).overdue);
+  f.pass(2 * minute);
+  f.tick();
+  CHECK(f.run("j", run).overdue);
 }
 
 TEST_CASE("a fire time's cost does not grow with the history's earlier days", "[clock]") {

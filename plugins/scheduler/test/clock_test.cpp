@@ -141,7 +141,7 @@ void check_often(const std::vector<instant>& done, const dropped_record& dropped
   auto all = done;
   for (const auto& range : dropped.ranges) {
     CHECK(range.why == drop_reason::missed_but_newest);
-    CHECK(range.noticed - range.last > misfire_rules{}.tolerance);
+    CHECK((range.step_seconds > 0 || range.noticed - range.last > misfire_rules{}.tolerance));
     CHECK(std::count(done.begin(), done.end(), range.last + often) == 1);
     for (auto one = range.first; one <= range.last; one += often)
       all.push_back(one);

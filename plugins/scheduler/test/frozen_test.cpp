@@ -110,6 +110,23 @@ job_definition job_without_result() {
   return job;
 }
 
+job_definition job_with_inputs() {
+  job_definition job;
+  job.name = "etl";
+  job.schedule = "30 0 * * *";
+  auto& load = job.tasks.emplace_back();
+  load.name = "load";
+  load.env = {{"STAGE", "test"}};
+  load.secrets = {"API_KEY"};
+  job.parameters = "region=eu";
+  job.env = {{"LANG", "C"}, {"STAGE", "prod"}};
+  job.secrets = {"DB_PASSWORD"};
+  job.skip_dates = {"2027-03-26", "12-25"};
+  job.on_failure.webhook = "https://chat.example/hook";
+  job.job_set = "jobs";
+  return job;
+}
+
 /// Records that have got fields since: they are read, but written with those.
 const std::set<std::string> outgrown = {"run-1", "task-1", "holding-1", "holding-2"};
 
@@ -160,6 +177,14 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   const auto without_result = file("definition-5");
   CHECK(decode_job(without_result) == job_without_result());
   CHECK(encode(job_without_result()).view() == without_result);
+  CHECK(decode_job(file("definition-6")) == job_with_inputs());
+  CHECK(decode_job(encode(job_with_inputs()).view()) == job_with_inputs());
+  trigger_record stepped;
+  stepped.gaps = {1, 2, 3, 4, 5};
+  for (const auto& bytes : {file("trigger-2"), std::string{encode(stepped).view()}}) {
+    trigger_record back;
+    CHECK((decode(bytes, back) && back == stepped));
+  }
   CHECK(decode_class(file("class-1")) == sample_class);
   const auto kind = file("class-2");
   CHECK(decode_class(kind) == fuller_class);

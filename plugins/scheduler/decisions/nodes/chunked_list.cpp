@@ -66,8 +66,12 @@ std::vector<std::string> first_of(troupe::decision_tree& tree, const std::string
   for (const auto& chunk : chunks) {
     if (found.size() >= most) break;
     const auto folder = list + "/" + chunk;
-    const auto names = tree.children(folder);
-    accesses += 1 + names.size();
+    // A page costs its limit even in a shorter chunk, so only a small one is worth it.
+    constexpr std::size_t max_page = 8;
+    const auto wanted = most - found.size();
+    const bool paged = wanted <= max_page;
+    const auto names = paged ? tree.children_after(folder, {}, wanted) : tree.children(folder);
+    accesses += 1 + (paged ? wanted : names.size());
     for (const auto& name : names) {
       if (found.size() >= most) break;
       found.push_back(folder + "/" + name);

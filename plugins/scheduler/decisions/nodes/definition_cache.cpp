@@ -2,6 +2,7 @@
 
 #include "codec/job_codec.hpp"
 #include "core/dag.hpp"
+#include "core/job_inputs.hpp"
 
 namespace scheduler {
 
@@ -21,6 +22,10 @@ std::shared_ptr<const known_job> definition_cache::read(const std::string& path,
   if (!job || !check_job(*job)) return nullptr;
   auto known = std::make_shared<known_job>();
   known->downstream = downstream_of(job->tasks);
+  for (const auto& task : job->tasks) {
+    known->demands.push_back(demand_with_features(*job, task));
+    known->uses_near = known->uses_near || !task.near.empty();
+  }
   known->job = std::move(*job);
   if (entries_.size() >= most_entries) entries_.clear();
   entries_[path] = {bytes, known};

@@ -16,6 +16,8 @@ namespace scheduler {
 struct known_job {
   job_definition job;
   std::vector<std::vector<std::uint32_t>> downstream;
+  std::vector<demand> demands = {};  ///< Of each task, with the worker features that it needs.
+  bool uses_near = false;            ///< A task has `near`.
 };
 
 /// Reading the definition of a thousand tasks takes longer than everything else that a decision

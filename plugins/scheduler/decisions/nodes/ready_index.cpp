@@ -9,6 +9,7 @@
 
 #include "codec/job_codec.hpp"
 #include "decisions/nodes/chunked_list.hpp"
+#include "decisions/tasks/suspects.hpp"
 
 namespace scheduler {
 
@@ -60,7 +61,10 @@ std::string entry_name(instant since, const task_name& name) {
 
 std::string add_ready(book& with, const task_name& name, const task_record& task) {
   const auto& definition = with.definition(name, task);
-  const auto path = class_for(with, {name.job, definition.needs, definition.weight, {}});
+  const auto& known = with.definition(name.job, with.run(name.job, name.run)->revision);
+  class_record what{name.job, known.demands[task.definition], definition.weight, {}};
+  if (needs_suspect_resource(with, task, definition)) what.needs.needs[suspect_resource] = 1;
+  const auto path = class_for(with, what);
   if (path.empty()) return {};
   return append(with.tree(), path + "/" + std::to_string(task.priority),
                 entry_name(task.ready, name));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "decisions/runs/queries.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 
@@ -42,6 +43,8 @@ std::string why_none(book& with, const std::string& job, instant due) {
     return why_dropped(*series);
   const auto when = schedule_of(with, definition);
   if (!when) return "the job has no schedule";
+  if (when->skipped.contains(due))
+    return "its date " + local_date_text(when->skipped.zone, due) + " is in the job's skip_dates";
   if (last_within(*when, due - 1, due) != due) {
     const auto next = next_after(*when, due);
     return "the schedule has no such fire time" +
@@ -70,10 +73,12 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   auto& record = present != nullptr ? *present : with.add_dropped(job);
   const auto why = why_dropped(what);
   const auto run = run_of(what.last);
+  const std::string advice =
+      what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
+                    : "; to avoid this, change the job settings in parentheses";
   if (remember(record, std::move(what))) {
     with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
-                                 "the fire time started no run: " + why +
-                                     "; to avoid this, change the job settings in parentheses"});
+                                 "the fire time started no run: " + why + advice});
   }
 }
 
@@ -83,8 +88,10 @@ std::string explain_no_run(book& with, const std::string& job, instant due) {
 
 std::string explain_job(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
+  std::size_t accesses = 0;
+  const auto newest = newest_runs(with, job, 1, accesses);
   auto text = "job " + job + (with.job(job)->paused ? " paused" : "") +
-              " last=" + (trigger.last == 0 ? "-" : run_of(trigger.last)) +
+              " last=" + (newest.empty() ? "-" : run_of(newest.front().due)) +
               " next=" + (trigger.next == 0 ? "-" : run_of(trigger.next)) +
               " active=" + std::to_string(trigger.active.size()) +
               " queued=" + std::to_string(trigger.queued.size()) +

@@ -1,15 +1,19 @@
 #include "decisions/runs/triggers.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "core/firing.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/announcing.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/following.hpp"
+#include "decisions/runs/history.hpp"
 #include "decisions/runs/runs.hpp"
+#include "decisions/runs/stepping.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
 
@@ -25,8 +29,6 @@ constexpr std::size_t most_instants = 100;
 constexpr std::size_t most_looked_at = 2'000;
 /// At a job that can begin nothing because its runs have to become history first.
 constexpr duration look_again = 1'000;
-/// At jobs that can begin nothing because all are paused; these are many.
-constexpr duration look_at_paused = 10'000;
 /// A decision leaves the fire times beyond this value of `history_checks` to the next one.
 constexpr std::size_t max_history_checks = 4'000;
 constexpr duration one_day = 86'400'000;
@@ -123,18 +125,27 @@ std::vector<std::string> history_days_from(book& with, const std::string& job, i
   return days;
 }
 
-/// After a step backwards, the schedule goes on from the time of the step. The fire times that come
-/// again start runs unless they have one.
-void rewind_schedule(book& with, trigger_record& trigger) {
-  const auto now = with.now();
-  if (trigger.last <= now) return;
-  trigger.last = now - step_notice_time;
-  std::erase_if(trigger.queued, [&](instant due) { return due > trigger.last; });
-  trigger.backfill_until = std::min(trigger.backfill_until, trigger.last);
+/// `step` is the clock step that has just been noticed, or 0.
+void note_missed(book& with, const std::string& job, const schedule& when, dropped_range missed,
+                 duration step) {
+  with.seen.missed += count_within(when, missed.first - 1, missed.last);
+  missed.step_seconds = static_cast<std::int32_t>(
+      std::clamp<duration>(step / 1000, 0, std::numeric_limits<std::int32_t>::max()));
+  note_dropped(with, job, std::move(missed));
+}
+
+/// A fire time has a run already. That is a loss if the run was made under a wrong date.
+void note_existing_run(book& with, const std::string& job, instant due) {
+  if (due > trigger_of(with, job).gaps.repeated_until) return;
+  ++with.seen.missed;
+  dropped_range repeated{due, due, 0, drop_reason::missed, ""};
+  repeated.repeated = true;
+  note_dropped(with, job, std::move(repeated));
 }
 
 /// Begins what is due by the schedule, as far as there is room.
-void begin_due(book& with, const std::string& job, const job_definition& definition) {
+void begin_due(book& with, const std::string& job, const job_definition& definition,
+               duration step) {
   const auto when = schedule_of(with, definition);
   if (!when || with.history_checks >= max_history_checks) return;
   auto& trigger = trigger_of(with, job);
@@ -142,11 +153,11 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
   // What the job's own jitter delays is not late.
   rules.tolerance += definition.spread;
   if (rules.start_deadline > 0) rules.start_deadline += definition.spread;
-  const auto due = due_within(*when, trigger.last, with.now(), rules, most_instants);
+  const auto due = due_within(*when, trigger.last, with.now(), rules, most_instants,
+                              trigger.gaps.missed_until - definition.spread);
   if (due.dropped) {
-    ++with.seen.missed;
     const auto [first, last] = *due.dropped;
-    note_dropped(with, job, {first, last, 0, reason_of(rules, last, with.now()), ""});
+    note_missed(with, job, *when, {first, last, 0, reason_of(rules, last, with.now()), ""}, step);
   }
   auto newest = due.newest.value_or(trigger.last);
   std::vector<std::string> days;
@@ -155,8 +166,11 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
   for (const auto one : due.fire) {
     const bool later = one + jitter(job, one, definition.spread) > with.now() ||
                        (one != due.fire.front() && with.history_checks >= max_history_checks);
-    if (with.run(job, run_of(one)) != nullptr) continue;
-    if (!later && was_run(with, job, one, days, with.history_checks)) continue;
+    if (with.run(job, run_of(one)) != nullptr ||
+        (!later && was_run(with, job, one, days, with.history_checks))) {
+      note_existing_run(with, job, one);
+      continue;
+    }
     if (later || !make_room(with, job, definition.overlap)) {
       newest = one - 1;  // not yet, and what comes after it has to wait, too
       break;
@@ -205,7 +219,7 @@ void begin_following(book& with, const std::string& job, const job_definition& d
     const auto verdict = admit(definition.overlap, active_beside_backfill(with, job).size());
     if (verdict == admission::wait) return;
     const auto run = trigger.following.front();
-    const bool begins = verdict == admission::start && with.run(job, run) == nullptr;
+    const bool begins = verdict == admission::start && current_run(with, job, run) == nullptr;
     if (begins && !make_room(with, job, definition.overlap)) return;
     trigger.following.erase(trigger.following.begin());
     if (verdict == admission::drop) {
@@ -213,7 +227,7 @@ void begin_following(book& with, const std::string& job, const job_definition& d
       continue;
     }
     const auto* before =
-        with.run(definition.follows.empty() ? job : definition.follows.front(), run);
+        current_run(with, definition.follows.empty() ? job : definition.follows.front(), run);
     const auto due = before != nullptr ? before->due : due_of(run).value_or(with.now());
     begin_run(with, job, run, due, run_cause::upstream);
   }
@@ -242,21 +256,19 @@ void begin_by_events(book& with, const std::string& job, const job_definition& d
     const auto run = run_of_key(key);
     auto problem = problem_of_event(run, facts->data);
     const bool dropped = verdict == admission::drop || !problem.empty();
-    const bool begins = !dropped && with.run(job, run) == nullptr;
+    const bool begins = !dropped && current_run(with, job, run) == nullptr;
     if (begins && !make_room(with, job, definition.overlap)) return;
     must(with.tree().remove(path, troupe::any_version), "remove", path);
     if (dropped) {
+      note_dropped_announcement(with, job, facts->data.view());
       ++with.seen.dropped;
       if (!problem.empty())
         with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
       continue;
     }
     const auto created = with.tree().elapsed_at(facts->stat.czxid, {facts->stat.ctime_ms});
-    if (begin_run(with, job, run, created.ms + with.clock_offset(), run_cause::event) &&
-        !facts->data.view().empty()) {
-      with.create_later(with.paths().run(job, run) + "/~params", std::string{facts->data.view()});
-      with.copied += facts->data.size();
-    }
+    begin_run(with, job, run, created.ms + with.clock_offset(), run_cause::event,
+              facts->data.view());
   }
 }
 
@@ -321,6 +333,7 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job) {
   if (!when) {
     refuse(error_code::bad_arguments, "job \"" + job.name + "\": " + when.error().message);
   }
+  when->skipped = {*zone, job.skip_dates};
   return std::move(*when);
 }
 
@@ -343,6 +356,8 @@ bool all_are_paused(book& with) {
 
 void arm_trigger(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
+  // The schedule begins now, so earlier steps do not affect it.
+  if (trigger.last == with.now()) trigger.gaps.clock_offset = with.clock_offset();
   const auto* record = with.job(job);
   if (record->paused || record->deleted) {
     return arm(with, timer_of(job), 0, trigger.timer);
@@ -361,7 +376,7 @@ void arm_trigger(book& with, const std::string& job) {
 bool is_off_schedule(book& with, const std::string& job) {
   const auto* trigger = with.trigger(job);
   if (trigger == nullptr) return false;
-  if (trigger->last > with.now()) return true;
+  if (trigger->last > with.now() || trigger->gaps.clock_offset != with.clock_offset()) return true;
   if (trigger->next == 0 || trigger->timer.empty()) return false;
   const auto at = trigger->next + jitter(job, trigger->next, newest_definition(with, job).spread);
   return is_armed_after(trigger->timer, at - with.clock_offset());
@@ -370,14 +385,40 @@ bool is_off_schedule(book& with, const std::string& job) {
 void fire(book& with, const std::string& job) {
   const auto* record = with.job(job);
   if (record == nullptr || record->revision == 0) return;
-  rewind_schedule(with, trigger_of(with, job));
-  if (!record->paused && !record->deleted && !all_are_paused(with)) {
+  const auto step = follow_steps(with, job);
+  const bool is_on = !record->paused && !record->deleted;
+  if (is_on && !all_are_paused(with)) {
     const auto& definition = newest_definition(with, job);
-    begin_due(with, job, definition);
+    begin_due(with, job, definition, step);
     begin_waiting(with, job, definition);
+  } else if (auto& trigger = trigger_of(with, job);
+             is_on && trigger.next != 0 && trigger.next <= with.now()) {
+    // For this job, the mount's pause lasts until its timer rings again.
+    trigger.gaps.missed_until = with.now() + look_at_paused;
   }
   arm_trigger(with, job);
   settle(with);
+}
+
+void end_pause(book& with, const std::string& job) {
+  trigger_of(with, job).gaps.missed_until = with.now();
+}
+
+instant sla_start(book& with, const std::string& job, const run_record& run) {
+  // A backfill stands for fire times that were over long ago.
+  if (run.cause == run_cause::backfill) return run.begun;
+  const auto* trigger = with.trigger(job);
+  if (trigger == nullptr) return run.due;
+  const auto& gaps = trigger->gaps;
+  if (run.due >= gaps.stepped_at || run.begun < gaps.stepped_at) return run.due;
+  return std::min(run.due + gaps.step, gaps.stepped_at);
+}
+
+std::vector<instant> backfill_times(book& with, const std::string& job, instant from, instant until,
+                                    std::size_t limit) {
+  const auto when = schedule_of(with, newest_definition(with, job));
+  if (!when || from <= 0) return {};
+  return oldest_within(*when, from - 1, std::min(until, with.now()), limit);
 }
 
 void backfill(book& with, const std::string& job, instant from, instant until,

@@ -33,6 +33,16 @@ inline constexpr duration step_notice_time = 5'000;
 /// Whether the job needs `fire` because calendar time has stepped since its timer was set.
 bool is_off_schedule(book& with, const std::string& job);
 
+/// Marks the fire times of a job's pause as missed. Call it when the job is resumed.
+void end_pause(book& with, const std::string& job);
+
+/// The calendar time from which a run's SLA counts. It leaves out a clock step before the start.
+instant sla_start(book& with, const std::string& job, const run_record& run);
+
+/// The first `limit` fire times that a backfill of [from, until] covers, oldest first.
+std::vector<instant> backfill_times(book& with, const std::string& job, instant from, instant until,
+                                    std::size_t limit);
+
 /// Makes up for the past instants of [from, until] that are due by the schedule and have had no
 /// run, `at_a_time` runs together. Refuses while another backfill of the job goes on.
 void backfill(book& with, const std::string& job, instant from, instant until,

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/attempt.hpp"
+#include "core/dates.hpp"
+#include "core/job_inputs.hpp"
 #include "core/spreading.hpp"
 #include "core/text.hpp"
 #include "decisions/nodes/ready_index.hpp"
@@ -14,8 +16,19 @@ namespace scheduler {
 
 namespace {
 
-std::string assignment_of(const task_name& name, const task_record& task,
-                          const task_definition& definition) {
+/// A new leader loads only the zone of each job's newest revision, which serves as the fallback.
+time_zone zone_of_run(book& with, const job_definition& job) {
+  const auto* zone = with.common().zones(job.zone);
+  const auto* record = zone == nullptr ? with.job(job.name) : nullptr;
+  if (record != nullptr)
+    zone = with.common().zones(with.definition(job.name, record->revision).job.zone);
+  return zone == nullptr ? time_zone{} : *zone;
+}
+
+std::string assignment_of(book& with, const task_name& name, const task_record& task) {
+  const auto& definition = with.definition(name, task);
+  const auto& run = *with.run(name.job, name.run);
+  const auto& job = with.definition(name.job, run.revision).job;
   assignment_text text;
   text.task = name;
   text.attempt = task.attempt;
@@ -24,6 +37,14 @@ std::string assignment_of(const task_name& name, const task_record& task,
   text.limits = definition.limits;
   text.payload = definition.payload;
   text.item = task.item;
+  text.env = env_of(job, definition);
+  text.secrets = secrets_of(job, definition);
+  text.fire_time = local_time_text(zone_of_run(with, job), run.due);
+  text.date = text.fire_time.substr(0, text.fire_time.find('T'));
+  for (const auto& [variable, value] : text.env)
+    with.copied += variable.size() + value.size();
+  for (const auto& secret : text.secrets)
+    with.copied += secret.size();
   return write_assignment(text);
 }
 
@@ -155,7 +176,7 @@ void cancel(book& with, const task_name& name, task_record& task, reason why) {
 
 void tell_worker(book& with, const task_name& name, const task_record& task) {
   const auto path = with.paths().assignment(task.attempts.back().worker, name);
-  const auto text = assignment_of(name, task, with.definition(name, task));
+  const auto text = assignment_of(with, name, task);
   must(with.tree().set_data(path, troupe::blob{text}, troupe::any_version), "write", path);
 }
 
@@ -188,7 +209,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
 
   move(with, name, task, task_state::assigned, reason::assigned);
   create_node(with.tree(), with.paths().assignment(worker, name),
-              troupe::blob{assignment_of(name, task, definition)});
+              troupe::blob{assignment_of(with, name, task)});
 }
 
 void hand_over(book& with, const task_name& name, task_record& task, const std::string& worker,

@@ -78,6 +78,15 @@ bool fits(book& with, const waiting_class& which, const std::vector<open_worker>
   return what == obstacle::none;
 }
 
+/// A class's tasks are interchangeable, so a batch needs no more of them than there are free slots.
+/// The exceptions are tasks with `near`, and heads of the queue that may be quarantined.
+void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t free_slots) {
+  const auto& job = which.what.job;
+  const bool needs_all = free_slots >= limit || !with.aside().scopes().empty() ||
+                         with.definition(job, with.job(job)->revision).uses_near;
+  list_first(with, which, needs_all ? limit : free_slots);
+}
+
 /// The classes that fit somewhere, with their heads; without those of runs that are set aside. Only
 /// these are listed, and no more than a decision can: the next batch begins after the last one.
 std::vector<waiting_class> look_at_classes(book& with, const batch_limits& limits,
@@ -95,7 +104,7 @@ std::vector<waiting_class> look_at_classes(book& with, const batch_limits& limit
     if (with.aside().has(path)) continue;
     auto one = look_into(with, path);
     const bool good = may_go(with, one, limits.tasks) && fits(with, one, workers, room, reply);
-    if (good) list_first(with, one, limits.tasks);
+    if (good) list_heads(with, one, limits.tasks, reply.free_slots);
     listed += one.listed;
     std::erase_if(one.first, [&](const auto& head) {
       return with.aside().has_run(with.paths(), head.name.job, head.name.run);

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/job_inputs.hpp"
 #include "core/text.hpp"
+#include "decisions/tasks/suspects.hpp"
 #include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {
@@ -24,7 +26,10 @@ std::optional<open_worker> look_at(book& with, const std::string& id, std::size_
   slots += said->slots;
   worker.load = said->load;
   worker.capacity = said->capacity;
+  worker.capacity[suspect_resource] = 1;
   worker.labels.insert(said->labels.begin(), said->labels.end());
+  for (const auto& feature : said->features)
+    worker.labels.insert(std::string{feature_label_prefix}.append(feature));
   worker.jobs = filter_of(with, id, facts->stat.ephemeral_owner, *said);
   if (auto* has = with.holding(id)) {
     has->gone = false;  // it has come back; what it lost it may still reclaim
@@ -93,11 +98,13 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   const auto told = with_.tree().node(with_.paths().assignment(task->attempts.back().worker, name));
   if (!told || told->stat.num_children > 0) return;
   const auto& definition = with_.definition(name, *task);
-  const auto& job = with_.definition(name.job, with_.run(name.job, name.run)->revision).job;
+  if (is_suspect(*task, definition)) return;  // Moving it could put it beside another suspect.
+  const auto& known = with_.definition(name.job, with_.run(name.job, name.run)->revision);
   if (with_.aside().has(with_.paths().pool(definition.needs.pool))) return;
   const auto matters =
       importance_of(task->priority, with_.elapsed() - task->ready, with_.common().growth);
-  into.push_back({name, task, {matters, definition.weight, &definition.needs, job.name}});
+  const auto& needs = known.demands[task->definition];
+  into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}});
 }
 
 roster workers_after(book& with, std::string_view after, std::size_t most) {
