@@ -82,7 +82,7 @@ struct run_record {
 /// The numbers are stored. A rerun first resets its tasks to BLOCKED, and then releases them.
 enum class bulk_phase : std::uint8_t { cancel, reset, release, remove };
 
-/// What a repair does to one task of the job's definition, and to its items. The numbers are stored.
+/// What a repair does to one task of the definition, and to its items. The numbers are stored.
 enum class repair_step : std::uint8_t {
   keep,
   unsuccessful,   ///< Repeats those that have ended without success.
