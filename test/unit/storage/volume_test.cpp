@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 
@@ -74,6 +75,21 @@ TEST_CASE("an urgent segment gets no more zeros, but all its space", "[storage][
   CHECK(segment->capacity == 8 * volume_mib);
   disk.crash();
   CHECK(disk.content(segment_path(1)).size() == 8 * volume_mib);
+}
+
+TEST_CASE("a reused segment gets zeros to its end, however urgent it is", "[storage][volume]") {
+  testing::sim_disk disk{1};
+  REQUIRE_FALSE(disk.make_directory(log_directory));
+  housekeeper keeper{disk, 7, 1};
+  auto segment = keeper.prepare({1, 4 * volume_mib, {}}).value();
+  const std::array failed_write{std::byte{42}};
+  REQUIRE_FALSE(segment.file->write_at(3 * volume_mib, failed_write));
+  segment.capacity = 0;
+  // A real file system would only reserve the rest, which the simulated disk does not imitate.
+  bool has_asked = false;
+  REQUIRE(keeper.prepare({1, 4 * volume_mib, segment}, [&] { return has_asked = true; }));
+  CHECK_FALSE(has_asked);
+  CHECK(disk.content(segment_path(1)).find_first_not_of('\0') == std::string::npos);
 }
 
 }  // namespace troupe::storage::test
