@@ -12,7 +12,6 @@ from .servers import four_letter, wait_until
 # Clients that mean harm come from another address than the witness, so that limits per address
 # can tell them apart.
 HOSTILE_ADDRESS = "127.0.0.2"
-CACHED_MIB = 32  # The most memory that the server keeps for reuse.
 
 
 def connect(address, receive_buffer=None, timeout_s=15.0):

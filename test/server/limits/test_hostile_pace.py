@@ -95,7 +95,7 @@ class SlowReaders(hostile.HostileCase):
             self.served()
         self.served_anew()
         # The system's socket buffers are not in it.
-        self.assertLess(self.rss_mib(), before + self.LIMIT_MIB + 80 + hostile.CACHED_MIB)
+        self.assertLess(self.rss_mib(), before + self.LIMIT_MIB + 80)
         for link in links:
             link.close()
         wait_until(lambda: int(hostile.monitor(self.address)["zk_held_bytes"]) < 1 << 20,
@@ -111,7 +111,7 @@ class SlowReaders(hostile.HostileCase):
                 asked += 1
                 link.sendall(hostile.request_frame(asked, wire.get_data(self.big)))
             taken += len(link.recv(1 << 20))
-        self.assertLess(self.rss_mib(), before + 40 + hostile.CACHED_MIB)
+        self.assertLess(self.rss_mib(), before + 40)
         self.served_anew()
         link.close()
 
@@ -159,7 +159,7 @@ class Deaf(hostile.HostileCase):
         wait_until(lambda: all(hostile.is_closed(link) for link in deaf), "the deaf to be closed")
         self.assert_logged("connection_closed", hostile.HOSTILE_ADDRESS,
                            "does not read its events", "max_unsent_event_bytes (262144)")
-        self.assertLess(self.rss_mib(), before + 60 + hostile.CACHED_MIB)
+        self.assertLess(self.rss_mib(), before + 60)
         self.served_anew()
 
 
