@@ -9,6 +9,8 @@ sections:
       meaning: >-
         At start: the tree's option `skip_acl` is true.
       action: Follow `do`.
+    clock_skew_ended:
+      meaning: This server's wall clock agrees with the ensemble's time again.
     clock_skewed:
       meaning: This server's wall clock is over 5 s away from the [ensemble's time](../concepts/time.md).
       action: Check the machine's clock and its NTP service.

@@ -1,5 +1,6 @@
 #include "actors/tree/time_keeper.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -49,8 +50,6 @@ std::optional<txn> time_keeper::begin_leading() {
       time_->set(local_, newest);
       step = follow_step(size, "at the start, the wall clock was before the newest transaction, "
                                "or over a day after it");
-      // A long downtime or an old backup is no fault of a clock, so only the log mentions it.
-      if (size > milliseconds{0}) newest_step_.reset();
     }
   } else if (const auto lag = time_->skew(local_);
              lag > milliseconds{0} && lag <= max_heartbeat_delay) {
@@ -85,8 +84,10 @@ std::optional<txn> time_keeper::steer() {
 
 std::optional<txn> time_keeper::follow_step(milliseconds size, const char* reason) {
   auto decided = tree_.preparing().record_time(now() + size, size);
-  if (!decided) time_->set(local_, time_->elapsed(local_) + size);
-  newest_step_ = followed_step{local_.now(), size};
+  if (!decided) {
+    time_->set(local_, time_->elapsed(local_) + size);
+    unrecorded_step_ = unrecorded_step{local_.now(), size};
+  }
   sdk::log::warning("clock_stepped",
                     {{"step_ms", std::int64_t{size.count()}},
                      {"reason", reason},
@@ -99,9 +100,11 @@ std::optional<txn> time_keeper::follow_step(milliseconds size, const char* reaso
 void time_keeper::log_skew() {
   const auto skew = time_->skew(local_);
   const bool is_skewed = std::chrono::abs(skew) > logged_clock_skew;
-  if (std::exchange(is_skewed_, is_skewed) || !is_skewed) return;
+  if (std::exchange(is_skewed_, is_skewed) == is_skewed) return;
+  if (!is_skewed) return sdk::log::info("clock_skew_ended");
   sdk::log::warning("clock_skewed", {{"skew_ms", std::int64_t{skew.count()}},
-                                     {"effect", "the server keeps using the ensemble's time"},
+                                     {"effect", "the ensemble's time follows only if a quorum's "
+                                                "clocks differ for a minute"},
                                      {"do", "check this machine's clock and its NTP service"}});
 }
 
@@ -109,11 +112,20 @@ void time_keeper::report(std::vector<std::pair<std::string, std::string>>& facts
   const auto skew = time_->skew(local_);
   skew_gauge_.set(std::chrono::duration<double>{skew}.count());
   if (time_->is_set()) facts.emplace_back("clock_skew_ms", std::to_string(skew.count()));
-  if (!newest_step_) return;
-  const auto age = std::chrono::floor<milliseconds>(local_.now() - newest_step_->at);
-  if (age > std::chrono::hours{1}) return;
-  facts.emplace_back("clock_step_ms", std::to_string(newest_step_->size.count()));
-  facts.emplace_back("clock_step_age_ms", std::to_string(age.count()));
+  const auto report_step = [&facts](milliseconds size, milliseconds age) {
+    if (age > std::chrono::hours{1}) return;
+    facts.emplace_back("clock_step_ms", std::to_string(size.count()));
+    facts.emplace_back("clock_step_age_ms", std::to_string(std::max(age, milliseconds{0}).count()));
+  };
+  // A long downtime or an old backup is no fault of a clock, so only the log mentions its step.
+  const auto& state = tree_.committed();
+  if (state.stepped_at() != wall_time{} && !state.steps().all().empty() && time_->is_set()) {
+    report_step(state.steps().all().back().size,
+                time_->elapsed(local_) + state.steps().offset() - state.stepped_at());
+  } else if (unrecorded_step_) {
+    report_step(unrecorded_step_->size,
+                std::chrono::floor<milliseconds>(local_.now() - unrecorded_step_->at));
+  }
 }
 
 }  // namespace troupe::tree

@@ -50,11 +50,11 @@ private:
   sdk::timer timer_;
   clock_steering steering_;
   zxid published_;  ///< Of the newest published step.
-  struct followed_step {
+  struct unrecorded_step {
     monotonic_time at;
     milliseconds size{0};
   };
-  std::optional<followed_step> newest_step_;  ///< That this server has made.
+  std::optional<unrecorded_step> unrecorded_step_;  ///< That this server made below level 4.
   bool is_skewed_ = false;
 };
 

@@ -190,6 +190,7 @@ void fields(std::string& out, const snapshot::clock_state& r) {
     put(out, step.zxid.value);
     put(out, std::int64_t{step.size.count()});
   }
+  if (r.stepped_at != wall_time{}) put(out, r.stepped_at.ms);
 }
 
 // ---------------------------------------------------------------- reading
@@ -373,6 +374,7 @@ snapshot::record read_secret_or_extension(cursor& in) {
     snapshot::clock_state r{{in.next<std::int64_t>()}, {}};
     for (auto left = in.next<std::uint32_t>(); left > 0 && in.ok(); --left)
       r.steps.push_back({{in.next<std::uint64_t>()}, milliseconds{in.next<std::int64_t>()}});
+    if (in.left() > 0) in.get(r.stepped_at.ms);
     return r;
   }
   }

@@ -32,7 +32,7 @@ class Steps(MachineCase):
 
     def lasting_step(self, file, offset_s):
         self.start_with_clocks(file)
-        members, began = self.ensemble.running, time.monotonic()
+        members, began = list(self.ensemble.running), time.monotonic()
         self.clocks.set(offset_s, *members)
         self.expect(self.app.calendar_offset_s, lambda seen: abs(seen - offset_s) < 30,
                     "the new calendar time", 2 * FOLLOWED_AFTER_S, poll_s=2)
@@ -43,6 +43,7 @@ class Steps(MachineCase):
         self.check_unharmed(offset_s)
         self.stop_all()
         self.app.home = self.ensemble.start_all()
+        self.expect_finding("clock_stepped", *members)
         self.check_unharmed(offset_s)
 
     def test_three_members_step_forwards_and_restart(self):

@@ -110,6 +110,29 @@ TEST_CASE("clock: a TTL counts elapsed time, also after a snapshot", "[clock]") 
   }
 }
 
+TEST_CASE("clock: every member knows the time of the newest step", "[clock]") {
+  const auto size = GENERATE(as<milliseconds>{}, one_year, -60s);
+  fixture server;
+  fixture restarted;
+  raise_to_level_4(server);
+  auto is_downtime = false;
+  SECTION("a running leader follows the clocks") {}
+  SECTION("a new leader follows the clocks after a minute") {
+    server.tree_.lead(2, {});
+    server.now_ += 60s;
+  }
+  SECTION("a restart finds a gap") {
+    server.tree_.lead(2, {});
+    is_downtime = size > 0ms;
+  }
+  server.deliver(prepare_step(server, size));
+  const auto expected = is_downtime ? wall_time{} : server.now_;
+  server.one(create("/later"));
+  reload(server, restarted);
+  CHECK(server.tree_.committed().stepped_at() == expected);
+  CHECK(restarted.tree_.committed().stepped_at() == expected);
+}
+
 TEST_CASE("clock: a step in flight counts, and a lost one does not", "[clock]") {
   fixture server;
   CHECK_FALSE(server.tree_.preparing().record_time(server.now_, 60s));

@@ -11,7 +11,7 @@ extension_source::extension_source(const state& of, const change_feed* feed)
     : retries_(of.retries()), at_(of.applied()), level_(of.level()), cursor_(retry_store::cursor{}),
       feed_(feed != nullptr ? feed->save() : change_feed::contents{}) {
   if (level_.required() >= feature_level::v0_4)
-    clock_ = snapshot::clock_state{of.time(), of.steps().all()};
+    clock_ = snapshot::clock_state{of.time(), of.steps().all(), of.stepped_at()};
 }
 
 bool extension_source::advance(const consumer& take) {

@@ -61,6 +61,7 @@ std::string snapshot_loader::add_one(feature_level level) {
 std::string snapshot_loader::add_one(const snapshot::clock_state& r) {
   if (r.steps.size() > clock_steps::max_steps) return "the snapshot has too many clock steps";
   state_.time_ = r.time;
+  state_.stepped_at_ = r.stepped_at;
   state_.steps_ = {};
   zxid previous;
   for (const auto& step : r.steps) {

@@ -86,6 +86,7 @@ struct followed_change {
 struct clock_state {
   wall_time time;  ///< Of the newest transaction.
   std::vector<clock_steps::step> steps;
+  wall_time stepped_at = {};  ///< As `state::stepped_at`.
 };
 
 /// Those behind `request` are extensions.

@@ -5,6 +5,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "actors/tree/core/deciding/clock_steering.hpp"
 #include "actors/tree/core/state/digest.hpp"
 
 namespace troupe::tree {
@@ -56,6 +57,7 @@ void state::clear() {
   level_ = {};
   time_ = {};
   steps_ = {};
+  stepped_at_ = {};
   reapable_.clear();
   applied_ = {};
   digest_ = ephemeral_count_ = approximate_bytes_ = 0;
@@ -217,7 +219,13 @@ state::fault state::apply(const change::set_secret& c) {
 }
 
 void state::advance_time(const txn& decided) {
-  if (decided.clock_step != milliseconds{0}) steps_.add({decided.zxid, decided.clock_step});
+  if (const auto step = decided.clock_step; step != milliseconds{0}) {
+    steps_.add({decided.zxid, step});
+    // A leader that has watched the clocks differ has led for a minute.
+    const bool is_at_start = decided.zxid.epoch() != applied_.epoch() &&
+                             decided.time - step < time_ + clock_steering::step_delay / 2;
+    stepped_at_ = is_at_start && step > milliseconds{0} ? wall_time{} : decided.time;
+  }
   time_ = decided.time;
   retries_.advance(decided.zxid.epoch(), time_ - steps_.offset());
 }

@@ -89,6 +89,8 @@ public:
   /// The time of the newest transaction. Zero after a snapshot from below feature level 4.
   [[nodiscard]] wall_time time() const noexcept { return time_; }
   [[nodiscard]] const clock_steps& steps() const noexcept { return steps_; }
+  /// The time of the newest step's transaction; zero if that step may have been downtime.
+  [[nodiscard]] wall_time stepped_at() const noexcept { return stepped_at_; }
   [[nodiscard]] const authorizer& access() const noexcept { return access_; }
   [[nodiscard]] authorizer& access() noexcept { return access_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
@@ -148,6 +150,7 @@ private:
   level_record level_;
   wall_time time_;
   clock_steps steps_;
+  wall_time stepped_at_;
   authorizer access_;
   absl::flat_hash_set<const node*> reapable_;
   zxid applied_;
