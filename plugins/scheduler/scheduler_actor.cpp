@@ -91,6 +91,7 @@ caf::behavior scheduler_actor::make_behavior() {
 }
 
 void scheduler_actor::on_exit() {
+  zone_reader_.cancel();
   restart_surveys(false);
   alerts_.reset();
   polls_.clear();
@@ -118,18 +119,17 @@ std::shared_ptr<const settings> scheduler_actor::common() {
   return common_;
 }
 
-bool scheduler_actor::know_zone(const std::string& name, std::string& why) {
-  if (zones_->contains(name)) return true;
-  auto zone = read_zone(name);
-  if (!zone) {
-    why = zone.error().message;
-    return false;
-  }
-  auto more = *zones_;
-  more.emplace(name, std::move(*zone));
-  zones_ = std::make_shared<const zone_table>(std::move(more));
-  common_.reset();
-  return true;
+void scheduler_actor::learn_zones(std::vector<std::string> names,
+                                  std::function<void(const std::vector<std::string>&)> done) {
+  std::erase_if(names, [this](const std::string& name) { return zones_->contains(name); });
+  if (names.empty()) return done({});
+  zone_reader_.read(std::move(names), [this, done = std::move(done)](const auto& found) {
+    auto more = *zones_;
+    more.insert(found.zones.begin(), found.zones.end());
+    zones_ = std::make_shared<const zone_table>(std::move(more));
+    common_.reset();
+    done(found.problems);
+  });
 }
 
 // ----------------------------------------------------------------- what changed

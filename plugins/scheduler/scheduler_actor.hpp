@@ -20,7 +20,7 @@
 #include "job_monitor.hpp"
 #include "methods.hpp"
 #include "numbers.hpp"
-#include "zone_files.hpp"
+#include "zone_reader.hpp"
 
 namespace scheduler {
 
@@ -89,8 +89,11 @@ private:
   /// Logs what is tried again several times a second: once, as long as the reason stays the same.
   void complain(const char* event, troupe::error_code error, std::string why);
   [[nodiscard]] std::shared_ptr<const settings> common();
-  /// False, and `why` says it, if there is no such zone.
-  bool know_zone(const std::string& name, std::string& why);
+  /// Reads the zones that are not known yet. `done` gets a reason for each unreadable one.
+  void learn_zones(std::vector<std::string> names,
+                   std::function<void(const std::vector<std::string>&)> done);
+  /// Later calls wait too, so that all keep their order.
+  void await_zone(const troupe::sdk::recipe_call& call, method how, const std::string& zone);
 
   void begin();
   void find_jobs();
@@ -141,6 +144,10 @@ private:
   std::shared_ptr<definition_cache> definitions_;
   const std::shared_ptr<worker_logins> logins_ = std::make_shared<worker_logins>();
   std::shared_ptr<const zone_table> zones_;
+  zone_reader zone_reader_{context().ports.workers, [this](std::function<void()> callback) {
+                             return after({}, std::move(callback));
+                           }};
+  bool awaits_zone_ = false;  ///< Calls go to `early_` meanwhile.
   std::vector<std::pair<troupe::sdk::recipe_call, method>> early_;  ///< calls before `ready_`
   std::set<std::string> aside_;                                     ///< scopes
   std::set<std::string> failing_;           ///< those of them that could be read

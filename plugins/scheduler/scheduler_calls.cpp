@@ -90,12 +90,26 @@ void scheduler_actor::serve_all() {
     serve(served.method, [this, how = &served](const recipe_call& call) { handle(call, how); });
 }
 
+void scheduler_actor::await_zone(const recipe_call& call, method how, const std::string& zone) {
+  awaits_zone_ = true;
+  early_.emplace_back(call, how);
+  learn_zones({zone}, [this, number = call.number](const std::vector<std::string>& problems) {
+    awaits_zone_ = false;
+    for (const auto& held : std::exchange(early_, {})) {
+      if (held.first.number == number && !problems.empty())
+        refuse(number, troupe::error_code::bad_arguments, problems.front());
+      else
+        go_on_with(held.first.number, [&] { handle(held.first, held.second); });
+    }
+  });
+}
+
 void scheduler_actor::handle(const recipe_call& call, method how) {
   // A run may end with it, and the next one may begin by a schedule in a zone that is not read yet.
-  if (!ready_) return void(early_.emplace_back(call, how));
+  if (!ready_ || awaits_zone_) return void(early_.emplace_back(call, how));
   try {
     const planned_call planned{call, how, how->plan(call.params)};
-    if (std::string why; !know_zone(planned.plan.zone, why)) throw bad_call(why);
+    if (!zones_->contains(planned.plan.zone)) return await_zone(call, how, planned.plan.zone);
     audit_as(call.number, planned.plan.object.path(paths_));
     numbers_.reports.add(planned.plan.reports);
     if (planned.plan.announces_failures) return find_triggers(planned);

@@ -34,6 +34,8 @@ void scheduler_actor::on_leader(bool leading) {
   reports_.clear();
   polls_.clear();  // the base answers
   early_.clear();
+  awaits_zone_ = false;
+  zone_reader_.cancel();
   bulk_ = {};
   timer_.reset();
   compacting_.reset();
@@ -113,15 +115,19 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
           retry_ = after(retry_delay, [this, jobs] { read_zones(jobs); });
           return;
         }
-        auto problems = outcome.value->problems;
         fire_.insert(outcome.value->to_fire.begin(), outcome.value->to_fire.end());
-        for (const auto& zone : outcome.value->zones)
-          if (std::string why; !know_zone(zone, why)) problems.push_back(why);
-        for (const auto& problem : problems)
-          troupe::sdk::log::warning("scheduler_job_unreadable",
-                                    {{"mount", mount()}, {"reason", problem}});
-        const auto seen = std::min(jobs.size(), most_jobs_at_once);
-        read_zones({jobs.begin() + static_cast<std::ptrdiff_t>(seen), jobs.end()});
+        const auto report = [this](const std::vector<std::string>& problems) {
+          for (const auto& problem : problems)
+            troupe::sdk::log::warning("scheduler_job_unreadable",
+                                      {{"mount", mount()}, {"reason", problem}});
+        };
+        report(outcome.value->problems);
+        const auto& zones = outcome.value->zones;
+        learn_zones({zones.begin(), zones.end()}, [this, jobs, report](const auto& problems) {
+          report(problems);
+          const auto seen = std::min(jobs.size(), most_jobs_at_once);
+          read_zones({jobs.begin() + static_cast<std::ptrdiff_t>(seen), jobs.end()});
+        });
       });
 }
 
@@ -262,11 +268,11 @@ void scheduler_actor::try_again() {
       [this](const troupe::sdk::decided<schedule_zones>& outcome) {
         if (outcome.value == nullptr) return;  // in a minute again
         // Somebody may have installed a zone meanwhile; what is still missing will say so.
-        std::string why;
-        for (const auto& zone : outcome.value->zones)
-          know_zone(zone, why);
-        take_back(std::set<std::string>{failing_});
-        pump();
+        const auto& zones = outcome.value->zones;
+        learn_zones({zones.begin(), zones.end()}, [this](const auto& /*problems*/) {
+          take_back(std::set<std::string>{failing_});
+          pump();
+        });
       });
 }
 
