@@ -149,10 +149,6 @@ void keep_trailing_slash(argument_spec* path) {
   static_cast<argument_node*>(path)->keeps_trailing_slash = true;
 }
 
-void take_many_words(argument_spec* list) {
-  static_cast<argument_node*>(list)->option->allow_extra_args();
-}
-
 class parser::command_node final : public command_spec {
 public:
   /// The result of following the leading words of a command line through the subcommands.
@@ -334,7 +330,8 @@ private:
     const bool is_list = std::holds_alternative<std::vector<std::string>*>(into);
     const bool is_number = !is_list && !std::holds_alternative<std::string*>(into) &&
                            !std::holds_alternative<std::optional<std::string>*>(into);
-    if (is_list) option->expected(1)->take_all()->allow_extra_args(false);
+    // A positional list takes all remaining words; an option takes one each time.
+    if (is_list) option->expected(1)->take_all()->allow_extra_args(option->get_positional());
     if (is_number) option->transform(without_leading_zeros);
     if (std::holds_alternative<std::int64_t*>(into) ||
         std::holds_alternative<std::optional<std::int64_t>*>(into))

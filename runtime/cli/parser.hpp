@@ -28,9 +28,6 @@ struct parse_result {
 /// An argument named PATH loses a trailing slash, unless it is passed to this function.
 void keep_trailing_slash(argument_spec* path);
 
-/// Lets a positional argument with a vector take all remaining positional words.
-void take_many_words(argument_spec* list);
-
 /// Makes `--help` an ordinary flag of the command, for help that depends on other arguments. The
 /// callback can throw `help_requested` for the usual help.
 void take_help_flag(command_spec& command, bool& into);

@@ -133,8 +133,7 @@ void add_call_verb(command_spec& app, const take_job& take) {
   command.add_option("RECIPE", request->recipe,
                      "The component's name or its mount (default: list the recipes)");
   command.add_option("METHOD", request->method, "The method (default: list the methods)");
-  take_many_words(
-      command.add_option("ARGUMENT", request->arguments, "KEY=VALUE pairs, or one JSON object"));
+  command.add_option("ARGUMENT", request->arguments, "KEY=VALUE pairs, or one JSON object");
   command.add_option("--wait", request->wait_s, "How long the call may wait, such as 5s")
       ->seconds()
       ->check([](const std::string& seconds) {

@@ -91,7 +91,6 @@ void declare_help(parser& commands, const take_deferred& take, std::ostream& out
   const auto options = std::make_shared<help_options>();
   auto& command = *commands.root().add_subcommand("help", "Explain a command, or list them all");
   auto* const names = command.add_option("COMMAND", options->names, "A command and its subcommand");
-  take_many_words(names);
   auto* const all = command.add_flag("--all", options->all, "List every command with its summary");
   auto* const format =
       command.add_option("--format", options->format, "Print the help of all commands as a page");
