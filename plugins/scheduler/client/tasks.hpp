@@ -65,6 +65,26 @@ struct run_rows {
   std::string next;  ///< empty: this was the last page
 };
 
+struct job_row {
+  std::string job, job_set;
+  bool failing = false;
+  std::int64_t last_run_ms = 0;  ///< The newest fire time that has a run; zero if there is none.
+};
+struct job_rows {
+  std::vector<job_row> jobs;
+  std::string next;  ///< Empty on the last page.
+};
+
+struct backfill_reply {
+  std::uint32_t fire_times = 0;
+  std::vector<run_row> existing;
+  bool more = false;  ///< The range has further fire times, which the other fields leave out.
+};
+
+struct rerun_reply {
+  std::uint32_t tasks = 0, revision = 0, newest_revision = 0;
+};
+
 struct explained_run {
   struct attempt {
     std::string error, log;
@@ -87,8 +107,19 @@ public:
   };
   virtual started start(const std::string& mount, const std::string& job, const std::string& key,
                         const std::string& parameters) = 0;
-  virtual void backfill(const std::string& mount, const std::string& job, std::int64_t from_ms,
-                        std::int64_t until_ms, std::uint32_t at_a_time) = 0;
+  /// Returns nothing if the leader predates 0.4.0. The backfill starts in either case.
+  virtual std::optional<backfill_reply> backfill(const std::string& mount, const std::string& job,
+                                                 std::int64_t from_ms, std::int64_t until_ms,
+                                                 std::uint32_t at_a_time) = 0;
+  /// Throws if `define` would, after the jobs in `pending` are defined. Returns false if the leader
+  /// predates 0.4.0 and cannot check.
+  virtual bool check(const std::string& mount, const std::string& job,
+                     const std::vector<std::string>& pending) = 0;
+  /// Returns nothing, and changes nothing, if the leader predates 0.4.0.
+  virtual std::optional<rerun_reply> rerun(const std::string& mount, const task_target& on,
+                                           bool latest) = 0;
+  /// Returns a page of the jobs that the caller may read.
+  virtual job_rows jobs(const std::string& mount, const std::string& after) = 0;
   /// Returns how many tasks it was about.
   virtual std::uint32_t control(const std::string& mount, task_action what, const task_target& on,
                                 std::int32_t priority) = 0;

@@ -2,14 +2,10 @@
 
 #include <map>
 #include <ostream>
-#include <set>
-#include <sstream>
 
 #include <troupe/commands/times.hpp>
-#include <troupe/config/yaml_reader.hpp>
 
 #include "codec/job_codec.hpp"
-#include "commands/codec/job_file.hpp"
 #include "commands/json_output.hpp"
 #include "core/portable_schedule.hpp"
 #include "core/schedule_warnings.hpp"
@@ -20,22 +16,6 @@ namespace troupe::cli {
 namespace {
 
 constexpr std::size_t fire_times_shown = 5;
-
-/// Falls back on the words that start lines when the text is not valid YAML.
-std::set<std::string> top_level_keys(const std::string& text) {
-  std::set<std::string> keys;
-  config::report ignored;
-  if (const auto tree =
-          config::read_yaml(ignored.add_source({"", text}), ignored, job_file_limits)) {
-    for (const auto& entry : tree->entries)
-      keys.insert(entry.key.text);
-    return keys;
-  }
-  std::istringstream lines{ignored.source_at(0).text};
-  for (std::string line; std::getline(lines, line);)
-    keys.insert(line.substr(0, line.find(':')));
-  return keys;
-}
 
 struct fire_time {
   std::string utc, local;
@@ -79,8 +59,9 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
   if (!zone) return zone.error();
   if (text.empty()) return preview;
   text = scheduler::portable_schedule(std::move(text));
-  const auto schedule = scheduler::parse_schedule(text, *zone, job.repeat_dst);
+  auto schedule = scheduler::parse_schedule(text, *zone, job.repeat_dst);
   if (!schedule) return schedule.error();
+  schedule->skipped = {*zone, job.skip_dates};
   const auto now = wall_clock_ms();
   for (auto& warning : scheduler::schedule_warnings(text, *schedule, now))
     preview.warnings.push_back(std::move(warning));
@@ -121,31 +102,45 @@ void print_job(const std::string& name, const scheduler::job_definition& job,
   show.record(json_line(object), text + preview_text(preview));
 }
 
-}  // namespace
-
-bool looks_like_job_file(const std::string& text) {
-  const auto keys = top_level_keys(text);
-  return !keys.contains("troupe") && !keys.contains("components") &&
-         (keys.contains("tasks") || keys.contains("schedule") || keys.contains("name"));
+int check_crontab(const std::string& name, const std::string& text, standalone_workplace& at) {
+  loaded_jobs loaded;
+  load_crontab(name, text, false, loaded);
+  at.err << loaded.warnings << loaded.errors;
+  if (!loaded.errors.empty()) {
+    at.err << "troupe: " << harmless(name) << " was read as a crontab\n";
+    return exit_usage;
+  }
+  json_value object{{"file", name}, {"format", "crontab"}, {"jobs", json_value::array()}};
+  for (const auto& source : loaded.jobs)
+    object["jobs"].push_back(source.job.name);
+  at.show.record(json_line(object), name + ": ok, crontab with " +
+                                        std::to_string(loaded.jobs.size()) +
+                                        (loaded.jobs.size() == 1 ? " job" : " jobs") +
+                                        "\n`troupe tasks apply --crontab " + name +
+                                        " --dry-run` shows it as job files\n");
+  return exit_ok;
 }
+
+}  // namespace
 
 std::optional<int> check_job_file(const std::string& name, const std::string& text,
                                   standalone_workplace& at) {
+  if (looks_like_crontab(text)) return check_crontab(name, text, at);
   if (!looks_like_job_file(text)) return std::nullopt;
-  const auto file = read_job_file(name, text);
-  const auto job = scheduler::decode_job(file.job);
-  if (!job) {
-    at.err << file.errors;
+  loaded_jobs loaded;
+  load_job_file(name, text, loaded);
+  if (loaded.jobs.empty()) {
+    at.err << loaded.errors;
     return exit_usage;
   }
-  const auto checked = scheduler::check_new_job(*job);
-  const auto preview = checked ? preview_schedule(*job) : checked.error();
-  if (!preview) {
-    at.err << name << ": error: " << harmless(preview.error().message) << '\n';
-    return exit_usage;
-  }
-  print_job(name, *job, *preview, at.show);
+  const auto& job = loaded.jobs.front().job;
+  print_job(name, job, *preview_schedule(job), at.show);
   return exit_ok;
+}
+
+std::vector<std::string> job_warnings(const scheduler::job_definition& job) {
+  const auto preview = preview_schedule(job);
+  return preview ? preview->warnings : std::vector<std::string>{preview.error().message};
 }
 
 std::string describe_schedule(const std::string& encoded_job) {

@@ -1,22 +1,25 @@
-/// `troupe check` for job files, without a server.
+/// `troupe check` for job files and crontabs, without a server.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <troupe/commands/workplace.hpp>
 
+#include "commands/job_source.hpp"
+
 namespace troupe::cli {
 
-/// Whether the text is meant as a job file rather than a deployment, even if it has errors.
-bool looks_like_job_file(const std::string& text);
-
-/// Checks the job as the scheduler would, and prints its next fire times. Returns the exit code,
-/// or nothing if the file is no job file.
+/// Checks a job file as the scheduler would, and prints its next fire times; or checks a crontab.
+/// Returns the exit code, or nothing if the file is neither.
 std::optional<int> check_job_file(const std::string& name, const std::string& text,
                                   standalone_workplace& at);
 
 /// Returns lines with the next fire times and the warnings of a job that `read_job_file` encoded.
 std::string describe_schedule(const std::string& encoded_job);
+
+/// Returns the likely mistakes in a valid job.
+std::vector<std::string> job_warnings(const scheduler::job_definition& job);
 
 }  // namespace troupe::cli

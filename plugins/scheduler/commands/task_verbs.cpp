@@ -1,9 +1,7 @@
 #include "commands/task_verbs.hpp"
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
-#include <iostream>
+#include <unistd.h>
+
 #include <memory>
 #include <ostream>
 #include <random>
@@ -13,8 +11,11 @@
 #include <troupe/commands/times.hpp>
 
 #include "client/codec/native_tasks.hpp"
+#include "codec/job_codec.hpp"
 #include "commands/codec/job_file.hpp"
+#include "commands/date_range.hpp"
 #include "commands/job_check.hpp"
+#include "commands/job_source.hpp"
 #include "commands/log_views.hpp"
 #include "commands/task_names.hpp"
 
@@ -30,25 +31,25 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   const bool from_stdin = wish.file == "-";
   if (from_stdin && at.in_shell)
     return wrong(at, "the shell reads its commands from stdin; name a FILE instead of -");
-  std::ifstream file;
-  if (!from_stdin) file.open(wish.file, std::ios::binary);
-  auto& input = from_stdin ? std::cin : file;
-  // A byte order mark and one byte past the limit are enough for the reader to refuse the file.
-  std::string text(job_file_limits.max_bytes + 4, '\0');
-  input.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (input.bad() || (!from_stdin && !file.is_open()))
-    return wrong(at, (from_stdin ? "stdin" : wish.file) + " cannot be read: " +
-                         std::strerror(errno) + "; check the path and its permissions");
-  text.resize(static_cast<std::size_t>(input.gcount()));
-  if (text.empty())
-    return wrong(at,
-                 (from_stdin ? "stdin" : wish.file) + " is empty; a job needs `name` and `tasks`");
-  const auto made = read_job_file(from_stdin ? "stdin" : wish.file, std::move(text));
-  if (made.job.empty()) {
+  const auto name = from_stdin ? "stdin" : wish.file;
+  const auto text = read_job_input(wish.file);
+  if (!text) return wrong(at, text.error().message);
+  if (text->empty()) return wrong(at, name + " is empty; a job needs `name` and `tasks`");
+  const auto made = read_job_file(name, *text);
+  const auto job = scheduler::decode_job(made.job);
+  if (!job && looks_like_crontab(*text))
+    return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
+  if (!job) {
     at.err << made.errors;
     return exit_usage;
   }
-  at.show.number("revision", door.define(wish.mount, made.job));
+  // An older leader would store the job without the key.
+  if (const std::string key{scheduler::first_key_of_level_4(*job)};
+      !key.empty() && !door.check(wish.mount, made.job, {}))
+    throw call_refused(key + " needs release 0.4.0 on the servers; upgrade them, or remove it");
+  const auto revision = door.define(wish.mount, made.job);
+  at.show.number("revision", revision);
+  tell_terminal(at, "job " + job->name + " is defined as revision " + std::to_string(revision));
   at.err << describe_schedule(made.job);
   return exit_ok;
 }
@@ -68,13 +69,6 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
     return wait_for_run(begun, door, at);
   }
   at.show.text("run", got.run);
-  return exit_ok;
-}
-
-int backfill(const task_wish& wish, task_door& door, workplace& at) {
-  door.backfill(wish.mount, wish.on.job, read_time(wish.from)->ms, read_time(wish.until)->ms,
-                wish.at_a_time);
-  at.show.done();
   return exit_ok;
 }
 
@@ -130,10 +124,6 @@ int succeed(const task_wish& wish, task_door& door, workplace& at) {
 int set_priority(const task_wish& wish, task_door& door, workplace& at) {
   return act(task_action::set_priority, wish, door, at);
 }
-int rerun(const task_wish& wish, task_door& door, workplace& at) {
-  at.show.number("tasks", door.control(wish.mount, task_action::rerun, wish.on, 0));
-  return exit_ok;
-}
 
 int with_door(task_job how, task_wish wish, workplace& at) {
   native_tasks door{at.with.native()};
@@ -165,6 +155,11 @@ std::string problem_of_time(const std::string& word) {
 
 std::string problem_of_bound(const std::string& word) {
   return word.empty() ? "" : problem_of_time(word);
+}
+
+std::string problem_of_time_or_date(const std::string& word) {
+  if (is_date_word(word) || read_time(word)) return "";
+  return problem_of_time(word) + ", or a date such as 2026-11-22";
 }
 
 /// Declares commands below `tasks`.
@@ -212,11 +207,12 @@ private:
 };
 
 void add_views(declarer& to) {
-  to.add("jobs", "List the jobs and their next fire times", show_jobs, "");
+  to.add("jobs", "List the jobs, their next fire times, and which are failing", show_jobs, "");
   to.about(to.add("show", "Print a job's definition as a job file", show_definition, "etl"), 1, 1);
   auto& runs = to.about(to.add("runs", "List current and past runs of one job or of all jobs",
                                show_runs, "etl --state failed"),
                         0, 1);
+  runs.example("tasks runs --state failed");
   runs.add_option("--state", to.wish().state, "List only the runs in this state")
       ->one_of({"active", "succeeded", "failed", "cancelled"});
   runs.add_option("--from", to.wish().from, "The earliest fire time, such as 2026-11-22T05:00:00Z")
@@ -241,6 +237,31 @@ void add_views(declarer& to) {
   to.add("waiting", "Show which kinds of tasks wait for a worker, and why", show_waiting, "");
 }
 
+void add_apply(declarer& to) {
+  auto& apply = to.add("apply", "Create and update jobs from job files or a crontab",
+                       apply_jobs, "jobs/ --prune");
+  apply.example("tasks apply --crontab /etc/crontab --dry-run");
+  apply.add_option("PATH", to.wish().paths, "Job files, or directories that contain them")
+      ->check(not_empty_word);
+  auto* const table =
+      apply.add_option("--crontab", to.wish().crontab, "Read this crontab, or - for stdin")
+          ->type_name("FILE")
+          ->check(not_empty_word);
+  apply
+      .add_flag("--user-column", to.wish().user_column,
+                "The crontab names a user before each command, as /etc/crontab does")
+      ->needs(table);
+  apply.add_flag("--dry-run", to.wish().dry_run,
+                 "Only check and print the changes; print a crontab as job files");
+  apply.add_flag("--prune", to.wish().prune,
+                 "Delete the jobs that an earlier apply took from this set, and that it now lacks");
+  apply
+      .add_option("--job-set", to.wish().job_set,
+                  "The set's name (default: the Git remote or the host, and the path)")
+      ->type_name("NAME")
+      ->check(not_empty_word);
+}
+
 void add_beginnings(declarer& to) {
   to.add("define", "Create or update a job from a YAML or JSON file", define, "etl.yaml")
       .add_option("FILE", to.wish().file, "The job file, or - for stdin")
@@ -259,14 +280,16 @@ void add_beginnings(declarer& to) {
   add_duration(run_command, "--max-wait", to.wish().max_wait_s,
                "Like --wait, but exit with 3 if the run is still active after this time");
   auto& range = to.about(to.add("backfill", "Start the missing runs of a past time range",
-                                backfill, "etl 2026-11-01T00:00:00Z 2026-11-22T00:00:00Z"),
+                                backfill_runs, "etl 2026-11-01 2026-11-22"),
                          1, 1);
-  range.add_option("FROM", to.wish().from, "The start of the range, such as 2026-11-22T05:00:00Z")
+  range
+      .add_option("FROM", to.wish().from,
+                  "The first date in the job's time zone, or a time such as 2026-11-22T05:00:00Z")
       ->required()
-      ->check(problem_of_time);
-  range.add_option("UNTIL", to.wish().until, "The end of the range")
+      ->check(problem_of_time_or_date);
+  range.add_option("UNTIL", to.wish().until, "The last date or time, which is included")
       ->required()
-      ->check(problem_of_time);
+      ->check(problem_of_time_or_date);
   range.add_option("--at-a-time", to.wish().at_a_time, "The maximum number of active backfill runs")
       ->show_default();
 }
@@ -280,11 +303,24 @@ void add_controls(declarer& to) {
   some(to.add("pause", "Pause a job, all jobs or one waiting task", pause, "etl"));
   some(to.add("resume", "Resume a job, all jobs or one task", resume, "etl"));
   to.about(to.add("cancel", "Cancel a run or one task", cancel, "etl first"), 2, 3);
-  to.about(to.add("rerun", "Repeat a run's unsuccessful tasks", rerun, "etl first"), 2, 2);
+  auto& rerun = to.about(
+      to.add("rerun", "Repeat a run's unsuccessful tasks", rerun_tasks, "etl first"), 2, 2);
+  rerun.example("tasks rerun etl first --task pack --latest");
+  rerun
+      .add_option("--task", to.wish().on.task,
+                  "Repeat this task and all tasks below it, even if they succeeded")
+      ->type_name("NAME")
+      ->check(not_empty_word);
+  rerun.add_flag("--latest", to.wish().latest,
+                 "Use the job's current definition instead of the run's own");
   to.about(to.add("stop-backfill", "Stop a backfill; active runs continue", stop_backfill, "etl"),
            1, 1);
-  to.about(to.add("skip", "Mark a waiting task as skipped", skip, "etl first pack"), 3, 3);
-  to.about(to.add("succeed", "Mark a waiting task as succeeded", succeed, "etl first pack"), 3, 3);
+  to.about(to.add("skip", "Mark a waiting or dead task as skipped; the run goes on", skip,
+                  "etl first pack"),
+           3, 3);
+  to.about(to.add("succeed", "Mark a waiting or dead task as succeeded; the run goes on", succeed,
+                  "etl first pack"),
+           3, 3);
   to.about(to.add("priority", "Change a task's priority", set_priority, "etl first pack 9"), 3, 3)
       .add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)")
       ->required();
@@ -302,11 +338,16 @@ void add_controls(declarer& to) {
 
 }  // namespace
 
+void tell_terminal(workplace& at, const std::string& sentence) {
+  if (::isatty(STDERR_FILENO) != 0) at.err << harmless(sentence) << '\n';
+}
+
 void add_task_verbs(command_spec& app, const take_job& take) {
   auto& command = *app.add_subcommand("tasks", "Define, run and inspect the scheduler's jobs");
   command.require_subcommand();
   declarer to{command, take};
   add_beginnings(to);
+  add_apply(to);
   add_views(to);
   add_controls(to);
   command.find_subcommand("jobs")->alias("list");

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <troupe/commands/command_spec.hpp>
 #include <troupe/commands/reconnector.hpp>
@@ -20,7 +21,7 @@ struct task_wish {
   std::string key, parameters;
   std::string state;
   std::uint32_t limit = 100;
-  std::string from, until;  ///< Valid times, or empty.
+  std::string from, until;  ///< Valid times, or empty. `backfill` also takes dates.
   std::uint32_t at_a_time = 1;
   std::int32_t priority = 0;
   std::string pool;
@@ -31,12 +32,27 @@ struct task_wish {
   double max_outage_s = unlimited_outage;
   std::uint32_t attempt = 0;  ///< Zero means the newest one.
   double max_wait_s = -1;  ///< Negative if the wait has no limit.
+  bool latest = false;
+  std::vector<std::string> paths;
+  std::string crontab, job_set;
+  bool dry_run = false, prune = false, user_column = false;
 };
 
 /// Declares `tasks` and its subcommands.
 void add_task_verbs(command_spec& app, const take_job& take);
 
 using task_job = int (*)(const task_wish& wish, task_door& door, workplace& at);
+
+/// Prints a sentence on stderr if that is a terminal, to explain a bare value on stdout.
+void tell_terminal(workplace& at, const std::string& sentence);
+/// Returns the bytes of a job's current definition, or none if the caller cannot read them.
+std::string stored_definition(const std::string& mount, const std::string& job, workplace& at);
+/// Returns the jobs that the caller may read.
+std::vector<job_row> all_jobs(const std::string& mount, task_door& door);
+
+int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
+int backfill_runs(const task_wish& wish, task_door& door, workplace& at);
+int rerun_tasks(const task_wish& wish, task_door& door, workplace& at);
 
 // Those that only look.
 int show_jobs(const task_wish& wish, task_door& door, workplace& at);

@@ -1,16 +1,21 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <ostream>
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "client/codec/task_records.hpp"
 #include "commands/codec/job_file.hpp"
+#include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
 #include "core/text.hpp"
 #include "core/text_fields.hpp"
@@ -50,7 +55,8 @@ std::vector<std::string> readable_names(const task_wish& wish, workplace& at,
 int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
                 const table_line& columns,
                 const std::function<std::optional<table_line>(const std::string&,
-                                                              const read_result&)>& describe) {
+                                                              const read_result&)>& describe,
+                const std::function<void(const std::vector<table_line>&)>& print = {}) {
   const auto path = wish.mount + "/" + folder;
   const auto answer = at.with.read(get_children_op{path});
   if (answer.error == error_code::no_node) {
@@ -76,7 +82,10 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
     line->resize(columns.size());
     all.push_back(std::move(*line));
   }
-  at.show.lines(folder, columns, all);
+  if (print)
+    print(all);
+  else
+    at.show.lines(folder, columns, all);
   return exit_ok;
 }
 
@@ -107,6 +116,7 @@ std::int64_t waits_since(workplace& at, const std::string& kind) {
 std::string used_of(const holding_state& has, const scheduler::resources& capacity) {
   std::string words;
   for (const auto& [name, amount] : has.used) {
+    if (name.starts_with('~')) continue;  // The scheduler's own resource.
     const auto found = capacity.find(name);
     words += (words.empty() ? "" : " ") + name + "=" + std::to_string(amount) + "/" +
              std::to_string(found == capacity.end() ? 0 : found->second);
@@ -144,13 +154,68 @@ std::string state_word(std::uint8_t state) {
   return state < std::size(run_states) ? run_states[state] : std::to_string(state);
 }
 
+json_value objects_of_table(const table_line& columns, const std::vector<table_line>& lines) {
+  auto rows = json_value::array();
+  for (const auto& line : lines) {
+    auto& row = rows.emplace_back(json_value::object());
+    for (std::size_t i = 0; i < columns.size(); ++i)
+      row[columns[i]] = line[i];
+  }
+  return rows;
+}
+
+/// Adds what only the scheduler knows to the lines that were read from znodes, and prints them.
+void print_jobs(table_line columns, const std::vector<table_line>& lines, const task_wish& wish,
+                task_door& door, workplace& at) {
+  std::map<std::string, job_row> known;
+  try {
+    for (const auto& job : all_jobs(wish.mount, door))
+      known[job.job] = job;
+  } catch (const std::runtime_error& error) {
+    at.err << "troupe: cannot tell which jobs are failing: " << harmless(error.what()) << '\n';
+  }
+  auto rows = objects_of_table(columns, lines), shown = json_value::array();
+  for (auto& row : rows) {
+    const auto found = known.find(row["job"].get<std::string>());
+    const auto job = found != known.end() ? found->second : job_row{};
+    row["last_run"] = utc_text(job.last_run_ms);
+    row["problem"] = words_if(job.failing, "failing");
+    row["job_set"] = job.job_set;
+    // In JSON, `last` stays the time up to which the schedule has been followed.
+    auto& line = shown.emplace_back(row);
+    if (found != known.end()) line["last"] = job.last_run_ms == 0 ? "-" : utc_text(job.last_run_ms);
+  }
+  columns.emplace_back("problem");
+  at.show.record(json_line({{"jobs", rows}}), table_text(shown, columns));
+}
+
 }  // namespace
 
-int show_jobs(const task_wish& wish, task_door&, workplace& at) {
+std::vector<job_row> all_jobs(const std::string& mount, task_door& door) {
+  std::vector<job_row> jobs;
+  job_rows page;
+  do {
+    page = door.jobs(mount, page.next);
+    jobs.insert(jobs.end(), page.jobs.begin(), page.jobs.end());
+  } while (!page.next.empty());
+  return jobs;
+}
+
+std::string stored_definition(const std::string& mount, const std::string& job, workplace& at) {
+  const auto path = mount + "/jobs/" + job;
+  const auto node = node_at(at, path);
+  const auto state = node ? job_state_in(node->data.view()) : std::nullopt;
+  const auto definition =
+      state ? node_at(at, path + "/" + std::to_string(state->revision)) : std::nullopt;
+  return definition ? std::string{definition->data.view()} : "";
+}
+
+int show_jobs(const task_wish& wish, task_door& door, workplace& at) {
   const auto all = node_at(at, wish.mount + "/pools/~all");
   const bool all_paused = all && pool_state_in(all->data.view()).value_or(pool_state{}).paused;
+  const table_line columns{"job", "state", "revision", "active", "queued", "last", "next"};
   return show_folder(
-      wish, at, "jobs", {"job", "state", "revision", "active", "queued", "last", "next"},
+      wish, at, "jobs", columns,
       [&](const std::string& name, const read_result& node) -> std::optional<table_line> {
         const auto state = job_state_in(node.data.view());
         if (!state) return std::nullopt;
@@ -166,23 +231,20 @@ int show_jobs(const task_wish& wish, task_door&, workplace& at) {
                           std::to_string(due.queued),
                           utc_text(due.last_ms),
                           utc_text(due.next_ms)};
-      });
+      },
+      [&](const std::vector<table_line>& lines) { print_jobs(columns, lines, wish, door, at); });
 }
 
 int show_definition(const task_wish& wish, task_door&, workplace& at) {
   const auto path = wish.mount + "/jobs/" + wish.on.job;
-  const auto node = node_at(at, path);
-  const auto state = node ? job_state_in(node->data.view()) : std::nullopt;
-  const auto definition =
-      state ? node_at(at, path + "/" + std::to_string(state->revision)) : std::nullopt;
-  const auto shown = definition ? show_job(definition->data.view()) : nullptr;
+  const auto definition = stored_definition(wish.mount, wish.on.job, at);
+  const auto shown = show_job(definition);
   if (shown.is_null()) {
     at.err << "troupe: there is no readable job definition at " << path
            << "; `troupe tasks jobs` lists the jobs that you may read\n";
     return exit_refused;
   }
-  at.show.document("job", shown.dump(),
-                   yaml_of(show_job(definition->data.view(), key_style::standard)));
+  at.show.document("job", shown.dump(), yaml_of(show_job(definition, key_style::standard)));
   return exit_ok;
 }
 
@@ -204,7 +266,16 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
     ask.after = page.next;
     ask.limit = wish.limit - std::min<std::uint32_t>(wish.limit, std::uint32_t(all.size()));
   } while (!ask.after.empty() && ask.limit > 0);
-  at.show.lines("runs", {"job", "run", "state", "due", "begun", "ended", "tasks", "promise"}, all);
+  table_line columns{"job", "run", "state", "due", "begun", "ended", "tasks", "promise"};
+  auto rows = objects_of_table(columns, all);
+  for (std::size_t i = 0; i < all.size(); ++i)
+    rows[i]["sla"] = all[i].back();
+  // Scripts know this column by its released name.
+  if (::isatty(STDOUT_FILENO) != 0) columns.back() = "sla";
+  at.show.record(json_line({{"runs", rows}}), table_text(rows, columns));
+  if (!ask.after.empty())
+    tell_terminal(at, "the list ends at --limit " + std::to_string(wish.limit) +
+                          "; raise it, or narrow the list with JOB or --from");
   return exit_ok;
 }
 

@@ -1,5 +1,7 @@
 #include "client/codec/native_tasks.hpp"
 
+#include <algorithm>
+
 #include <schemas/scheduler.capnp.h>
 
 #include <troupe/client/recipe.hpp>
@@ -26,6 +28,21 @@ using scheduler::wire::Scheduler;
   if (why.getType() == kj::Exception::Type::UNIMPLEMENTED)
     text += "; if " + mount + " is not a scheduler, name one with --mount";
   throw call_refused(text);
+}
+
+/// An error handler that returns `fallback` if the leader lacks the method.
+template <class T>
+auto if_unimplemented(T fallback) {
+  return [fallback](kj::Exception&& error) -> T {
+    if (error.getType() != kj::Exception::Type::UNIMPLEMENTED)
+      kj::throwFatalException(kj::mv(error));
+    return fallback;
+  };
+}
+
+run_row run_row_of(scheduler::wire::RunFacts::Reader run) {
+  return {text_of(run.getRun()), run.getState(), run.getDueMs(),   run.getBegunMs(),
+          run.getEndedMs(),      run.getTasks(), run.getOverdue(), text_of(run.getJob())};
 }
 
 }  // namespace
@@ -82,15 +99,70 @@ task_door::started native_tasks::start(const std::string& mount, const std::stri
   });
 }
 
-void native_tasks::backfill(const std::string& mount, const std::string& job, std::int64_t from_ms,
-                            std::int64_t until_ms, std::uint32_t at_a_time) {
-  asked(mount, [&](Scheduler::Client& at) {
+std::optional<backfill_reply> native_tasks::backfill(const std::string& mount,
+                                                     const std::string& job, std::int64_t from_ms,
+                                                     std::int64_t until_ms,
+                                                     std::uint32_t at_a_time) {
+  return asked(mount, [&](Scheduler::Client& at) {
     auto request = at.backfillRequest();
     request.setJob(job.c_str());
     request.setFromMs(from_ms);
     request.setUntilMs(until_ms);
     request.setAtATime(at_a_time);
-    return request.send().ignoreResult();
+    return request.send().then([](auto&& response) -> std::optional<backfill_reply> {
+      if (!response.hasExisting() && response.getFireTimes() == 0) return std::nullopt;
+      backfill_reply reply{response.getFireTimes(), {}, response.getMore()};
+      for (const auto run : response.getExisting())
+        reply.existing.push_back(run_row_of(run));
+      return reply;
+    });
+  });
+}
+
+bool native_tasks::check(const std::string& mount, const std::string& job,
+                         const std::vector<std::string>& pending) {
+  return asked(mount, [&](Scheduler::Client& at) {
+    auto request = at.checkJobRequest();
+    read_message<scheduler::wire::Job>(
+        job, [&](scheduler::wire::Job::Reader definition) { request.setJob(definition); });
+    auto names = request.initPending(static_cast<unsigned>(pending.size()));
+    for (unsigned i = 0; i < names.size(); ++i)
+      names.set(i, pending[i].c_str());
+    return request.send().then([](auto&&) { return true; }, if_unimplemented(false));
+  });
+}
+
+std::optional<rerun_reply> native_tasks::rerun(const std::string& mount, const task_target& on,
+                                               bool latest) {
+  return asked(mount, [&](Scheduler::Client& at) {
+    auto request = at.rerunRequest();
+    request.setJob(on.job.c_str());
+    request.setRun(on.run.c_str());
+    request.setTask(on.task.c_str());
+    request.setLatest(latest);
+    return request.send().then(
+        [](auto&& response) -> std::optional<rerun_reply> {
+          return rerun_reply{response.getTasks(), response.getRevision(),
+                             response.getNewestRevision()};
+        },
+        if_unimplemented(std::optional<rerun_reply>{}));
+  });
+}
+
+job_rows native_tasks::jobs(const std::string& mount, const std::string& after) {
+  return asked(mount, [&](Scheduler::Client& at) {
+    auto request = at.listJobsRequest();
+    request.setAfter(after.c_str());
+    return request.send().then([](auto&& response) {
+      job_rows page{{}, text_of(response.getNext())};
+      for (const auto job : response.getJobs()) {
+        job_row row{text_of(job.getJob()), text_of(job.getJobSet()), job.getFailing()};
+        for (const auto run : job.getRuns())
+          row.last_run_ms = std::max<std::int64_t>(row.last_run_ms, run.getDueMs());
+        page.jobs.push_back(std::move(row));
+      }
+      return page;
+    });
   });
 }
 
@@ -154,9 +226,7 @@ run_rows native_tasks::runs(const std::string& mount, const run_wish& wish) {
     return request.send().then([](auto&& response) {
       run_rows page{{}, text_of(response.getNext())};
       for (const auto one : response.getRuns())
-        page.runs.push_back({text_of(one.getRun()), one.getState(), one.getDueMs(),
-                             one.getBegunMs(), one.getEndedMs(), one.getTasks(), one.getOverdue(),
-                             text_of(one.getJob())});
+        page.runs.push_back(run_row_of(one));
       return page;
     });
   });

@@ -15,8 +15,14 @@ public:
   std::uint32_t define(const std::string& mount, const std::string& job) override;
   started start(const std::string& mount, const std::string& job, const std::string& key,
                 const std::string& parameters) override;
-  void backfill(const std::string& mount, const std::string& job, std::int64_t from_ms,
-                std::int64_t until_ms, std::uint32_t at_a_time) override;
+  std::optional<backfill_reply> backfill(const std::string& mount, const std::string& job,
+                                         std::int64_t from_ms, std::int64_t until_ms,
+                                         std::uint32_t at_a_time) override;
+  bool check(const std::string& mount, const std::string& job,
+             const std::vector<std::string>& pending) override;
+  std::optional<rerun_reply> rerun(const std::string& mount, const task_target& on,
+                                   bool latest) override;
+  job_rows jobs(const std::string& mount, const std::string& after) override;
   std::uint32_t control(const std::string& mount, task_action what, const task_target& on,
                         std::int32_t priority) override;
   void set_pool(const std::string& mount, const std::string& pool, std::uint32_t limit,

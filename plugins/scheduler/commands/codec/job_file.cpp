@@ -175,6 +175,7 @@ private:
     const bool amounts = element.which() == kind::STRUCT &&
                          element.asStruct() == capnp::Schema::from<scheduler::wire::Amount>();
     if (amounts) return put_amounts(into, field, value);
+    if (name_of(field) == "env") return put_variables(into, field, value);
     if (element.which() == kind::TEXT && value.is_scalar())  // a list of one name
       return into.init(field, 1).as<capnp::DynamicList>().set(0, value.text.c_str());
     if (!expect(value, located_value::shape::sequence)) return;
@@ -200,6 +201,23 @@ private:
       if (!expect(amount, located_value::shape::scalar)) continue;
       if (const auto got = checked(amount, config::parse_integer(amount.text)))
         list[i].setAmount(*got);
+    }
+  }
+
+  /// `{ STAGE: prod }` is a list of names and values. A number or a boolean keeps its spelling.
+  void put_variables(capnp::DynamicStruct::Builder into, capnp::StructSchema::Field field,
+                     const located_value& value) {
+    if (!expect(value, located_value::shape::mapping)) return;
+    auto list = into.init(field, static_cast<unsigned>(value.entries.size()))
+                    .as<capnp::List<scheduler::wire::Variable>>();
+    for (unsigned i = 0; i < list.size(); ++i) {
+      const auto& [name, text] = value.entries[i];
+      list[i].setName(capnp::Text::Reader{name.text.c_str(), name.text.size()});
+      if (text.is_null() && !text.broken)
+        errors_.error(name.where, "the variable " + config::quoted(name.text) + " has no value",
+                      "write NAME: VALUE, or NAME: \"\" for an empty value");
+      else if (expect(text, located_value::shape::scalar))
+        list[i].setValue(capnp::Text::Reader{text.text.c_str(), text.text.size()});
     }
   }
 
@@ -249,6 +267,13 @@ nlohmann::ordered_json amounts_of(capnp::List<scheduler::wire::Amount>::Reader l
   return all;
 }
 
+nlohmann::ordered_json variables_json(capnp::List<scheduler::wire::Variable>::Reader list) {
+  auto all = nlohmann::ordered_json::object();
+  for (const auto variable : list)
+    all[text_of(variable.getName())] = text_of(variable.getValue());
+  return all;
+}
+
 void put_bytes(nlohmann::ordered_json& into, const std::string& name, capnp::Data::Reader bytes) {
   if (kj::encodeUtf32(bytes.asChars()).hadErrors)
     into[name + "_base64"] = kj::encodeBase64(bytes).cStr();
@@ -261,6 +286,7 @@ nlohmann::ordered_json json_of(capnp::StructSchema::Field field,
   const std::string_view name = field.getProto().getName().cStr();
   if (name == "needs" || name == "costs")
     return amounts_of(value.as<capnp::List<scheduler::wire::Amount>>());
+  if (name == "env") return variables_json(value.as<capnp::List<scheduler::wire::Variable>>());
   switch (value.getType()) {
   case capnp::DynamicValue::TEXT:
     return text_of(value.as<capnp::Text>());

@@ -19,8 +19,8 @@ struct job_file {
   std::string errors;  ///< for a terminal, each with its place in the file
 };
 
-/// Keys are as commands/job_keys.hpp says. `needs` and `costs` are mappings, and the rules
-/// that the schema has as numbers may be words (`rule: all_done`).
+/// Keys are as commands/job_keys.hpp says. `needs`, `costs` and `env` are mappings, and the
+/// rules that the schema has as numbers may be words (`rule: all_done`).
 job_file read_job_file(const std::string& name, std::string text);
 
 /// `original` has the schema's field names and durations in milliseconds, which scripts read from

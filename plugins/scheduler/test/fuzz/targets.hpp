@@ -8,6 +8,9 @@ namespace scheduler_tests {
 /// The text of a worker record or of a report.
 void fuzz_worker_text(std::string_view input);
 
+/// A crontab.
+void fuzz_crontab(std::string_view input);
+
 /// The schedule of a job.
 void fuzz_schedule(std::string_view input);
 

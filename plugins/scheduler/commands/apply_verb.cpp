@@ -1,0 +1,281 @@
+/// `troupe tasks apply`: finds the files, has the server check them, and executes the plan.
+#include <algorithm>
+#include <filesystem>
+#include <ostream>
+#include <set>
+
+#include "codec/job_codec.hpp"
+#include "commands/apply_plan.hpp"
+#include "commands/codec/job_file.hpp"
+#include "commands/job_check.hpp"
+#include "commands/job_set.hpp"
+#include "commands/json_output.hpp"
+#include "commands/task_verbs.hpp"
+#include "core/cron_field.hpp"
+
+namespace troupe::cli {
+namespace {
+
+/// Collects the jobs of the paths on the command line, each with its set.
+class job_collector {
+public:
+  explicit job_collector(const task_wish& wish) : wish_(wish) {}
+
+  void add_path(const std::string& path) {
+    const bool is_directory = std::filesystem::is_directory(path);
+    if (wish_.prune && !is_directory)
+      throw usage_error("--prune needs whole directories, but " + harmless(path) +
+                        " is none; name the directory of the job files");
+    if (!is_directory) {
+      if (const auto text = text_of_file(path))
+        add_file(path, *text, add_set_of(std::filesystem::path{path}.parent_path()));
+    } else if (add_directory(path, add_set_of(path)) == 0) {
+      loaded.errors += harmless(path) + ": error: the directory has no .yaml, .yml or .json file; "
+                                        "to delete the last job, use `troupe tasks delete`\n";
+    }
+  }
+
+  void add_crontab(const std::string& path) {
+    const auto text = text_of_file(path);
+    if (!text) return;
+    const auto name = path == "-" ? "stdin" : path;
+    const auto first = loaded.jobs.size();
+    load_crontab(name, *text, wish_.user_column, loaded);
+    sets.push_back(wish_.job_set.empty() ? job_set_of_crontab(path) : wish_.job_set);
+    assign_set(first, sets.back());
+    if (loaded.jobs.size() == first && loaded.errors.empty())
+      loaded.errors += harmless(name) + ": error: the crontab has no scheduled command; to delete "
+                                        "the last job, use `troupe tasks delete`\n";
+  }
+
+  loaded_jobs loaded;
+  std::vector<std::string> sets;
+
+private:
+  std::string add_set_of(const std::filesystem::path& directory) {
+    return sets.emplace_back(wish_.job_set.empty() ? job_set_of_directory(directory)
+                                                   : wish_.job_set);
+  }
+
+  std::optional<std::string> text_of_file(const std::string& path) {
+    auto text = read_job_input(path);
+    if (text) return std::move(*text);
+    loaded.errors += "troupe: " + harmless(text.error().message) + "\n";
+    return std::nullopt;
+  }
+
+  void assign_set(std::size_t first, const std::string& set) {
+    for (auto i = first; i < loaded.jobs.size(); ++i)
+      loaded.jobs[i].job.job_set = set;
+  }
+
+  void add_file(const std::string& path, const std::string& text, const std::string& set) {
+    const auto first = loaded.jobs.size();
+    load_job_file(path == "-" ? "stdin" : path, text, loaded);
+    assign_set(first, set);
+  }
+
+  /// Skips hidden names and links to directories. Returns the number of job files.
+  std::size_t add_directory(const std::filesystem::path& directory, const std::string& set) {
+    const std::set<std::filesystem::directory_entry> entries(
+        std::filesystem::directory_iterator{directory}, std::filesystem::directory_iterator{});
+    std::size_t files = 0;
+    for (const auto& entry : entries) {
+      const auto name = entry.path().filename().string();
+      const auto extension = entry.path().extension().string();
+      const auto is = [&](const char* end) {
+        return scheduler::equal_ignoring_case(extension, end);
+      };
+      if (name.starts_with('.')) continue;
+      if (entry.is_directory()) {
+        if (!entry.is_symlink()) files += add_directory(entry.path(), set + "/" + name);
+      } else if (is(".yaml") || is(".yml") || is(".json")) {
+        ++files;
+        const auto path = entry.path().string();
+        if (const auto text = text_of_file(path)) add_file(path, *text, set);
+      }
+    }
+    return files;
+  }
+
+  const task_wish& wish_;
+};
+
+std::string job_bytes(const scheduler::job_definition& job) {
+  return std::string{scheduler::encode(job).view()};
+}
+
+/// Reads the server's jobs that have a file or belong to one of the sets.
+std::map<std::string, scheduler::job_definition>
+affected_jobs(const job_collector& files, const task_wish& wish, task_door& door, workplace& at) {
+  std::set<std::string> names;
+  for (const auto& source : files.loaded.jobs)
+    names.insert(source.job.name);
+  std::map<std::string, scheduler::job_definition> stored;
+  for (const auto& row : all_jobs(wish.mount, door)) {
+    const auto covers = [&](const std::string& set) { return job_set_covers(set, row.job_set); };
+    if (!names.contains(row.job) && std::ranges::none_of(files.sets, covers)) continue;
+    if (auto job = scheduler::decode_job(stored_definition(wish.mount, row.job, at)))
+      stored.emplace(row.job, std::move(*job));
+  }
+  return stored;
+}
+
+/// Returns a line for each definition that the server would refuse.
+std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_door& door) {
+  std::string errors;
+  std::set<std::string> defined;
+  for (const auto& change : plan.changes) {
+    if (change.source == nullptr) continue;
+    auto pending = referenced_jobs(change.source->job);
+    std::erase_if(pending, [&](const std::string& name) { return !defined.contains(name); });
+    try {
+      if (!door.check(wish.mount, job_bytes(change.source->job), pending))
+        return "troupe: `tasks apply` needs release 0.4.0 on the servers; upgrade them, or use "
+               "`troupe tasks define`\n";
+    } catch (const call_refused& refusal) {
+      errors += change.source->error(refusal.what());
+    }
+    defined.insert(change.job);
+  }
+  return errors;
+}
+
+const char* action_word(job_change::kind action) {
+  if (action == job_change::kind::create) return "create";
+  return action == job_change::kind::update ? "update" : "delete";
+}
+
+std::string plan_text(const apply_plan& plan) {
+  std::string text;
+  for (const auto& change : plan.changes) {
+    text += action_word(change.action) + (" " + change.job);
+    if (change.source != nullptr) text += " from " + harmless(change.source->place());
+    text += '\n';
+    for (const auto& line : change.differences)
+      text += "  " + harmless(line) + '\n';
+  }
+  return text;
+}
+
+std::string plan_summary(const apply_plan& plan, bool dry_run) {
+  const auto count = [&](job_change::kind action) {
+    return std::to_string(std::ranges::count(plan.changes, action, &job_change::action));
+  };
+  return count(job_change::kind::create) + (dry_run ? " to create, " : " created, ") +
+         count(job_change::kind::update) + (dry_run ? " to update, " : " updated, ") +
+         count(job_change::kind::remove) + (dry_run ? " to delete, " : " deleted, ") +
+         std::to_string(plan.unchanged.size()) + " unchanged" +
+         (dry_run ? "; this dry run changed nothing\n" : "\n");
+}
+
+json_value plan_json(const apply_plan& plan, bool dry_run) {
+  auto changes = json_value::array(), unchanged = json_value::array();
+  for (const auto& change : plan.changes) {
+    json_value object{{"action", action_word(change.action)}, {"job", change.job}};
+    if (change.source != nullptr) {
+      object["file"] = change.source->file;
+      object["line"] = change.source->line;
+      object["job_set"] = change.source->job.job_set;
+      object["differences"] = change.differences;
+    }
+    changes.push_back(std::move(object));
+  }
+  for (const auto* const source : plan.unchanged)
+    unchanged.push_back(source->job.name);
+  return {{"dry_run", dry_run}, {"changes", changes}, {"unchanged", unchanged}};
+}
+
+/// Returns one YAML document for each job, and `comment` as a YAML comment.
+std::string as_job_files(const std::vector<sourced_job>& jobs, const std::string& comment) {
+  std::string text;
+  for (const auto& source : jobs) {
+    auto shown = show_job(job_bytes(source.job), key_style::standard);
+    shown.erase("job_set");
+    text += "---\n# " + harmless(source.place()) + "\n" + yaml_of(shown) + "\n";
+  }
+  text += '\n';
+  for (const char c : comment) {
+    if (text.ends_with('\n')) text += "# ";
+    text += c;
+  }
+  return text;
+}
+
+void execute_plan(const apply_plan& plan, const task_wish& wish, task_door& door, workplace& at) {
+  for (std::size_t done = 0; done < plan.changes.size(); ++done) {
+    const auto& change = plan.changes[done];
+    try {
+      if (change.source != nullptr)
+        door.define(wish.mount, job_bytes(change.source->job));
+      else
+        door.control(wish.mount, task_action::delete_job, {change.job, {}, {}}, 0);
+    } catch (const std::runtime_error&) {
+      at.err << "troupe: stopped at the job " << change.job << ", after " << done << " of "
+             << plan.changes.size() << " changes; run the command again to make the rest\n";
+      throw;
+    }
+  }
+}
+
+int refuse_apply(const std::string& errors, int code, workplace& at) {
+  at.err << errors << "troupe: no job was changed\n";
+  return code;
+}
+
+void warn_of_plan(const apply_plan& plan, workplace& at) {
+  for (const auto& change : plan.changes)
+    if (change.source != nullptr)
+      for (const auto& warning : job_warnings(change.source->job))
+        at.err << harmless(change.source->place(warning) + ": warning: " + warning) << '\n';
+  for (const auto& name : plan.orphans)
+    at.err << "troupe: the job " << name << " is no longer in the files; --prune deletes it\n";
+}
+
+}  // namespace
+
+int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
+  if (wish.paths.empty() && wish.crontab.empty())
+    throw usage_error("name a directory or job files, or pass --crontab FILE");
+  if (at.in_shell && (wish.crontab == "-" || std::ranges::count(wish.paths, "-") > 0))
+    throw usage_error("the shell reads its commands from stdin; name a FILE instead of -");
+  job_collector files{wish};
+  try {
+    for (const auto& path : wish.paths)
+      files.add_path(path);
+    if (!wish.crontab.empty()) files.add_crontab(wish.crontab);
+  } catch (const std::filesystem::filesystem_error& error) {
+    files.loaded.errors += "troupe: " + harmless(error.path1().string()) +
+                           " cannot be read: " + error.code().message() +
+                           "; check the path and its permissions\n";
+  }
+  const auto& jobs = files.loaded.jobs;
+  at.err << files.loaded.warnings;
+  if (const auto errors = files.loaded.errors + duplicate_job_errors(jobs); !errors.empty())
+    return refuse_apply(errors, exit_usage, at);
+
+  auto plan = plan_apply(jobs, affected_jobs(files, wish, door, at), files.sets, wish.prune);
+  if (!plan.errors.empty()) return refuse_apply(plan.errors, exit_usage, at);
+  if (const auto errors = server_refusals(plan, wish, door); !errors.empty())
+    return refuse_apply(errors, exit_refused, at);
+  // A single file says nothing about the other files of its directory.
+  if (!std::ranges::all_of(wish.paths, [](const std::string& path) {
+        std::error_code missing;
+        return std::filesystem::is_directory(path, missing);
+      }))
+    plan.orphans.clear();
+  warn_of_plan(plan, at);
+
+  const auto json = json_line(plan_json(plan, wish.dry_run));
+  const auto summary = plan_summary(plan, wish.dry_run);
+  if (wish.dry_run && !wish.crontab.empty()) {
+    at.show.record(json, as_job_files(jobs, plan_text(plan) + summary));
+    return exit_ok;
+  }
+  at.show.record("", plan_text(plan));
+  if (!wish.dry_run) execute_plan(plan, wish, door, at);
+  at.show.record(json, summary);
+  return exit_ok;
+}
+
+}  // namespace troupe::cli

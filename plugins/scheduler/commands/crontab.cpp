@@ -1,0 +1,272 @@
+#include "commands/crontab.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include <troupe/base/text.hpp>
+
+#include "core/cron_field.hpp"
+#include "core/schedule.hpp"
+
+namespace troupe::cli {
+namespace {
+
+constexpr std::string_view crontab_blanks = " \t";
+
+/// Returns all lines without their line ends and surrounding blanks. A comment is an empty line.
+std::vector<std::string_view> crontab_lines(std::string_view text) {
+  if (text.ends_with('\x1a')) text.remove_suffix(1);  // The end-of-file mark of DOS.
+  std::vector<std::string_view> lines;
+  while (!text.empty()) {
+    auto line = text.substr(0, text.find_first_of("\r\n"));
+    text.remove_prefix(line.size());
+    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, text.size()));
+    // Joined files have a byte order mark in the middle.
+    if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
+    line = trim_blanks(line);
+    lines.push_back(line.starts_with('#') ? std::string_view{} : line);
+  }
+  return lines;
+}
+
+/// Removes the first word and the blanks after it from `text`, and returns the word.
+std::string_view take_crontab_word(std::string_view& text) {
+  const auto word = text.substr(0, text.find_first_of(crontab_blanks));
+  text = trim_blanks(text.substr(word.size()));
+  return word;
+}
+
+bool starts_with_schedule(std::string_view line) {
+  if (line.starts_with('-')) line.remove_prefix(1);
+  return line.find_first_of("0123456789*@") == 0;
+}
+
+/// Removes the schedule from the start of `line`, and returns it with single spaces.
+std::string take_crontab_schedule(std::string_view& line) {
+  if (line.starts_with('-')) line.remove_prefix(1);  // It only keeps cronie from logging the run.
+  std::string schedule{take_crontab_word(line)};
+  const int fields = !schedule.starts_with('@')                           ? 5
+                     : scheduler::equal_ignoring_case(schedule, "@every") ? 2
+                                                                          : 1;
+  for (int i = 1; i < fields && !line.empty(); ++i)
+    schedule.append(" ").append(take_crontab_word(line));
+  return schedule;
+}
+
+/// These accounts are not also the names of programs, as `backup` and `mail` are.
+bool runs_as_system_account(std::string_view line) {
+  if (!starts_with_schedule(line)) return false;
+  take_crontab_schedule(line);
+  const auto word = take_crontab_word(line);
+  return word == "root" || word == "www-data" || word == "nobody";
+}
+
+bool is_identifier_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+}
+
+bool is_account_name(std::string_view word) {
+  return !word.empty() && is_identifier_character(word.front()) &&
+         std::ranges::all_of(
+             word, [](char c) { return is_identifier_character(c) || c == '-' || c == '.'; });
+}
+
+std::string_view without_matching_quotes(std::string_view text) {
+  const bool is_quoted = text.size() >= 2 && text.front() == text.back() &&
+                         (text.front() == '"' || text.front() == '\'');
+  return is_quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+/// The first `%` ends the command. The rest is its input, in which each `%` is a line break. `\%`
+/// is a percent sign.
+void split_at_percent(std::string_view text, scheduler::task_definition& task) {
+  auto* into = &task.command;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '\\' && i + 1 < text.size()) {
+      if (text[++i] != '%') *into += '\\';
+      *into += text[i];
+    } else if (text[i] != '%') {
+      *into += text[i];
+    } else if (std::exchange(into, &task.payload) == &task.payload) {
+      task.payload += '\n';
+    }
+  }
+  if (!task.payload.empty() && !task.payload.ends_with('\n')) task.payload += '\n';
+}
+
+std::string single_quoted_for_sh(std::string_view text) {
+  std::string word = "'";
+  for (const char c : text)
+    word += c == '\'' ? std::string{"'\\''"} : std::string{c};
+  return word + "'";
+}
+
+/// "cd /srv && nice ./backup.sh --all" gives "backup".
+std::string program_label(std::string_view command) {
+  static const std::set<std::string_view> wrappers{"bash",   "env",     "exec", "nice", "php",
+                                                   "python", "python3", "sh",   "sudo"};
+  if (const auto next = command.find("&&"); command.starts_with("cd ") && next != command.npos)
+    command = trim_blanks(command.substr(next + 2));
+  while (!command.empty()) {
+    auto word = take_crontab_word(command);
+    if (word.starts_with('-') || word.find('=') != word.npos) continue;
+    word.remove_prefix(word.rfind('/') + 1);
+    word = word.substr(0, word.find('.'));
+    std::string label;
+    for (const char c : word.substr(0, 40))
+      if (is_identifier_character(c) || (c == '-' && !label.empty())) label += c;
+    if (!label.empty() && !wrappers.contains(label)) return label;
+  }
+  return "cron";
+}
+
+/// Jobs on servers have these names, so the result must never change.
+std::string crontab_job_name(std::string_view command) {
+  std::uint32_t hash = 2166136261U;  // FNV-1a
+  for (const char c : command)
+    hash = (hash ^ static_cast<unsigned char>(c)) * 16777619U;
+  auto name = program_label(command) + "-";
+  for (int shift = 28; shift >= 0; shift -= 4)
+    name += "0123456789abcdef"[(hash >> shift) & 0xfU];
+  return name;
+}
+
+/// Reads lines in order, because a variable applies to the lines below it.
+class crontab_reader {
+public:
+  explicit crontab_reader(bool has_user_column) : has_user_column_(has_user_column) {
+    // Like cron, a job neither repeats a failed command nor makes up for a missed time.
+    pattern_.misfire.policy = scheduler::misfire_policy::skip;
+    auto& task = pattern_.tasks.emplace_back();
+    task.name = "main";
+    task.retry.most_attempts = 1;
+    task.discards_result = true;
+  }
+
+  void read_line(std::string_view line) {
+    ++line_;
+    if (line.empty()) return;
+    if (!is_utf8(line) || line.find('\0') != line.npos)
+      return fail("the line is not UTF-8 text; save the file as UTF-8");
+    if (line.find("\xC2\xA0") != line.npos)
+      warn("the line has a no-break space (U+00A0), which separates no words; type a space");
+    if (starts_with_schedule(line)) return read_entry(line);
+    const auto equals = line.find('=');
+    const auto name = without_matching_quotes(trim_blanks(line.substr(0, equals)));
+    if (equals != line.npos && !name.empty() && std::ranges::all_of(name, is_identifier_character))
+      return read_variable(std::string{name},
+                           without_matching_quotes(trim_blanks(line.substr(equals + 1))));
+    fail(line.starts_with("export ")
+             ? "a crontab has no `export`; write NAME=VALUE"
+             : "the line is neither a job nor a variable; write five time fields and a command "
+               "on one line, or NAME=VALUE, or start a comment with #");
+  }
+
+  crontab take() { return std::move(table_); }
+
+private:
+  void fail(std::string text) { table_.errors.push_back({line_, std::move(text)}); }
+  void warn(std::string text) { table_.warnings.push_back({line_, std::move(text)}); }
+  void warn_once(const std::string& text) {
+    if (warned_.insert(text).second) warn(text);
+  }
+
+  void read_variable(const std::string& name, std::string_view value) {
+    if (name == "CRON_TZ") {
+      if (!value.empty() && !scheduler::is_zone_name(value))
+        return fail("CRON_TZ is not the name of a time zone; write one such as Europe/Berlin, and "
+                    "put a comment on a line of its own");
+      pattern_.zone = value;
+    } else if (name == "RANDOM_DELAY") {
+      std::uint16_t minutes = 0;
+      const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), minutes);
+      if (error != std::errc{} || end != value.data() + value.size())
+        return fail("RANDOM_DELAY is not a number of minutes; write one such as 30");
+      pattern_.spread = scheduler::duration{minutes} * 60'000;
+    } else if (name == "MAILTO") {
+      if (!value.empty())
+        warn_once("MAILTO is ignored: `troupe tasks logs` shows the output, and `on_failure` in "
+                  "a job file announces failures");
+    } else if (name != "MAILFROM") {
+      pattern_.env[name] = value;
+    }
+  }
+
+  void read_entry(std::string_view line) {
+    const auto schedule = take_crontab_schedule(line);
+    if (scheduler::equal_ignoring_case(schedule, "@reboot"))
+      return warn("@reboot is left out, because a job belongs to no machine; keep this line in "
+                  "cron, or write a systemd unit");
+    if (const auto parsed = scheduler::parse_schedule(schedule, {}, false); !parsed)
+      return fail(parsed.error().message);
+    auto rest = line;
+    const std::string first_word{take_crontab_word(rest)};
+    if (!first_word.empty() && scheduler::cron::parse("* * * * " + first_word))
+      return fail("the line has a sixth time field; write five (minute hour day month weekday), "
+                  "or use a job file for seconds");
+    if (has_user_column_) {
+      if (!is_account_name(first_word) || rest.empty())
+        return fail("the line needs a user and a command, because this is a system crontab; "
+                    "write a user such as root after the schedule");
+      warn_once("the user " + first_word + " is ignored: a command runs as its worker's user");
+      line = rest;
+    }
+    add_job(schedule, line);
+  }
+
+  void add_job(const std::string& schedule, std::string_view command) {
+    auto job = pattern_;
+    job.schedule = schedule;
+    auto& task = job.tasks.front();
+    split_at_percent(command, task);
+    if (task.command.empty() || task.command.starts_with('#'))
+      return fail("the line has no command; write one after the schedule");
+    if (!task.payload.empty())
+      warn("as in cron, % ends the command and starts its input; write \\% for a percent sign");
+    if (job.zone.empty())
+      warn_once("the times are in UTC; for local time, write a line such as "
+                "CRON_TZ=Europe/Berlin above");
+    if (const auto shell = job.env.find("SHELL");
+        shell != job.env.end() && !shell->second.empty() && shell->second != "/bin/sh")
+      task.command = "exec " + single_quoted_for_sh(shell->second) + " -c " +
+                     single_quoted_for_sh(task.command);
+    job.name = crontab_job_name(command);
+    if (const auto count = ++uses_of_name_[job.name]; count > 1)
+      job.name += "-" + std::to_string(count);
+    table_.entries.push_back({line_, std::move(job)});
+  }
+
+  const bool has_user_column_;
+  std::uint32_t line_ = 0;
+  scheduler::job_definition pattern_;  ///< What the variables so far give to each job.
+  std::map<std::string, std::size_t> uses_of_name_;
+  std::set<std::string> warned_;
+  crontab table_;
+};
+
+}  // namespace
+
+crontab parse_crontab(std::string_view text, bool has_user_column) {
+  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
+    return {{}, {{1, "the file is UTF-16; save it as UTF-8"}}, {}};
+  const auto lines = crontab_lines(text);
+  crontab_reader reader{has_user_column || std::ranges::any_of(lines, runs_as_system_account)};
+  for (const auto line : lines)
+    reader.read_line(line);
+  return reader.take();
+}
+
+bool has_crontab_line(std::string_view text) {
+  return std::ranges::any_of(crontab_lines(text), [](std::string_view line) {
+    if (!starts_with_schedule(line)) return false;
+    // This rules out `1: a b c d e` in YAML, and `4lw.commands.whitelist=...` in a zoo.cfg.
+    const auto schedule = take_crontab_schedule(line);
+    return !line.empty() && schedule.find_first_of(":=") == std::string::npos;
+  });
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,23 @@
+/// Names the set of job files that owns a job, so that `apply --prune` deletes only its own jobs.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+namespace troupe::cli {
+
+/// Returns the set of a directory. In a Git checkout with the remote `origin`, this is the remote
+/// and the path in the repository, such as `git.example/team/app/jobs`. Elsewhere it is the host
+/// and the absolute path, such as `db-1:/srv/jobs`.
+/// @throws std::filesystem::filesystem_error
+std::string job_set_of_directory(const std::filesystem::path& directory);
+
+/// Returns the set of a crontab, or of this user's stdin for `-`. No directory's set covers it.
+/// @throws std::filesystem::filesystem_error
+std::string job_set_of_crontab(const std::filesystem::path& file);
+
+/// Whether `set` is `root`, or belongs to a subdirectory that `apply` reads with `root`.
+bool job_set_covers(std::string_view root, std::string_view set);
+
+}  // namespace troupe::cli

@@ -1,0 +1,177 @@
+#include "commands/job_source.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <set>
+#include <sstream>
+
+#include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
+
+#include "codec/job_codec.hpp"
+#include "commands/codec/job_file.hpp"
+#include "commands/crontab.hpp"
+#include "commands/job_keys.hpp"
+#include "core/portable_schedule.hpp"
+#include "zone_files.hpp"
+
+namespace troupe::cli {
+namespace {
+
+std::optional<config::located_value> job_file_tree(const std::string& text) {
+  config::report ignored;
+  return config::read_yaml(ignored.add_source({"", text}), ignored, job_file_limits);
+}
+
+/// Falls back on the words that start lines when the text is not valid YAML.
+std::set<std::string> top_level_keys(const std::string& text) {
+  std::set<std::string> keys;
+  config::report ignored;
+  if (const auto tree =
+          config::read_yaml(ignored.add_source({"", text}), ignored, job_file_limits)) {
+    for (const auto& entry : tree->entries)
+      keys.insert(entry.key.text);
+    return keys;
+  }
+  std::istringstream lines{ignored.source_at(0).text};
+  for (std::string line; std::getline(lines, line);)
+    keys.insert(line.substr(0, line.find(':')));
+  return keys;
+}
+
+/// Returns the line of the first key of `mapping` that the problem names, else that of `name`.
+std::uint32_t line_of_named_key(const config::located_value& mapping, std::string_view structure,
+                                std::string_view problem) {
+  // The odd parts are quoted values, which may be spelled like a key.
+  const auto parts = split(problem, "\"");
+  for (std::size_t i = 0; i < parts.size(); i += 2)
+    for (const auto word : split(parts[i], " `,;:.()"))
+      for (const auto& entry : mapping.entries)
+        if (word != "name" && word != "tasks" && word == standard_key(structure, entry.key.text))
+          return entry.key.where.line;
+  const auto* const name = mapping.find("name");
+  return name != nullptr ? name->key.where.line : mapping.where.line;
+}
+
+/// The checks of a definition know no lines, but their messages name the task and the key.
+std::uint32_t line_of_problem(const config::located_value& job, const std::string& problem) {
+  if (const auto* const tasks = job.find("tasks")) {
+    const auto& items = tasks->value.items;
+    for (auto task = items.rbegin(); task != items.rend(); ++task) {
+      const auto* const name = task->find("name");
+      if (name == nullptr) continue;
+      for (const std::string lead : {"the task \"", "are named \"", "task has the invalid name \""})
+        if (problem.find(lead + name->value.text + '"') != std::string::npos)
+          return line_of_named_key(*task, "Task", problem);
+    }
+  }
+  return line_of_named_key(job, "Job", problem);
+}
+
+/// Gives the schedule its stored form. Returns why the scheduler would refuse the job, or nothing.
+std::optional<std::string> normalize_and_check(scheduler::job_definition& job) {
+  if (const auto checked = scheduler::check_new_job(job); !checked) return checked.error().message;
+  if (const auto error = scheduler::move_zone_prefix(job.schedule, job.zone))
+    return "schedule: " + error->message;
+  job.schedule = scheduler::portable_schedule(std::move(job.schedule));
+  const auto zone = job.zone.empty() ? scheduler::time_zone{} : scheduler::read_zone(job.zone);
+  if (!zone) return "timezone: " + zone.error().message;
+  if (job.schedule.empty()) return std::nullopt;
+  const auto schedule = scheduler::parse_schedule(job.schedule, *zone, job.repeat_dst);
+  if (!schedule) return "schedule: " + schedule.error().message;
+  return std::nullopt;
+}
+
+void add_checked_job(sourced_job source, loaded_jobs& into) {
+  if (const auto problem = normalize_and_check(source.job))
+    into.errors += source.error(*problem);
+  else
+    into.jobs.push_back(std::move(source));
+}
+
+std::string crontab_messages(const std::string& name, const std::string& severity,
+                             const std::vector<crontab::message>& messages) {
+  std::string text;
+  for (const auto& message : messages)
+    text += harmless(name + ":" + std::to_string(message.line) + ": " + severity + ": " +
+                     message.text) +
+            "\n";
+  return text;
+}
+
+}  // namespace
+
+std::string sourced_job::place(const std::string& problem) const {
+  const auto tree = problem.empty() || yaml.empty() ? std::nullopt : job_file_tree(yaml);
+  return file + ":" + std::to_string(tree ? line_of_problem(*tree, problem) : line);
+}
+
+std::string sourced_job::error(const std::string& problem) const {
+  return harmless(place(problem) + ": error: " + problem) + "\n";
+}
+
+result<std::string> read_job_input(const std::string& path) {
+  const bool from_stdin = path == "-";
+  std::ifstream file;
+  if (!from_stdin) file.open(path, std::ios::binary);
+  auto& input = from_stdin ? std::cin : file;
+  std::string text, chunk(std::size_t{64} << 10U, '\0');
+  // A byte order mark and one byte past the limit are enough for the reader to refuse the file.
+  while (input && text.size() < job_file_limits.max_bytes + 4) {
+    input.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
+    text.append(chunk, 0, static_cast<std::size_t>(input.gcount()));
+  }
+  if (!input.bad() && (from_stdin || file.is_open())) return text;
+  const std::string reason = std::strerror(errno);
+  return failure{(from_stdin ? "stdin" : path) + " cannot be read: " + reason +
+                 "; check the path and its permissions"};
+}
+
+bool looks_like_job_file(const std::string& text) {
+  const auto keys = top_level_keys(text);
+  return !keys.contains("troupe") && !keys.contains("components") &&
+         (keys.contains("tasks") || keys.contains("schedule") || keys.contains("name"));
+}
+
+bool looks_like_crontab(const std::string& text) {
+  if (!has_crontab_line(text)) return false;
+  const auto keys = top_level_keys(text);
+  return std::ranges::none_of(
+      std::initializer_list<const char*>{"troupe", "components", "tasks", "schedule", "name"},
+      [&](const char* key) { return keys.contains(key); });
+}
+
+void load_job_file(const std::string& name, const std::string& text, loaded_jobs& into) {
+  const auto file = read_job_file(name, text);
+  auto job = scheduler::decode_job(file.job);
+  const auto tree = job_file_tree(text);
+  if (job && tree)
+    add_checked_job({std::move(*job), name, line_of_problem(*tree, {}), text}, into);
+  else if (looks_like_crontab(text))
+    into.errors += harmless(name) + ": error: this is a crontab; pass it with --crontab\n";
+  else
+    into.errors += file.errors;
+}
+
+void load_crontab(const std::string& name, const std::string& text, bool has_user_column,
+                  loaded_jobs& into) {
+  if (text.size() > job_file_limits.max_bytes) {
+    into.errors += harmless(name) + ": error: the file is larger than " +
+                   std::to_string(job_file_limits.max_bytes) + " bytes; split it\n";
+    return;
+  }
+  std::error_code no_directory;
+  const auto path = std::filesystem::absolute(name, no_directory).lexically_normal();
+  auto table = parse_crontab(text, has_user_column || path == "/etc/crontab" ||
+                                       path.parent_path().filename() == "cron.d");
+  into.errors += crontab_messages(name, "error", table.errors);
+  into.warnings += crontab_messages(name, "warning", table.warnings);
+  for (auto& entry : table.entries)
+    add_checked_job({std::move(entry.job), name, entry.line}, into);
+}
+
+}  // namespace troupe::cli

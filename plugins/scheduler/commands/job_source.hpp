@@ -1,0 +1,47 @@
+/// Reads job files and crontabs, and checks their jobs without a server.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <troupe/base/result.hpp>
+
+#include "core/job.hpp"
+
+namespace troupe::cli {
+
+/// A valid job in the form that the scheduler stores, and its origin.
+struct sourced_job {
+  scheduler::job_definition job;
+  std::string file;
+  std::uint32_t line = 0;  ///< The line of the job's name, or its line in a crontab.
+  std::string yaml = {};   ///< The text of a job file. Empty for a crontab.
+
+  /// Returns `FILE:LINE`, with the line that `problem` is most likely about.
+  [[nodiscard]] std::string place(const std::string& problem = {}) const;
+  /// Returns the line `FILE:LINE: error: PROBLEM`.
+  [[nodiscard]] std::string error(const std::string& problem) const;
+};
+
+/// The texts are complete lines for a terminal.
+struct loaded_jobs {
+  std::vector<sourced_job> jobs;
+  std::string errors, warnings;
+};
+
+/// Reads a file, or stdin for `-`. Stops just past the size limit of job files.
+result<std::string> read_job_input(const std::string& path);
+
+/// Whether the text is meant as a job file rather than a deployment, even if it has errors.
+bool looks_like_job_file(const std::string& text);
+bool looks_like_crontab(const std::string& text);
+
+// These add to `into`.
+void load_job_file(const std::string& name, const std::string& text, loaded_jobs& into);
+/// /etc/crontab and the files in a directory cron.d always have a user column.
+void load_crontab(const std::string& name, const std::string& text, bool has_user_column,
+                  loaded_jobs& into);
+
+}  // namespace troupe::cli

@@ -1,0 +1,92 @@
+/// The commands that make up for runs: `rerun` and `backfill`.
+#include <algorithm>
+#include <iterator>
+#include <ostream>
+
+#include <troupe/commands/times.hpp>
+
+#include "codec/job_codec.hpp"
+#include "commands/date_range.hpp"
+#include "commands/json_output.hpp"
+#include "commands/task_verbs.hpp"
+#include "zone_files.hpp"
+
+namespace troupe::cli {
+namespace {
+
+std::string count_of(std::size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+/// Only dates need the zone, so a range of times needs no permission to read the job.
+scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
+  if (!is_date_word(wish.from) && !is_date_word(wish.until)) return {};
+  const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
+  if (!job)
+    throw call_refused("there is no readable job " + wish.on.job +
+                       "; `troupe tasks jobs` lists the jobs that you may read");
+  if (job->zone.empty()) return {};
+  const auto zone = scheduler::read_zone(job->zone);
+  if (!zone) throw usage_error(zone.error().message);
+  return *zone;
+}
+
+void print_backfill(const backfill_reply& reply, const std::string& range, const task_wish& wish,
+                    workplace& at) {
+  const std::size_t existing = reply.existing.size();
+  const auto started = reply.fire_times - std::min<std::size_t>(reply.fire_times, existing);
+  auto text = wish.on.job + " has " + (reply.more ? "more than " : "") +
+              count_of(reply.fire_times, "fire time") + " " + range + "\nstarting " +
+              (reply.more ? "at least " : "") + count_of(started, "run") +
+              (started > 1 ? ", " + std::to_string(wish.at_a_time) + " at a time\n" : "\n");
+  if (existing > 0)
+    text += count_of(existing, "run") + (existing == 1 ? " exists" : " exist") + " already:\n";
+  auto runs = json_value::array();
+  bool has_failed = false;
+  for (const auto& run : reply.existing) {
+    const std::string state = run.state < std::size(run_states) ? run_states[run.state] : "unknown";
+    has_failed = has_failed || state == "failed" || state == "cancelled";
+    text += "  " + harmless(run.run) + "  " + state + "\n";
+    runs.push_back(json_value{{"run", run.run}, {"state", state}});
+  }
+  if (has_failed)
+    text += "a backfill repeats no run; use `troupe tasks rerun " + wish.on.job +
+            " RUN`, or delete the run first\n";
+  const json_value object{{"fire_times", reply.fire_times},
+                          {"started", started},
+                          {"existing", runs},
+                          {"more", reply.more}};
+  at.show.record(json_line(object), text);
+}
+
+}  // namespace
+
+int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
+  const auto zone = zone_of_range(wish, at);
+  const auto from = *range_start(wish.from, zone), until = *range_end(wish.until, zone);
+  const auto reply = door.backfill(wish.mount, wish.on.job, from, until, wish.at_a_time);
+  const auto end = std::min(until, wall_clock_ms());
+  const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
+  if (reply)
+    print_backfill(*reply, range, wish, at);
+  else
+    at.show.record("{}", "starting the missing runs of " + wish.on.job + " " + range + "\n");
+  return exit_ok;
+}
+
+int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
+  auto reply = door.rerun(wish.mount, wish.on, wish.latest);
+  if (!reply && (wish.latest || !wish.on.task.empty()))
+    throw call_refused("--task and --latest need release 0.4.0 on the servers; upgrade them, or "
+                       "leave out these options");
+  if (!reply) reply = rerun_reply{door.control(wish.mount, task_action::rerun, wish.on, 0)};
+  at.show.number("tasks", reply->tasks);
+  tell_terminal(at, "repeating " + count_of(reply->tasks, "task") + " of the run " + wish.on.run +
+                        (wish.latest ? " with revision " + std::to_string(reply->revision) : ""));
+  if (reply->revision != reply->newest_revision)
+    at.err << "troupe: the job's definition has changed: this run uses revision " << reply->revision
+           << ", not " << reply->newest_revision << "; pass --latest to use the current one\n";
+  return exit_ok;
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,74 @@
+#!/usr/bin/python3
+"""`troupe tasks apply`, and the commands that show or repair its jobs."""
+
+import shutil
+
+from support.case import main
+from support.commands import CommandCase
+
+
+class Apply(CommandCase):
+
+    def write(self, path, text):
+        (self.home / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.home / path).write_text(text)
+
+    def write_job(self, directory, name, keys=""):
+        self.write(f"{directory}/{name}.yaml", f"name: {name}\ntasks: [ {{ name: t }} ]\n{keys}")
+
+    def apply(self, *words, **options):
+        return self.troupe("tasks", "apply", *words, **options)
+
+    def revisions(self):
+        return {job["job"]: int(job["revision"]) for job in self.json("tasks", "jobs")["jobs"]
+                if job["state"] == "on" and job["job"] != "nightly"}
+
+    def test_two_teams_keep_their_jobs_in_git(self):
+        for team in ("one", "two"):
+            self.write(f"{team}/.git/config", f'[remote "origin"]\nurl = git@example:{team}.git\n')
+            self.write_job(f"{team}/jobs", team)
+        self.write_job("one/jobs", "after", "follows: one")
+        self.assertIn("3 to create", self.apply("one/jobs", "two/jobs/", "--dry-run").stdout)
+        self.assertEqual(self.revisions(), {})
+        self.apply("one/jobs")
+        self.apply("two/jobs", "--prune")
+
+        shutil.move(self.home / "one", self.home / "moved")
+        (self.home / "moved/jobs/after.yaml").unlink()
+        self.write_job("moved/jobs", "one", "sla: 1h")
+        for keys, code in (("schedule: 0 25 * * *", 2), ("follows: absent", 3)):
+            self.write_job("moved/jobs", "wrong", keys)
+            self.assertIn("moved/jobs/wrong.yaml:3: error",
+                          self.apply("moved/jobs", "--prune", code=code).stderr)
+        (self.home / "moved/jobs/wrong.yaml").unlink()
+        (self.home / "two/jobs/two.yaml").unlink()
+        self.apply("two/jobs", "--prune", code=2)
+        self.apply("moved/jobs/one.yaml", "--prune", code=2)
+        self.assertEqual(self.revisions(), {"after": 1, "one": 1, "two": 1})
+
+        self.assertEqual(self.apply("moved/jobs", "--prune").stdout,
+                         "update one from moved/jobs/one.yaml:1\n  + sla: 1h\ndelete after\n"
+                         "0 created, 1 updated, 1 deleted, 0 unchanged\n")
+        self.assertEqual(self.json("tasks", "apply", "moved/jobs")["changes"], [])
+        self.assertEqual(self.revisions(), {"one": 2, "two": 1})
+
+    def test_backfill_and_rerun_say_what_they_do(self):
+        job = {"schedule": "30 0 * * *", "timezone": "Europe/Berlin"}
+        self.define("nightly", {"name": "t"}, **job)
+        self.troupe("tasks", "run", "nightly", "--key", "1")
+        self.troupe("tasks", "cancel", "nightly", "1")
+        self.define("nightly", {"name": "t", "command": "true"}, **job)
+        self.assertIn("--latest", self.troupe("tasks", "rerun", "nightly", "1").stderr)
+        self.assertIn("2 fire times from 2024-01-31T23:00:00Z to 2024-02-02T22:59:59Z",
+                      self.troupe("tasks", "backfill", "nightly", "2024-02-01",
+                                  "2024-02-02").stdout)
+
+    def test_check_names_a_crontab_and_leaves_out_skipped_dates(self):
+        self.assertIn("ok, crontab with 1 job", self.troupe("check", "-", stdin="@daily a").stdout)
+        self.write_job(".", "a", "schedule: 0 0 24,25 12 * UTC\nskip_dates: [ 12-25 ]")
+        self.assertEqual({time[5:10] for time in self.json("check", "a.yaml")["next_fire_times"]},
+                         {"12-24"})
+
+
+if __name__ == "__main__":
+    main()
