@@ -3,12 +3,19 @@
 
 #include <caf/sec.hpp>
 
-#include <troupe/adapter/actors.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 
 #include "runtime/adapter/exception_text.hpp"
 
 namespace troupe::embed {
+namespace {
+
+std::string short_error_text(const caf::error& error, std::size_t max_bytes) {
+  return std::string{utf8_prefix(adapter::error_text(error), max_bytes)};
+}
+
+}  // namespace
 
 worker_pool::worker_pool(caf::actor_config& config, settings options,
                          std::function<caf::actor()> spawn_worker)
@@ -49,13 +56,13 @@ void worker_pool::abort_job(job_id id) {
     stop_child(job->second.worker.address());
 }
 
-std::string worker_pool::reason_of(const caf::error& error) {
+std::string worker_pool::reason_of(const caf::error& error) const {
   if (error == caf::sec::unexpected_response) {
     return "the worker's handler must return queues::handled (in a queue pool), tasks::work_result "
            "(in a task pool), an error or a response promise, but it has returned nothing or "
            "another type";
   }
-  return adapter::error_text(error);
+  return short_error_text(error, max_error_bytes_);
 }
 
 void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& reason) {
@@ -64,9 +71,10 @@ void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& r
       jobs_, [&](const auto& entry) { return entry.second.worker.address() == child; });
   if (job == jobs_.end()) return;
   const auto ended = jobs_.extract(job);
-  ended.mapped().on_worker_end("the worker ended without an answer" +
-                               (reason ? ": " + adapter::error_text(reason) : std::string{}) +
-                               "; unless the pool has stopped it, check the worker actor's code");
+  ended.mapped().on_worker_end(
+      "the worker ended without an answer" +
+      (reason ? ": " + short_error_text(reason, max_error_bytes_) : std::string{}) +
+      "; unless the pool has stopped it, check the worker actor's code");
 }
 
 }  // namespace troupe::embed

@@ -6,7 +6,6 @@
 
 #include <caf/actor_system.hpp>
 
-#include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 #include <troupe/patterns/queue_pool.hpp>
 #include <troupe/sdk/log.hpp>
@@ -105,12 +104,11 @@ private:
     if (outcome)
       return call(ack{.queue = pool_.queue, .receipt = held.receipt, .mount = pool_.mount},
                   settled);
-    constexpr std::size_t max_reason_bytes = 500;
     const auto reason = held.is_overdue
                             ? "the worker has not answered within the answer_timeout of " +
                                   std::to_string(pool_.answer_timeout->count()) +
                                   " ms; raise that timeout, or make the worker faster"
-                            : std::string{utf8_prefix(outcome.error().message, max_reason_bytes)};
+                            : outcome.error().message;
     sdk::log::warning("queue_worker_failed",
                       {{"queue", pool_.queue},
                        {"message", held.message_id},

@@ -127,7 +127,9 @@ public:
                     {std::move(servers), "task pool " + options.worker, options.session_timeout,
                      options.stop_timeout},
                     std::move(spawn_worker)),
-        pool_(std::move(options)), table_(pool_.size) {}
+        pool_(std::move(options)), table_(pool_.size) {
+    keep_whole_errors();
+  }
 
 private:
   static ::scheduler::instant now_ms() {

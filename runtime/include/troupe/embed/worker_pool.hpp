@@ -47,6 +47,10 @@ protected:
   /// Stops the job's worker. The job fails when that worker has ended, whatever it answers.
   void abort_job(job_id id);
 
+  /// By default, the text of a worker's error is cut at 500 bytes. This leaves the cut to the
+  /// subclass, which may have to mask secrets first.
+  void keep_whole_errors() { max_error_bytes_ = std::string::npos; }
+
 private:
   struct running_job {
     caf::actor worker;
@@ -57,12 +61,13 @@ private:
   caf::actor assign_worker(job_id id, std::function<void(std::string)> on_worker_end);
   /// Ends a job whose worker has answered. Returns false if the answer no longer counts.
   bool release_worker(job_id id);
-  static std::string reason_of(const caf::error& error);
+  [[nodiscard]] std::string reason_of(const caf::error& error) const;
   void on_child_end(const caf::actor_addr& child, const caf::error& reason) final;
 
   std::function<caf::actor()> spawn_worker_;
   std::deque<caf::actor> idle_;  ///< The worker that has been idle longest is first.
   std::map<job_id, running_job> jobs_;
+  std::size_t max_error_bytes_ = 500;
 };
 
 }  // namespace troupe::embed
