@@ -18,6 +18,8 @@ using troupe::error_code;
 using troupe::milliseconds;
 
 constexpr std::size_t max_actions_at_once = 32;
+/// Every job can have an announcing rule, and each call of a webhook takes a socket.
+constexpr std::size_t max_announcing_calls = 100;
 constexpr std::size_t max_error_bytes = 500;
 constexpr std::int64_t minute_ms = 60'000, max_retry_delay_ms = 5 * minute_ms;
 constexpr milliseconds busy_pause{200};
@@ -186,6 +188,8 @@ void dispatcher::start(const std::string& name) {
 
 void dispatcher::stepped(const std::string& name, const step& found, error_code error,
                          const std::string& why) {
+  if (error == error_code::ok && !found.webhook.empty()) return call_webhook(name, found);
+  start_queued();  // This lane may have left the queue for a call that it no longer needs.
   auto& running = lanes_.at(name);
   if (error != error_code::ok) {
     // Only the refusal of a single action shows which event has caused it.
@@ -195,14 +199,6 @@ void dispatcher::stepped(const std::string& name, const step& found, error_code 
       return start_later(name, busy_pause);
     return record(name, found.event_id, {why.empty() ? std::string{to_string(error)} : why});
   }
-  if (!found.webhook.empty()) {
-    running.call = webhooks_.post(found.webhook, found.event_id, found.event)
-                       .then([this, name, id = found.event_id](const action_outcome& result) {
-                         record(name, id, result);
-                       })
-                       .eagerlyEvaluate(nullptr);
-    return;
-  }
   running.busy = false;
   if (!found.event_id.empty()) running.batch = std::min(2 * running.batch, max_actions_at_once);
   if (running.again || !found.event_id.empty())
@@ -211,6 +207,28 @@ void dispatcher::stepped(const std::string& name, const step& found, error_code 
     start_later(name, found.retry_in);
   else if (!found.rule_exists)
     lanes_.erase(name);
+}
+
+void dispatcher::call_webhook(const std::string& name, const step& found) {
+  const bool is_limited = name.starts_with(announcement_prefix);
+  if (is_limited && announcing_calls_ >= max_announcing_calls) return queued_.push_back(name);
+  if (is_limited) ++announcing_calls_;
+  lanes_.at(name).call =
+      webhooks_.post(found.webhook, found.event_id, found.event)
+          .then([this, name, is_limited, id = found.event_id](const action_outcome& result) {
+            if (is_limited) --announcing_calls_;
+            record(name, id, result);
+            start_queued();
+          })
+          .eagerlyEvaluate(nullptr);
+}
+
+void dispatcher::start_queued() {
+  if (queued_.empty() || announcing_calls_ >= max_announcing_calls) return;
+  const auto name = std::move(queued_.front());
+  queued_.pop_front();
+  lanes_.at(name).busy = false;
+  start(name);
 }
 
 void dispatcher::record(const std::string& name, const std::string& event_id,

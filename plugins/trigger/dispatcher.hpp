@@ -1,6 +1,7 @@
 /// Carries out the actions of pending events.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -45,6 +46,9 @@ private:
   void start(const std::string& name);
   void stepped(const std::string& name, const step& found, troupe::error_code error,
                const std::string& why);
+  /// Queues an announcing rule instead, if too many of those are calling their webhooks.
+  void call_webhook(const std::string& name, const step& found);
+  void start_queued();
   void record(const std::string& name, const std::string& event_id, const action_outcome& result);
   void start_later(const std::string& name, troupe::milliseconds delay);
 
@@ -53,6 +57,8 @@ private:
   const std::string rules_prefix_, announcements_prefix_, events_prefix_;
   webhook_client webhooks_;
   std::map<std::string, lane> lanes_;
+  std::size_t announcing_calls_ = 0;  ///< The webhooks of announcing rules that are in flight.
+  std::deque<std::string> queued_;    ///< Busy lanes that wait for one of those to end.
   sdk::timer finding_;
 };
 
