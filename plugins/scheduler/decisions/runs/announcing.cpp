@@ -207,8 +207,8 @@ void announce_failure(book& with, const std::string& job, const std::string& run
   if (!action) return;
   if (action->triggers.empty())
     return note_unannounced(with, job, run, "its stored `on_failure` is corrupt; define it again");
-  const auto event = describe_failure(with, job, run, owner_identities(*action));
   try {
+    const auto event = describe_failure(with, job, run, owner_identities(*action));
     send_action(with, job, *action, event, false);
   } catch (const troupe::decision_refused& refusal) {
     note_unannounced(with, job, run, refusal.what());
