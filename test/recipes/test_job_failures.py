@@ -2,11 +2,18 @@
 """A job's `on_failure`, from a real worker's failure to each kind of receiver."""
 
 import json
+import pathlib
+import re
 import subprocess
+import tempfile
+import unittest
 
+from support.api import Api
 from support.case import main
 from support.messaging import MessagingCase, drain
-from support.servers import troupe_program, wait_until
+from support.ports import free_port
+from support.python_package import DEADLINE_S
+from support.servers import Troupe, troupe_config, troupe_program, wait_until
 from support.webhooks import Receiver
 
 FAILING = {"name": "load", "command": "echo no such table; exit 3", "max_attempts": 1}
@@ -68,6 +75,15 @@ class JobFailures(MessagingCase):
         self.assertEqual([json.loads(data)["job"] for data in drain(self.client.queue(self.name))],
                          [self.name])
 
+    def test_a_topic_gets_the_failure_once(self):
+        self.fail_once(topic=self.name)
+        topic = self.client.topic(self.name)
+        wait_until(lambda: re.search(f"scheduler_run_failed .*job={self.name}", self.server.log()),
+                   "the failure")
+        wait_until(lambda: not self.rules(), "the delivery")
+        (record,) = topic.read(wait=DEADLINE_S).messages
+        self.assertEqual(json.loads(record.data)["job"], self.name)
+
     def test_a_handler_runs_and_cannot_start_a_loop(self):
         handler = f"{self.name}-handler"
         self.define(handler, {"name": "page", "command": "true"})
@@ -79,6 +95,22 @@ class JobFailures(MessagingCase):
     def test_define_refuses_what_could_not_be_delivered(self):
         self.assertIn("webhook_hosts", self.refusal(self.name, webhook="http://127.0.0.1:1/"))
         self.assertIn('no job "absent"', self.refusal(self.name, job="absent"))
+
+
+class WithoutTriggers(unittest.TestCase):
+
+    def test_define_names_the_missing_component(self):
+        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "troupe.yaml"
+        shipped = pathlib.Path(troupe_config("single.yaml")).read_text()
+        config.write_text(re.sub(r"(?m)^  triggers:.*\n(    .*\n)*", "", shipped))
+        port = free_port()
+        self.enterContext(Troupe(str(config), {"http.listen": f"127.0.0.1:{port}"}))
+        api = Api(port)
+        wait_until(api.serves, "the API")
+        job = {"name": "etl", "tasks": [{"name": "load", "command": "false"}]}
+        refused = api.call("tasks", "define_job", job={**job, "on_failure": {"queue": "q"}})
+        self.assertIn("no component has the type recipe.trigger", refused.json["detail"])
+        self.assertEqual(api.call("tasks", "define_job", job=job).ok().json["revision"], 1)
 
 
 if __name__ == "__main__":

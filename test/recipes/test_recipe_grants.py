@@ -215,6 +215,25 @@ class Grants(RecipeAccessCase):
         wait_until(lambda: self.rule("witness")["done"] == 2, "both changes")
         self.assertEqual([self.rule("pausing")[key] for key in ("gaps", "pending")], [1, 1])
 
+    def test_a_failure_is_announced_with_the_grants_of_the_jobs_definer(self):
+        token = self.user("definer", "tasks/jobs/nightly", "tasks/workers/definer")
+        ann, rule = self.access.api(token), "on_failure:tasks:nightly"
+        self.assert_denied(self.define_job(ann, "nightly", on_failure={"queue": "foreign"}))
+        self.define_job(ann, "nightly", on_failure={"webhook": self.receiver.url}, tasks=[
+            {"name": "a", "command": "echo private; false", "max_attempts": 1}]).ok()
+        self.receiver.answer = lambda event: 500
+        with self.access.background("worker", "--shell", "--name", "definer", token=token):
+            self.start_job(ann, "nightly").ok()
+            wait_until(lambda: self.receiver.posts, "the webhook")
+        self.assertIn("private", self.receiver.posts[0].event["failed_tasks"][0]["log"])
+        ann.call("triggers", "pause", name=rule).ok()
+        self.assertEqual(self.rule(rule)["owner"], "user:definer")
+        ann.call("triggers", "dead_letters", name=rule).ok()
+        for name, path in (("rulemaker", "triggers"), ("colleague", "tasks/jobs/nightly")):
+            other = self.access.api(self.user(name, path))
+            self.assert_denied(other.call("triggers", "dead_letters", name=rule))
+        self.root.call("triggers", "delete", name=rule).ok()
+
     def resolve(self, service):
         """Returns the code of the response to a query for A records."""
         labels = b"".join(bytes([len(label)]) + label
