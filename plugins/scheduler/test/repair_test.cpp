@@ -260,6 +260,20 @@ TEST_CASE("a failed run stays for seven days, and the newest run until the next"
   }
 }
 
+TEST_CASE("retained failures do not hide newer runs in the history", "[repair]") {
+  repair_bench f{{task("a")}};
+  f.execute({"a"});
+  for (const char* key : {"2", "3"}) {
+    f.start(key);
+    f.execute();
+  }
+  f.compact_after(24 * repair_hour);
+  std::size_t accesses = 0;
+  const auto runs = f.decide([&](book& with) { return newest_runs(with, "j", 2, accesses); });
+  REQUIRE(runs.size() == 2);
+  CHECK(runs.back().archived);
+}
+
 TEST_CASE("a job is failing until its newest run succeeds", "[repair]") {
   repair_bench f{{task("a")}};
   f.execute({"a"});

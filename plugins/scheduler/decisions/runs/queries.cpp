@@ -164,13 +164,17 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
     }
   };
   add(with.paths().runs(job), true);
-  if (runs.size() < count) {
+  // A failed run stays out of the history for longer, so the history may have newer runs.
+  const auto failed = std::count_if(
+      runs.begin(), runs.end(), [](const auto& run) { return run.state == run_state::failed; });
+  const auto wanted = count + static_cast<std::size_t>(failed);
+  if (runs.size() < wanted) {
     const auto history = with.paths().history(job);
     const auto days = with.tree().children(history);
     accesses += 1 + days.size();
     // After a step backwards, the folders of later days can hold more names than a decision lists.
     const auto tomorrow = day_of(with.now() + day);
-    for (auto name = days.rbegin(); name != days.rend() && runs.size() < count; ++name)
+    for (auto name = days.rbegin(); name != days.rend() && runs.size() < wanted; ++name)
       if (*name < tomorrow) add(history + "/" + *name, false);
   }
   std::stable_sort(runs.begin(), runs.end(), [](const run_facts& left, const run_facts& right) {
