@@ -107,7 +107,7 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
       "zones",
       [with_all = common(), jobs](troupe::decision_tree& tree) {
         book with{tree, *with_all, 1};
-        return zones_of(with, jobs);
+        return zones_of_all_revisions(with, jobs);
       },
       [this, jobs](const troupe::sdk::decided<schedule_zones>& outcome) {
         if (outcome.value == nullptr) {
@@ -123,10 +123,10 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
         };
         report(outcome.value->problems);
         const auto& zones = outcome.value->zones;
-        learn_zones({zones.begin(), zones.end()}, [this, jobs, report](const auto& problems) {
+        const auto seen = static_cast<std::ptrdiff_t>(outcome.value->jobs_read);
+        learn_zones({zones.begin(), zones.end()}, [this, jobs, report, seen](const auto& problems) {
           report(problems);
-          const auto seen = std::min(jobs.size(), most_jobs_at_once);
-          read_zones({jobs.begin() + static_cast<std::ptrdiff_t>(seen), jobs.end()});
+          read_zones({jobs.begin() + seen, jobs.end()});
         });
       });
 }

@@ -1,7 +1,9 @@
 #include "decisions/work.hpp"
 
 #include <algorithm>
+#include <set>
 
+#include "codec/job_codec.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
@@ -129,6 +131,30 @@ schedule_zones zones_of(book& with, std::span<const std::string> jobs) {
     } catch (const troupe::decision_refused& unreadable) {  // it stops nobody else
       found.problems.emplace_back(unreadable.what());
     }
+  return found;
+}
+
+schedule_zones zones_of_all_revisions(book& with, std::span<const std::string> jobs) {
+  constexpr std::size_t max_revisions = 1'000;
+  std::vector<std::string> zones;
+  std::size_t count = 0, revisions = 0;
+  for (; count < std::min(jobs.size(), most_jobs_at_once); ++count) {
+    const auto path = with.paths().job(jobs[count]);
+    const auto facts = with.tree().node(path);
+    if (!facts || facts->stat.num_children < 2) continue;
+    revisions += static_cast<std::size_t>(facts->stat.num_children);
+    if (count > 0 && revisions > max_revisions) break;
+    for (const auto& revision : with.tree().children(path)) {
+      const auto stored = with.tree().node(path + "/" + revision);
+      auto definition = stored ? decode_job(stored->data.view()) : std::nullopt;
+      if (definition && !definition->zone.empty()) zones.push_back(std::move(definition->zone));
+    }
+  }
+  auto found = zones_of(with, jobs.first(count));
+  std::set<std::string> distinct{zones.begin(), zones.end()};
+  distinct.insert(found.zones.begin(), found.zones.end());
+  found.zones.assign(distinct.begin(), distinct.end());
+  found.jobs_read = count;
   return found;
 }
 

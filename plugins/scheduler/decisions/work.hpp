@@ -71,8 +71,11 @@ struct schedule_zones {
   std::vector<std::string> zones;
   std::vector<std::string> to_fire;   ///< jobs that have events, or are off their schedule
   std::vector<std::string> problems;  ///< jobs whose nodes cannot be read
+  std::size_t jobs_read = 0;          ///< Set by `zones_of_all_revisions`.
 };
 schedule_zones zones_of(book& with, std::span<const std::string> jobs);
+/// Includes the zones of older revisions, which runs may still use. It may cover fewer jobs.
+schedule_zones zones_of_all_revisions(book& with, std::span<const std::string> jobs);
 
 /// How far somebody has got who looks into all inboxes: the next one, and the last entry of it
 /// that was seen.

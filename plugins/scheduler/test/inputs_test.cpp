@@ -5,6 +5,7 @@
 #include "core/dates.hpp"
 #include "core/text.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/work.hpp"
 #include "triggered.hpp"
 
 namespace scheduler_tests {
@@ -185,9 +186,22 @@ TEST_CASE("the fire times of a pause are missed, however recent they are", "[inp
   f.advance(2 * minute + 1'000);
   set_paused(false);
   f.advance(whole_mount ? 10'100 : 100);
-  CHECK(f.runs().size() == (skips ? 0U : 1U));
+  // The first fire time after the mount's pause has come by now, and is not lost.
+  const auto expected = (skips ? 0U : 1U) + (whole_mount ? 1U : 0U);
+  CHECK(f.runs().size() == expected);
   f.advance(10'000);
-  CHECK(f.runs().size() == (skips ? 1U : 2U));
+  CHECK(f.runs().size() == expected + 1);
+}
+
+TEST_CASE("a new leader reads the zones of older revisions", "[inputs]") {
+  zoned_job f;
+  f.define(f.definition);
+  f.definition.zone = "Asia/Tokyo";
+  f.define(f.definition);
+  const std::vector<std::string> jobs{"j"};
+  const auto found = f.decide([&](book& with) { return zones_of_all_revisions(with, jobs); });
+  CHECK(found.zones == std::vector<std::string>{"Africa/Lagos", "Asia/Tokyo"});
+  CHECK(found.jobs_read == 1);
 }
 
 TEST_CASE("a batch for one free slot reads little, and takes the highest priority", "[inputs]") {

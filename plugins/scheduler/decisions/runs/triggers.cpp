@@ -393,8 +393,8 @@ void fire(book& with, const std::string& job) {
     begin_waiting(with, job, definition);
   } else if (auto& trigger = trigger_of(with, job);
              is_on && trigger.next != 0 && trigger.next <= with.now()) {
-    // For this job, the mount's pause lasts until its timer rings again.
-    trigger.gaps.missed_until = with.now() + look_at_paused;
+    // The mount may be resumed before the timer rings again, so later fire times are not missed.
+    trigger.gaps.missed_until = with.now();
   }
   arm_trigger(with, job);
   settle(with);

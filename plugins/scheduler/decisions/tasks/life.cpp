@@ -16,15 +16,6 @@ namespace scheduler {
 
 namespace {
 
-/// A new leader loads only the zone of each job's newest revision, which serves as the fallback.
-time_zone zone_of_run(book& with, const job_definition& job) {
-  const auto* zone = with.common().zones(job.zone);
-  const auto* record = zone == nullptr ? with.job(job.name) : nullptr;
-  if (record != nullptr)
-    zone = with.common().zones(with.definition(job.name, record->revision).job.zone);
-  return zone == nullptr ? time_zone{} : *zone;
-}
-
 std::string assignment_of(book& with, const task_name& name, const task_record& task) {
   const auto& definition = with.definition(name, task);
   const auto& run = *with.run(name.job, name.run);
@@ -39,8 +30,11 @@ std::string assignment_of(book& with, const task_name& name, const task_record& 
   text.item = task.item;
   text.env = env_of(job, definition);
   text.secrets = secrets_of(job, definition);
-  text.fire_time = local_time_text(zone_of_run(with, job), run.due);
-  text.date = text.fire_time.substr(0, text.fire_time.find('T'));
+  // If the zone is not installed on the leader, the task gets no date rather than a wrong one.
+  if (const auto* zone = with.common().zones(job.zone)) {
+    text.fire_time = local_time_text(*zone, run.due);
+    text.date = local_date_text(*zone, run.due);
+  }
   for (const auto& [variable, value] : text.env)
     with.copied += variable.size() + value.size();
   for (const auto& secret : text.secrets)
