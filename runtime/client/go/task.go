@@ -23,18 +23,23 @@ type TaskError struct {
 func (e *TaskError) Error() string { return fmt.Sprint(e.Err) }
 func (e *TaskError) Unwrap() error { return e.Err }
 
-// Task is one attempt of a task, with its Payload, Item and fencing token. As an io.Writer, it
-// appends to the task's log.
+// Task is one attempt of a task, with its Payload, Item, FireTime, Date and fencing token. As an
+// io.Writer, it appends to the task's log.
 type Task struct {
 	api.TasksAssignment
 	Items [][]byte // The handler sets it for the tasks that fan out over this one.
 
+	Env     map[string]string // The job's variables, overridden by the task's.
+	Secrets map[string]string // Their values are masked in the log, the result, items and errors.
+
 	worker *worker
 	cancel context.CancelFunc
+	mask   mask
 
-	logMutex sync.Mutex
-	unsent   []byte
-	written  uint64
+	logMutex  sync.Mutex
+	logStream maskedStream
+	unsent    []byte
+	written   uint64
 }
 
 // Describe reads a task of the same run: this one for the run's Parameters, or an upstream one for
@@ -48,11 +53,33 @@ func (t *Task) Describe(ctx context.Context, task string) (api.TasksDescribeTask
 func (t *Task) Write(output []byte) (int, error) {
 	t.logMutex.Lock()
 	defer t.logMutex.Unlock()
+	t.appendLog(output, false)
+	return len(output), nil
+}
+
+// appendLog needs logMutex.
+func (t *Task) appendLog(output []byte, isLast bool) {
+	output = t.logStream.feed(output, isLast)
 	t.written += uint64(len(output))
 	if t.unsent = append(t.unsent, output...); len(t.unsent) > maxLogBytes {
 		t.unsent = t.unsent[len(t.unsent)-maxLogBytes:]
 	}
-	return len(output), nil
+}
+
+// readInputs sets Env and Secrets.
+func (t *Task) readInputs() (err error) {
+	t.Env, t.Secrets = map[string]string{}, map[string]string{}
+	for _, variable := range t.TasksAssignment.Env {
+		t.Env[variable.Name] = variable.Value
+	}
+	for _, name := range t.TasksAssignment.Secrets {
+		if t.Secrets[name], err = readSecret(t.worker.options.SecretsDir, name); err != nil {
+			return err
+		}
+	}
+	t.mask = newMask(t.Secrets)
+	t.logStream.mask = t.mask
+	return nil
 }
 
 // run reports the attempt's start, calls the handler, and reports the outcome.
@@ -87,30 +114,42 @@ func (t *Task) run(ctx context.Context) error {
 		if details, err = t.Describe(w.ctx, t.Task); err != nil || details.State == "lost" {
 			return err
 		}
-		outcome = failure(&TaskError{Class: "worker-restarted",
+		outcome = t.failure(&TaskError{Class: "worker-restarted",
 			Err: errors.New("the worker lost its session during this attempt")})
 	}
 	if err = t.report(w.ctx, w, outcome); errors.Is(err, &Error{Code: "limit_exceeded"}) {
-		return t.report(w.ctx, w, failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err}))
+		return t.report(w.ctx, w, t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err}))
 	}
 	return err
 }
 
 // execute calls the handler beside its heartbeats, and returns when the whole log is sent.
 func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Duration) (api.TasksReport, bool) {
+	if err := t.readInputs(); err != nil {
+		<-t.worker.slots
+		t.worker.client.options.Logf("troupe: task %s failed: %v", t.Name, err)
+		return t.failure(&TaskError{Class: "missing_secret", Err: err}), false
+	}
 	running, stop := context.WithCancel(t.worker.ctx)
 	isGraceOver, logSent := make(chan bool), make(chan struct{})
 	go func() { isGraceOver <- t.supervise(running, reportedIn, grace) }()
 	go func() { t.sendLog(running); close(logSent) }()
 	outcome := api.TasksReport{State: "succeeded"}
 	err := t.worker.client.protect(func() (err error) {
+		if len(t.mask) > 0 {
+			defer t.maskPanic()
+		}
 		outcome.Output, err = t.worker.handler(ctx, t)
 		return err
 	})
-	if outcome.Items = t.Items; ctx.Err() != nil { // The handler may have returned early.
+	outcome.Output = t.mask.apply(outcome.Output)
+	for _, item := range t.Items {
+		outcome.Items = append(outcome.Items, t.mask.apply(item))
+	}
+	if ctx.Err() != nil { // The handler may have returned early.
 		outcome = api.TasksReport{State: "cancelled"}
 	} else if err != nil {
-		outcome = failure(err)
+		outcome = t.failure(err)
 		fmt.Fprintln(t, err)
 	}
 	<-t.worker.slots
@@ -119,11 +158,20 @@ func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Dura
 	return outcome, <-isGraceOver
 }
 
-func failure(err error) api.TasksReport {
+// maskPanic keeps secrets out of the client's own log, which shows the value of a panic.
+func (t *Task) maskPanic() {
+	if value := recover(); value != nil {
+		panic(t.mask.applyToText(fmt.Sprint(value)))
+	}
+}
+
+func (t *Task) failure(err error) api.TasksReport {
 	classified := &TaskError{}
 	errors.As(err, &classified)
-	return api.TasksReport{State: "failed", ErrorClass: orDefault(classified.Class, "error"),
-		Retry: api.Ptr(!classified.Permanent), Output: []byte(errorText(err))}
+	class := t.mask.applyToText(orDefault(classified.Class, "error"))
+	masked := errors.New(t.mask.applyToText(err.Error()))
+	return api.TasksReport{State: "failed", ErrorClass: class, Retry: api.Ptr(!classified.Permanent),
+		Output: []byte(errorText(masked))}
 }
 
 // supervise sends heartbeats; the first one in a new session reclaims the task. It returns true if
@@ -161,6 +209,7 @@ func (t *Task) sendLog(ctx context.Context) {
 	for w, goesOn := t.worker, true; goesOn; {
 		goesOn = sleep(ctx, time.Second)
 		t.logMutex.Lock()
+		t.appendLog(nil, !goesOn)
 		chunk := api.TasksLogChunk{Name: t.Name, Attempt: &t.Attempt, Fence: &t.Fence, Data: t.unsent,
 			Offset: api.Ptr(t.written - uint64(len(t.unsent)))}
 		t.unsent = nil

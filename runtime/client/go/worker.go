@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +20,9 @@ type WorkerOptions struct {
 	Jobs      []string // If set, the worker takes only these jobs. A name may end in *.
 	Slots     int      // The number of tasks that run at once; by default 1.
 	Component string   // By default "tasks".
+
+	// SecretsDir has one file for each secret. Without it, the worker takes no task with secrets.
+	SecretsDir string
 }
 
 // TaskHandler executes one attempt of a task, and returns its result. Its context ends after a
@@ -33,6 +38,13 @@ type TaskHandler func(context.Context, *Task) ([]byte, error)
 func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHandler) error {
 	if options.Slots < 0 {
 		return newError(ErrBadRequest, "a worker needs at least one slot, not %d", options.Slots)
+	}
+	if options.SecretsDir != "" {
+		directory, err := filepath.Abs(options.SecretsDir)
+		if info, statErr := os.Stat(directory); err != nil || statErr != nil || !info.IsDir() {
+			return newError(ErrBadRequest, "SecretsDir %q is not a directory", options.SecretsDir)
+		}
+		options.SecretsDir = directory
 	}
 	options.Slots, options.Component = orDefault(options.Slots, 1), orDefault(options.Component, "tasks")
 	// A lost session would keep the worker's name, and get new tasks, until it expires.
@@ -122,8 +134,7 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	}
 	tasks := w.calls(workerSession{s})
 	if s != w.session.Load() || isDraining != w.isDraining {
-		if err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Draining: &isDraining,
-			Slots: api.Ptr(int64(w.options.Slots)), Labels: w.options.Labels, Jobs: w.options.Jobs}); err != nil {
+		if err := w.register(ctx, tasks, isDraining); err != nil {
 			return err
 		}
 		w.session.Store(s)
@@ -155,6 +166,27 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	}
 	w.inbox, w.isInboxFinal = inbox, isDraining
 	return nil
+}
+
+// register sends a record, because servers before 0.4.0 refuse or drop the setting features, but
+// store a record as it is. The features therefore take effect as soon as the servers are upgraded.
+func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool) error {
+	options, features := w.options, "env"
+	if w.session.Load() == nil { // A server checks settings more strictly than a record.
+		if err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Draining: &isDraining,
+			Slots: api.Ptr(int64(options.Slots)), Labels: options.Labels, Jobs: options.Jobs}); err != nil {
+			return err
+		}
+	}
+	if options.SecretsDir != "" {
+		features += ",secrets"
+	}
+	record := fmt.Sprintf("slots: %d\nlabels: %s\ndraining: %t\nfeatures: %s\n", options.Slots,
+		strings.Join(options.Labels, ","), isDraining, features)
+	if len(options.Jobs) > 0 {
+		record += "jobs: " + strings.Join(options.Jobs, ",") + "\n"
+	}
+	return tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Record: record})
 }
 
 func (w *worker) start(assignment api.TasksAssignment, isCancelled bool) context.CancelFunc {

@@ -92,6 +92,9 @@ class Command:
     def finish(self, data="", fail=False):
         self.send("finish", data=data, fail=fail).result()
 
+    def log(self, data):
+        self.send("log", data=data).result()
+
     def stop(self):
         """Stops the command, which must end without another event."""
         self.send("stop").result()

@@ -145,13 +145,13 @@ class Subject(Driver):
         wait_until(lambda: self._cluster.backlog(self.name) == counts,
                    f"the queue {self.name} to have {counts or 'no messages'}")
 
-    def work(self, grace_ms=600_000, **task):
-        """Defines a job with one task, and starts a worker for it."""
+    def work(self, grace_ms=600_000, secrets_dir="", **task):
+        """Defines a job with one task, and starts a worker for it. `grace_ms` may be None."""
         self._cluster.call("tasks", "define_job", job={
-            "name": self.name, "worker_grace_ms": grace_ms, "tasks": [
+            "name": self.name, **({"worker_grace_ms": grace_ms} if grace_ms else {}), "tasks": [
                 {"name": "only", "labels": [self.name], "payload": "input", "backoff_ms": 1,
                  **task}]})
-        return self.send("work", label=self.name)
+        return self.send("work", label=self.name, secrets_dir=str(secrets_dir))
 
     def start_run(self):
         return self._cluster.call("tasks", "start_run", job=self.name,
@@ -159,6 +159,10 @@ class Subject(Driver):
 
     def task(self, run):
         return self._cluster.call("tasks", "describe_task", job=self.name, run=run, task="only")
+
+    def task_log(self, run, attempt):
+        return self._cluster.call("tasks", "read_log", job=self.name, run=run, task="only",
+                                  attempt=attempt)["text"]
 
     def outcome(self, run):
         """Waits for the task's success, and returns its last attempt and its result."""

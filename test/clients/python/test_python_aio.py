@@ -364,7 +364,7 @@ class Workers(AioCase):
             raise OSError("no luck")
 
         async def work(task):
-            print("attempt", task.attempt)
+            print("cancelled" if task.cancelled else "attempt", task.attempt)
             if task.attempt == 1:
                 raise asyncio.CancelledError  # As after awaiting a cancelled future.
             async with asyncio.TaskGroup() as group:  # In Python 3.11, it cancels its parent.

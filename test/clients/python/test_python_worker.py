@@ -2,9 +2,14 @@
 """The Python package's scheduler workers against one server."""
 
 import logging
+import pathlib
 import queue
+import random
+import re
 import sys
+import tempfile
 import threading
+import unittest
 
 from support.case import Worker, main
 from support.python_package import DEADLINE_S, PythonCase, troupe
@@ -15,6 +20,39 @@ logging.getLogger("troupe").addHandler(logging.NullHandler())  # Some tasks fail
 
 def close_session(task):
     troupe._threads.run(task._core._registration.session.close())
+
+
+class Secrets(unittest.TestCase):
+
+    def test_every_occurrence_is_hidden_in_any_chunks(self):
+        def word(max_length):
+            return "".join(source.choices("ab", k=source.randint(0, max_length)))
+        source = random.Random(1)
+        for _ in range(2000):
+            values, text = [word(5), word(5)], word(20)
+            hidden = {start + offset for value in values for start in range(len(text))
+                      if text.startswith(value, start) for offset in range(len(value))}
+            marked = "".join("#" if at in hidden else letter for at, letter in enumerate(text))
+            stream = troupe._secrets.MaskedStream(troupe._secrets.Mask(values))
+            rest, masked = text.encode(), b""
+            while rest:
+                length = source.randint(1, len(rest))
+                masked, rest = masked + stream.feed(rest[:length]), rest[length:]
+            masked += stream.feed(b"", is_last=True)
+            self.assertEqual(masked.decode(), re.sub("#+", "***", marked), (values, text))
+
+    def test_a_value_is_hidden_in_a_json_result(self):
+        value = 'a"b\nü'
+        self.assertEqual(troupe._secrets.Mask([value]).apply(troupe._core.worker._encode([value])),
+                         b'["***"]')
+
+    def test_a_name_cannot_leave_the_directory(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "secrets").mkdir()
+        (folder / "outside").write_text("value")
+        for name in ("../outside", str(folder / "outside")):
+            with self.assertRaisesRegex(troupe._secrets.MissingSecret, "not a valid name"):
+                troupe._secrets.read_secret(folder / "secrets", name)
 
 
 class PythonWorker(PythonCase):
@@ -55,6 +93,19 @@ class PythonWorker(PythonCase):
         self.assertEqual(self.outcome(), "succeeded")
         self.assertEqual([self.task(f"size~{item}")["result"] for item in (0, 1)],
                          ["listed 3", "listed 5"])
+
+    def test_other_values_than_text_become_json(self):
+        def work(task):
+            if task.name == "list":
+                task.items = [{"id": 1}]
+                return {"größe": [1, None]}
+            return {1, 2} if task.name == "set" else task.item
+        self.start(work, [{"name": "list"}, {"name": "set", "max_attempts": 1},
+                          {"name": "echo", "depends_on": ["list"], "for_each": "list"}])
+        self.assertEqual(self.outcome(), "failed")
+        self.assertEqual([self.task(name)["result"] for name in ("list", "echo~0")],
+                         ['{"größe": [1, null]}', '{"id": 1}'])
+        self.assertIn("set is not JSON serializable", self.task("set")["error"])
 
     def test_failures(self):
         attempts = []
@@ -107,9 +158,9 @@ class PythonWorker(PythonCase):
         tasks = [started.get(timeout=DEADLINE_S) for _ in range(2)]
         self.assertEqual(sorted(task.name for task in tasks), ["clock", "long"])
         self.assertEqual([self.task("long")[key] for key in ("state", "attempt")], ["running", 1])
-        self.assertFalse(any(task.cancelled.is_set() for task in tasks))
+        self.assertFalse(any(task.cancelled for task in tasks))
         self.tasks.control(action="cancel_run", job=self.job, run=self.run_name)
-        self.assertTrue(all(task.cancelled.wait(DEADLINE_S) for task in tasks))
+        self.assertTrue(all(task.cancelled.wait(DEADLINE_S) and task.cancelled for task in tasks))
         self.assertEqual(self.outcome(), "cancelled")
 
     def test_stop_finishes_the_running_task(self):

@@ -276,6 +276,11 @@ type TasksTask struct {
 	Weight *int64 `json:"weight,omitempty"`
 }
 
+type TasksVariable struct {
+	Name  string `json:"name,omitempty"`
+	Value string `json:"value,omitempty"`
+}
+
 type TasksAmount struct {
 	Amount *int64 `json:"amount,omitempty"`
 	Name   string `json:"name,omitempty"`
@@ -484,8 +489,14 @@ type TasksAssignment struct {
 	Attempt int64 `json:"attempt"`
 	// The worker should stop, and report the state `cancelled`.
 	Cancelled bool `json:"cancelled"`
+	// The date of `fire_time`, as YYYY-MM-DD.
+	Date string `json:"date"`
+	// The job's variables, overridden by the task's.
+	Env []TasksVariable `json:"env"`
 	// The fencing token of this attempt.
 	Fence uint64 `json:"fence"`
+	// The run's fire time in the job's zone, in RFC 3339 form.
+	FireTime string `json:"fire_time"`
 	// The worker must report `running` at least this often.
 	HeartbeatTimeoutMs int64 `json:"heartbeat_timeout_ms"`
 	// The input item, if the task is part of a fan-out.
@@ -495,7 +506,9 @@ type TasksAssignment struct {
 	Name    string `json:"name"`
 	Payload []byte `json:"payload"`
 	Run     string `json:"run"`
-	Task    string `json:"task"`
+	// The names of the job's and the task's secrets.
+	Secrets []string `json:"secrets"`
+	Task    string   `json:"task"`
 	// The following fields, as ZooKeeper clients find them in the inbox.
 	Text []byte `json:"text"`
 	// The time limit of this attempt.

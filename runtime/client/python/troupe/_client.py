@@ -1,6 +1,7 @@
 """The blocking client."""
 
 import functools
+import os
 import threading
 from collections.abc import Callable, Sequence
 from typing import Any, Literal
@@ -140,12 +141,15 @@ class Client:
         return Lock(functools.partial(locks.lead, self._sessions.core, claim, stop))
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
-               recipe: str = "tasks") -> Callable[[TaskFunction], Worker]:
+               recipe: str = "tasks", secrets_dir: str | os.PathLike[str] | None = None,
+               ) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
-        With `jobs`, the worker takes only those jobs. A name may end in `*`.
+        With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
+        a `secrets_dir` takes tasks that have secrets.
         """
-        return lambda function: Worker(self._sessions.core, recipe, function, slots, labels, jobs)
+        return lambda function: Worker(self._sessions.core, recipe, function, slots, labels, jobs,
+                                       secrets_dir)
 
     def queue(self, name: str, *, recipe: str = "queues") -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

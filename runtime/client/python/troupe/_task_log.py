@@ -13,6 +13,7 @@ from ._core.port import Port
 from ._errors import Error
 from ._fork import PerProcess
 from ._log import log
+from ._secrets import Mask, MaskedStream
 
 MAX_TAIL_BYTES = 64 << 10  # The scheduler keeps no more of one attempt.
 SEND_INTERVAL_S = 1.0
@@ -23,8 +24,9 @@ SendChunk = Callable[[int, bytes], Awaitable[object]]  # An offset, and the byte
 class TaskLog:
     """The log of one attempt. Any thread may write to it, also with `print(file=task.log)`."""
 
-    def __init__(self) -> None:
+    def __init__(self, mask: Mask | None = None) -> None:
         self._mutex = PerProcess(threading.RLock)  # A finaliser or a signal handler may print.
+        self._stream = MaskedStream(mask or Mask())
         self._unsent = bytearray()
         self._written = 0
 
@@ -32,16 +34,21 @@ class TaskLog:
         """Never waits for the network. Output that the log cannot hold replaces older output."""
         encoded = data.encode(errors="backslashreplace") if isinstance(data, str) else data
         with self._mutex():
-            self._written += len(encoded)
-            self._unsent += encoded[-MAX_TAIL_BYTES:]
-            del self._unsent[:-MAX_TAIL_BYTES]
+            self._append(self._stream.feed(encoded))
         return len(data)
 
     def flush(self) -> None:
         """Does nothing: the worker sends the log once a second."""
 
-    def _take(self) -> tuple[int, bytes]:
+    def _append(self, masked: bytes) -> None:
+        self._written += len(masked)
+        self._unsent += masked[-MAX_TAIL_BYTES:]
+        del self._unsent[:-MAX_TAIL_BYTES]
+
+    def _take(self, is_last: bool) -> tuple[int, bytes]:
         with self._mutex():
+            if is_last:
+                self._append(self._stream.feed(b"", is_last=True))
             data, self._unsent = self._unsent, bytearray()
             return self._written - len(data), bytes(data)
 
@@ -128,7 +135,7 @@ class LogSender:
         has_warned = is_last = False
         while not is_last:
             is_last = await self._port.wait(self._ended, SEND_INTERVAL_S)
-            offset, data = task_log._take()
+            offset, data = task_log._take(is_last)
             try:
                 if data:
                     await send(offset, data)

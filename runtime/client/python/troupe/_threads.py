@@ -119,6 +119,10 @@ class _Event(threading.Event):
         super().__init__()
         reset_in_children(self)
 
+    def __bool__(self) -> bool:
+        """Makes `if task.cancelled:` mean what it says."""
+        return self.is_set()
+
     def _forget_parent(self) -> None:
         was_set = self.is_set()
         super().__init__()  # A waiter of the parent may have held the event's mutex.

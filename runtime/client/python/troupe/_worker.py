@@ -1,8 +1,9 @@
 """The blocking form of a scheduler worker."""
 
+import os
 import threading
 from collections.abc import Callable, Sequence
-from typing import cast
+from typing import Any, cast
 
 from ._core import worker
 from ._core.session import Sessions
@@ -14,8 +15,12 @@ class Task:
 
     It has the names `job`, `run` and `name`, the number `attempt`, the fencing token `fence`, and
     the inputs `payload` and `item`. The function may fill the list `items` for `for_each` tasks,
-    and write text or bytes to `log`. The event `cancelled` is set after a cancellation, a timeout
-    or a reassignment, and when the worker has had no session for the job's `worker_grace`.
+    and write text or bytes to `log`. The event `cancelled` is set, and true, after a cancellation,
+    a timeout or a reassignment, and when the worker has had no session for the job's
+    `worker_grace`.
+
+    `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
+    the job's zone, and empty if the server is older than release 0.4.0.
     """
 
     def __init__(self, core: worker.Task) -> None:
@@ -27,6 +32,10 @@ class Task:
         self.payload = core.payload
         self.item = core.item  #: The input of one task of a fan-out.
         self.items = core.items
+        self.env = core.env
+        self.secrets = core.secrets
+        self.fire_time = core.fire_time
+        self.date = core.date
         self.cancelled = cast(threading.Event, core.cancelled)
         #: Receives what the function prints. Other threads can write to it directly.
         self.log = core.log
@@ -36,18 +45,20 @@ class Task:
     result_of = blocking(worker.Task.result_of)
 
 
-TaskFunction = Callable[[Task], bytes | str | None]
+TaskFunction = Callable[[Task], Any]
 
 
 class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
     def __init__(self, sessions: Sessions, component: str, function: TaskFunction,
-                 slots: int, labels: Sequence[str], jobs: Sequence[str] = ()) -> None:
+                 slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
+                 secrets_dir: str | os.PathLike[str] | None = None) -> None:
         self._function = function
-        self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs)
+        self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs,
+                                   secrets_dir)
 
-    def __call__(self, task: Task) -> bytes | str | None:
+    def __call__(self, task: Task) -> Any:
         return self._function(task)
 
     def run(self) -> None:
@@ -61,7 +72,7 @@ class Worker:
         """Makes `run` finish the assigned tasks and return. A signal handler may call it."""
         self._core.stop()
 
-    def _execute(self, core: worker.Task) -> bytes | str | None:
+    def _execute(self, core: worker.Task) -> Any:
         task = Task(core)
         result = self._function(task)
         core.items = task.items  # The function may have replaced the list.

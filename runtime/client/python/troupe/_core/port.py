@@ -59,7 +59,7 @@ class Connection(Protocol):
 
 
 class Event(Protocol):
-    """A `threading.Event` or an `asyncio.Event`. `Port.wait` waits for it."""
+    """A `threading.Event` or an `asyncio.Event`. It is true once set. `Port.wait` waits for it."""
 
     def set(self) -> None:
         """Wakes all waiters."""

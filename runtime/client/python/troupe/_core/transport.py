@@ -156,7 +156,7 @@ class Transport:
                         await self._check_tls(exchange.member, error)
                     await attempts.failed(exchange, error)
 
-        arrival, event = time.monotonic(), cancel or self.port.event()
+        arrival, event = time.monotonic(), self.port.event() if cancel is None else cancel
         # A crowd of calls must not delay a keepalive.
         if self._slots is None or request.wait or request.target.startswith("/v1/sessions"):
             return await repeat()

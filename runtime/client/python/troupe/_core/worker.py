@@ -1,6 +1,7 @@
 """A scheduler worker that runs a Python function."""
 
 import contextlib
+import json
 import math
 import os
 import re
@@ -9,12 +10,14 @@ import time
 import traceback
 import uuid
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 from .._errors import Closed, Error, NoAuth, NodeExists, Stopped
 from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS, Intent
 from .._log import log
+from .._secrets import Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
 from .._values import Json, bytes_in, to_bytes
 from .port import Mutex
@@ -29,11 +32,13 @@ MAX_ERROR_BYTES = 1000
 class _Registration:
     """A worker's name, and the session that has it. The name is unique, and outlasts sessions."""
 
-    def __init__(self, sessions: Sessions, component: str, settings: Json) -> None:
+    def __init__(self, sessions: Sessions, component: str, settings: Json,
+                 secrets_dir: Path | None) -> None:
         #: In which the worker has last registered. None before the first registration.
         self.session: Session | None = None
         self.port = sessions.port
         self.origin = Origin()
+        self.secrets_dir = secrets_dir
         self._sessions = sessions
         self._is_draining = False  # As the scheduler knows it.
         # A lost session would keep the name, and get new tasks, until it expires.
@@ -48,9 +53,21 @@ class _Registration:
         """Registers if the session or `is_draining` has changed. Only one caller may call it."""
         session = await self._own()
         if (session, is_draining) != (self.session, self._is_draining):
-            await self.call_in(session, "register", **self._settings, draining=is_draining)
+            if self.session is None:  # A server checks settings more strictly than a record.
+                await self.call_in(session, "register", **self._settings, draining=is_draining)
+            await self.call_in(session, "register", record=self._record(is_draining))
             self.session, self._is_draining = session, is_draining
         return session
+
+    def _record(self, is_draining: bool) -> str:
+        """Servers before 0.4.0 refuse or drop the setting `features`, but store a record as it is.
+
+        The features therefore take effect as soon as the servers are upgraded.
+        """
+        fields = {**self._settings, "draining": "yes" if is_draining else "no",
+                  "features": ["env"] if self.secrets_dir is None else ["env", "secrets"]}
+        return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
+                       for key, value in fields.items())
 
     async def call_in(self, session: Session, method: str, /, **parameters: object) -> Json:
         if method != "describe_task":
@@ -86,8 +103,12 @@ class Task:
 
     It has the names `job`, `run` and `name`, the number `attempt`, the fencing token `fence`, and
     the inputs `payload` and `item`. The function may fill the list `items` for `for_each` tasks,
-    and write text or bytes to `log`. The event `cancelled` is set after a cancellation, a timeout
-    or a reassignment, and when the worker has had no session for the job's `worker_grace`.
+    and write text or bytes to `log`. The event `cancelled` is set, and true, after a cancellation,
+    a timeout or a reassignment, and when the worker has had no session for the job's
+    `worker_grace`.
+
+    `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
+    the job's zone, and empty if the server is older than release 0.4.0.
     """
 
     def __init__(self, registration: _Registration, assignment: Json) -> None:
@@ -98,7 +119,12 @@ class Task:
         self.fence = int(assignment["fence"])
         self.payload = bytes_in(assignment, "payload")
         self.item = bytes_in(assignment, "item")  #: The input of one task of a fan-out.
-        self.items: list[bytes | str] = []
+        self.items: list[Any] = []
+        self.env: dict[str, str] = {variable["name"]: variable["value"]
+                                    for variable in assignment.get("env", ())}
+        self.secrets: dict[str, str] = {}
+        self.fire_time: str = assignment.get("fire_time", "")
+        self.date: str = assignment.get("date", "")
         self.cancelled = registration.port.event()
         #: Receives what the function prints. Other threads can write to it directly.
         self.log = TaskLog()
@@ -119,6 +145,13 @@ class Task:
 TaskFunction = Callable[[Task], Any]
 
 
+def _encode(value: object) -> bytes:
+    """Turns a result or an item into bytes. Every type but bytes and str becomes JSON."""
+    if isinstance(value, (bytes, str)):
+        return to_bytes(value)
+    return json.dumps(value, ensure_ascii=False, allow_nan=False).encode()
+
+
 class _Attempt:
     """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
 
@@ -131,6 +164,7 @@ class _Attempt:
         self._function = function
         self._slots = slots
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
+        self._secret_names: list[str] = assignment.get("secrets", [])
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
         self._port = registration.port
         self._returned = self._port.event()
@@ -172,6 +206,15 @@ class _Attempt:
     async def _execute(self, grace_s: float) -> Json | None:
         """Returns None if the function was cancelled, because it may then have returned early."""
         self.has_work = True
+        try:
+            self.task.secrets = {name: read_secret(self._registration.secrets_dir, name)
+                                 for name in self._secret_names}
+        except MissingSecret as error:
+            log.warning("task %s failed: %s", self._identity["name"], error)
+            return {"state": "failed", "error_class": "missing_secret",
+                    "output": str(error).encode(errors="replace")}
+        mask = Mask(self.task.secrets.values())
+        self.task.log = TaskLog(mask)
         self._port.spawn(self._supervise(self._registration.session, grace_s), self._name)
         sender = LogSender(self._port, self.task.log, self._send_output)
         try:
@@ -182,21 +225,29 @@ class _Attempt:
                 finally:  # Sending the rest of the log can take as long as an outage.
                     self.has_work = not self.task.cancelled.is_set()
             outcome: Json = {
-                "state": "succeeded", "output": b"" if result is None else to_bytes(result),
-                "items": [to_bytes(item) for item in self.task.items]}
+                "state": "succeeded",
+                "output": b"" if result is None else mask.apply(_encode(result)),
+                "items": [mask.apply(_encode(item)) for item in self.task.items]}
         except BaseException as error:  # Even SystemExit ends only this attempt.
             # The task has not failed if a forked child or the event loop ends.
             if self._registration.origin.is_inherited or self._port.is_cancellation(error):
                 raise
-            log.exception("task %s failed", self._identity["name"])
-            message = "".join(traceback.format_exception_only(type(error), error)).strip()
-            outcome = {"state": "failed", "error_class": type(error).__name__,
-                       "output": message.encode(errors="replace")[:MAX_ERROR_BYTES]}
+            outcome = self._failure(error, mask)
         finally:
             if not self._registration.origin.is_inherited:
                 await sender.finish()
             self._returned.set()
         return outcome if self.has_work else None
+
+    def _failure(self, error: BaseException, mask: Mask) -> Json:
+        if self._secret_names:  # A logging handler would print the exception unmasked.
+            log.error("task %s failed\n%s", self._identity["name"],
+                      mask.apply_to_text("".join(traceback.format_exception(error))).rstrip())
+        else:
+            log.error("task %s failed", self._identity["name"], exc_info=error)
+        message = "".join(traceback.format_exception_only(type(error), error))
+        return {"state": "failed", "error_class": mask.apply_to_text(type(error).__name__),
+                "output": mask.apply_to_text(message).strip().encode()[:MAX_ERROR_BYTES]}
 
     async def _send_output(self, offset: int, data: bytes) -> None:
         await self._registration.call("append_logs",
@@ -303,9 +354,13 @@ class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
     def __init__(self, sessions: Sessions, component: str, function: TaskFunction,
-                 slots: int, labels: Sequence[str], jobs: Sequence[str] = ()) -> None:
+                 slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
+                 secrets_dir: str | os.PathLike[str] | None = None) -> None:
         if slots < 1:
             raise ValueError(f"a worker needs at least one slot, not {slots}")
+        if secrets_dir is not None and not os.path.isdir(secrets_dir):
+            raise ValueError(f"secrets_dir {os.fspath(secrets_dir)!r} is not a directory")
+        self._secrets_dir = None if secrets_dir is None else Path(secrets_dir).absolute()
         self._sessions = sessions
         self._component = component
         self._function = function
@@ -324,7 +379,8 @@ class Worker:
 
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
-        registration = _Registration(self._sessions, self._component, self._settings)
+        registration = _Registration(self._sessions, self._component, self._settings,
+                                     self._secrets_dir)
         attempts = _Attempts(registration, self._function, self._slots)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
 from typing import Any, Generic, Literal, TypeVar
 
@@ -21,7 +22,7 @@ from ._port import AsyncioPort, settle
 MAX_SPARE_SESSIONS = 4
 
 Resource = TypeVar("Resource", "Client", Watch)
-TaskFunction = Callable[[Task], Awaitable[bytes | str | None]]
+TaskFunction = Callable[[Task], Awaitable[Any]]
 
 
 class Opening(Generic[Resource]):
@@ -159,13 +160,16 @@ class Client(client.Client):
                 await term._report_pending_loss()
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
-               recipe: str = "tasks") -> Callable[[TaskFunction], Worker]:
+               recipe: str = "tasks", secrets_dir: str | os.PathLike[str] | None = None,
+               ) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. The function gets a
-        CancelledError when `task.cancelled` is set.
+        CancelledError when `task.cancelled` is set. Only a worker with a `secrets_dir` takes tasks
+        that have secrets.
         """
-        return lambda function: Worker(self._sessions, recipe, function, slots, labels, jobs)
+        return lambda function: Worker(self._sessions, recipe, function, slots, labels, jobs,
+                                       secrets_dir)
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

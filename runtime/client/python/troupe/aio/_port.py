@@ -28,6 +28,10 @@ class _Event(asyncio.Event):
         super().__init__()
         reset_in_children(self)
 
+    def __bool__(self) -> bool:
+        """Makes `if task.cancelled:` mean what it says."""
+        return self.is_set()
+
     def _forget_parent(self) -> None:
         self._loop = None  # asyncio has bound the event to the loop of its first waiter.
 

@@ -19,13 +19,16 @@ class Command:
     def __init__(self, command_id, fields):
         self.id = command_id
         self.held = None
+        self.attempt = None
         self.stopping = asyncio.Event()
         self.on_stop = self.stopping.set
         self.outcomes = asyncio.Queue()
         self.task = asyncio.create_task(self.run(**fields))
 
     def emit(self, event, **fields):
-        print(json.dumps({"id": self.id, "event": event, **fields}), flush=True)
+        # In a handler, `sys.stdout` would copy the event to the task's log.
+        print(json.dumps({"id": self.id, "event": event, **fields}), file=sys.__stdout__,
+              flush=True)
 
     async def run(self, op, **fields):
         try:
@@ -65,6 +68,9 @@ class Command:
 
     async def finish(self, target, data, fail):
         commands[target].outcomes.put_nowait((data, fail))
+
+    async def log(self, target, data):
+        commands[target].attempt.log.write(data)
 
     async def stop(self, target):
         commands[target].on_stop()
@@ -118,10 +124,16 @@ class Command:
         await self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                                stop=self.stopping)
 
-    async def work(self, label):
-        @self.client.worker(labels=[label])
+    async def work(self, label, secrets_dir):
+        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None)
         async def worker(task):
-            return await self._handle("task", data=task.payload.decode(), attempt=task.attempt)
+            self.attempt = task
+            result = await self._handle("task", data=task.payload.decode(),
+                                        attempt=task.attempt, env=task.env, secrets=task.secrets,
+                                        fire_time=task.fire_time, date=task.date)
+            if task.name == "list":
+                task.items = [result]
+            return result
         self.on_stop = worker.stop
         await worker.run()
 

@@ -26,6 +26,7 @@ type command struct {
 	Servers                     []string
 	Kind                        api.LocksWantedLockKind
 	Counter                     string
+	SecretsDir                  string `json:"secrets_dir"`
 	Port, Count, Permits        int64
 	WaitMs                      int64 `json:"wait_ms"`
 	Ephemeral, Sequential, Fail bool
@@ -36,6 +37,7 @@ type command struct {
 	target   *command
 	stop     context.CancelFunc
 	lock     atomic.Pointer[troupe.Lock]
+	task     atomic.Pointer[troupe.Task]
 	finishes atomic.Pointer[chan *command] // Of the newest handler.
 }
 
@@ -89,6 +91,9 @@ func (c *command) run(ctx context.Context) (any, error) {
 			*finishes <- c
 		}
 		return nil, nil
+	case "log":
+		_, err := c.target.task.Load().Write(data)
+		return nil, err
 	case "stop":
 		c.target.stop()
 		return nil, nil
@@ -114,9 +119,16 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return err
 		})
 	case "work":
-		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label}},
+		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label}, SecretsDir: c.SecretsDir},
 			func(ctx context.Context, task *troupe.Task) ([]byte, error) {
-				return c.handle(ctx, "task", fields{"data": string(task.Payload), "attempt": task.Attempt})
+				c.task.Store(task)
+				result, err := c.handle(ctx, "task", fields{"data": string(task.Payload),
+					"attempt": task.Attempt, "env": task.Env, "secrets": task.Secrets,
+					"fire_time": task.FireTime, "date": task.Date})
+				if task.Task == "list" {
+					task.Items = [][]byte{result}
+				}
+				return result, err
 			})
 	case "register":
 		instance := troupe.Instance{Address: c.Address, Port: c.Port}

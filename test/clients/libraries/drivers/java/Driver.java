@@ -20,6 +20,7 @@ import troupe.Client;
 import troupe.Lock;
 import troupe.Loop;
 import troupe.Options;
+import troupe.Task;
 import troupe.TroupeException;
 import troupe.api.Locks;
 import troupe.api.Queues;
@@ -38,6 +39,7 @@ public final class Driver {
   private final CompletableFuture<Void> stopping = new CompletableFuture<>();
   private volatile BlockingQueue<Driver> finishes = new LinkedBlockingQueue<>();
   private volatile Lock held;
+  private volatile Task task;
 
   private Driver(JsonNode command) {
     this.command = command;
@@ -96,18 +98,17 @@ public final class Driver {
       case "write" -> client.transaction(target().held.guard(), new Server.Operation()
           .op(Server.OperationOp.CREATE).path(text("path")).data(data()).sequential(true));
       case "finish" -> target().finishes.add(this);
+      case "log" -> target().task.log().print(text("data"));
       case "stop" -> target().stopping.complete(null);
       case "watch" -> watch();
       case "lock", "elect" -> claim();
       case "permits" -> holdPermits();
       case "take" -> take();
       case "consume" -> loop(client.queue(text("queue"))
-          .consumer(message -> handle("message", message.text(), "deliveries",
+          .consumer(message -> handle("message", "data", message.text(), "deliveries",
               message.deliveries()))
           .visibility(duration("visibility_ms")));
-      case "work" -> loop(client
-          .worker(task -> handle("task", task.text(), "attempt", task.assignment().attempt()))
-          .labels(text("label")));
+      case "work" -> work();
       case "register" -> register();
       default -> throw new IllegalArgumentException("unknown op in " + command);
     }
@@ -184,14 +185,28 @@ public final class Driver {
     }
   }
 
+  private void work() throws InterruptedException {
+    var worker = client.worker(started -> {
+      task = started;
+      var assignment = started.assignment();
+      byte[] result = handle("task", "data", started.text(), "attempt", assignment.attempt(),
+          "env", started.env(), "secrets", started.secrets(), "fire_time", assignment.fireTime(),
+          "date", assignment.date());
+      if (result != null && assignment.task().equals("list")) started.setItems(List.of(result));
+      return result;
+    }).labels(text("label"));
+    if (!text("secrets_dir").isEmpty()) worker.secretsDir(Path.of(text("secrets_dir")));
+    loop(worker);
+  }
+
   private void loop(Loop loop) throws InterruptedException {
     stopping.thenRun(loop::stop);
     loop.run();
   }
 
-  private byte[] handle(String event, String data, String counter, long count) throws IOException {
+  private byte[] handle(String event, Object... namesAndValues) throws IOException {
     finishes = new LinkedBlockingQueue<>();
-    emit(event, "data", data, counter, count);
+    emit(event, namesAndValues);
     try {
       Driver finish = finishes.take();
       if (finish.flag("fail")) throw new IOException(finish.text("data"));

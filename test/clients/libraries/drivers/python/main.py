@@ -21,13 +21,16 @@ class Command:
     def __init__(self, command_id):
         self.id = command_id
         self.held = None
+        self.attempt = None
         self.stopping = threading.Event()
         self.on_stop = self.stopping.set
         self.outcomes = queue.Queue()
 
     def emit(self, event, **fields):
         with output_mutex:
-            print(json.dumps({"id": self.id, "event": event, **fields}), flush=True)
+            # In a handler, `sys.stdout` would copy the event to the task's log.
+            print(json.dumps({"id": self.id, "event": event, **fields}), file=sys.__stdout__,
+                  flush=True)
 
     def run(self, op, **fields):
         try:
@@ -64,6 +67,9 @@ class Command:
 
     def finish(self, target, data, fail):
         commands[target].outcomes.put((data, fail))
+
+    def log(self, target, data):
+        commands[target].attempt.log.write(data)
 
     def stop(self, target):
         commands[target].on_stop()
@@ -112,11 +118,16 @@ class Command:
         self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                          stop=self.stopping)
 
-    def work(self, label):
-        @self.client.worker(labels=[label])
+    def work(self, label, secrets_dir):
+        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None)
         def worker(task):
-            return self._handle(task.cancelled, "task", data=task.payload.decode(),
-                                attempt=task.attempt)
+            self.attempt = task
+            result = self._handle(task.cancelled, "task", data=task.payload.decode(),
+                                  attempt=task.attempt, env=task.env, secrets=task.secrets,
+                                  fire_time=task.fire_time, date=task.date)
+            if task.name == "list":
+                task.items = [result]
+            return result
         self.on_stop = worker.stop
         worker.run()
 

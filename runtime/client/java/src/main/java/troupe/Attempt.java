@@ -4,6 +4,10 @@ import static java.lang.System.Logger.Level.DEBUG;
 import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.time.Duration;
 import java.util.List;
 import troupe.api.Tasks;
@@ -12,11 +16,15 @@ import troupe.api.Tasks.ReportState;
 
 /** Runs the handler for one assignment, and reports its start, heartbeats and outcome. */
 final class Attempt implements Runnable {
+  private static final Duration LOG_INTERVAL = Duration.ofSeconds(1);
+
   private final Worker worker;
   private final Tasks.Assignment assignment;
   private final Task task;
   private final Thread handlerThread;
   private final Signal returned = new Signal();
+  private final Signal logSent = new Signal();
+  private TaskLog log; // It is set before the handler's thread starts.
   /** Null until the handler ends, and after a cancellation, which may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
@@ -52,7 +60,7 @@ final class Attempt implements Runnable {
   @Override
   public void run() {
     try {
-      execute();
+      if (execute()) logSent.await(Deadline.FOREVER);
       if (outcome != null) {
         reportOutcome();
       } else if (!isGraceOver) {
@@ -68,19 +76,25 @@ final class Attempt implements Runnable {
     }
   }
 
-  private void execute() {
+  /** Returns whether the handler has run. */
+  private boolean execute() {
     worker.freeSlots.acquireUninterruptibly();
     try {
       Duration grace = readGrace();
       Session reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
+      if (task.isCancelled || !readSecrets()) return false;
+      log = new TaskLog(task.secrets);
+      task.log = new PrintStream(log, true, UTF_8);
       synchronized (this) { // `cancel` must not interrupt the thread before its start.
-        if (task.isCancelled) return;
+        if (task.isCancelled) return false;
         hasStarted = true;
         handlerThread.start();
       }
+      Transport.daemon("troupe-task-log", this::sendLog).start();
       supervise(reportedIn, grace);
       returned.await(Deadline.FOREVER);
+      return true;
     } finally {
       worker.freeSlots.release();
     }
@@ -96,20 +110,75 @@ final class Attempt implements Runnable {
     }
   }
 
+  private boolean readSecrets() {
+    try {
+      task.secrets = Secrets.read(worker.secretsDir, assignment.secrets());
+      return true;
+    } catch (IOException error) {
+      Transport.LOG.log(WARNING, "task " + assignment.name() + " failed: " + error.getMessage());
+      outcome = failure("missing_secret", error.getMessage());
+      return false;
+    }
+  }
+
   private void runHandler() {
     worker.isHandlerThread.set(true);
     try {
       byte[] result = worker.handler.run(task);
       if (Thread.interrupted()) throw new InterruptedException("the handler was interrupted");
       if (task.isCancelled) return;
-      outcome = report(ReportState.SUCCEEDED).output(result).items(task.items);
+      outcome = report(ReportState.SUCCEEDED)
+          .output(result == null ? null : task.secrets.mask(result))
+          .items(task.items.stream().map(task.secrets::mask).toList());
     } catch (Throwable error) { // Even an Error ends only this attempt.
       if (task.isCancelled) return;
-      outcome = failure(error.getClass().getSimpleName(), QueueConsumer.describe(error));
-      Transport.LOG.log(WARNING, "task " + assignment.name() + " failed", error);
+      outcome = failure(task.secrets.mask(error.getClass().getSimpleName()),
+          QueueConsumer.shorten(task.secrets.mask(error.toString())));
+      logFailure(error);
     } finally {
       returned.set();
     }
+  }
+
+  private void logFailure(Throwable error) {
+    var trace = new StringWriter();
+    error.printStackTrace(new PrintWriter(trace));
+    byte[] bytes = trace.toString().getBytes(UTF_8);
+    log.write(bytes, 0, bytes.length); // The handler may have closed its PrintStream.
+    String message = "task " + assignment.name() + " failed";
+    if (assignment.secrets().isEmpty()) {
+      Transport.LOG.log(WARNING, message, error);
+    } else { // The logger would print the exception unmasked.
+      Transport.LOG.log(WARNING, message + "\n" + task.secrets.mask(trace.toString()));
+    }
+  }
+
+  /** Sends the new output every second, and once more when the handler has returned. */
+  private void sendLog() {
+    boolean hasWarned = false;
+    try {
+      for (boolean isLast = false; !isLast; ) {
+        isLast = returned.await(LOG_INTERVAL);
+        try {
+          sendChunk(log.take(isLast));
+        } catch (TroupeException error) { // A server of release 0.2.0 refuses all output.
+          Transport.LOG.log(hasWarned ? DEBUG : WARNING,
+              "output of task " + assignment.name() + " is not stored: " + error.getMessage());
+          hasWarned = true;
+        }
+      }
+    } finally {
+      logSent.set();
+    }
+  }
+
+  private void sendChunk(Tasks.LogChunk chunk) {
+    if (chunk.data().length == 0) return;
+    chunk.name(assignment.name()).attempt(assignment.attempt()).fence(assignment.fence());
+    worker.call(tasks -> {
+      tasks.appendLogs(new Tasks.AppendLogsParams().worker(worker.name).chunks(List.of(chunk)));
+      return null;
+    });
   }
 
   /** Sends heartbeats. The first heartbeat in a new session reclaims the task. */

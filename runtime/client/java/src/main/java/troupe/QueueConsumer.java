@@ -120,7 +120,7 @@ public final class QueueConsumer extends Loop {
       }
       Transport.LOG.log(WARNING, "the handler of message " + message.id() + " failed", failure);
       outage.retry(() -> queues.nack(new Queues.NackParams().queue(queue).receipt(message.receipt())
-          .delayMs(retryDelay.toMillis()).reason(describe(failure))), this::reportFailed);
+          .delayMs(retryDelay.toMillis()).reason(shorten(failure.toString()))), this::reportFailed);
     } catch (TroupeException.Fenced stale) {
       Transport.LOG.log(WARNING, "the queue " + queue + " may deliver message " + message.id()
           + " again: " + stale.getMessage());
@@ -128,8 +128,7 @@ public final class QueueConsumer extends Loop {
   }
 
   /** Returns valid text of a bounded length. The encoding replaces unpaired surrogates. */
-  static String describe(Throwable failure) {
-    String text = failure.toString();
+  static String shorten(String text) {
     return new String(
         text.substring(0, Math.min(text.length(), MAX_REASON_CHARS)).getBytes(UTF_8), UTF_8);
   }

@@ -2,13 +2,18 @@ package troupe;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.PrintStream;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import troupe.api.Tasks;
 
 /** One attempt of a task, as its handler sees it. Any thread may use it. */
 public final class Task {
   volatile boolean isCancelled;
   volatile List<byte[]> items = List.of();
+  volatile Secrets secrets = Secrets.NONE;
+  volatile PrintStream log; // It is set before the handler starts.
   private final Worker worker;
   private final Tasks.Assignment assignment;
 
@@ -17,7 +22,7 @@ public final class Task {
     this.assignment = assignment;
   }
 
-  /** Returns the names, the attempt's number and fencing token, and a fan-out's item. */
+  /** Returns the names, the attempt's number and fencing token, the fire time, date and item. */
   public Tasks.Assignment assignment() {
     return assignment;
   }
@@ -25,6 +30,22 @@ public final class Task {
   /** Returns the payload, decoded as UTF-8. */
   public String text() {
     return new String(assignment.payload(), UTF_8);
+  }
+
+  /** Returns the job's variables, overridden by the task's. */
+  public Map<String, String> env() {
+    return assignment.env().stream()
+        .collect(Collectors.toUnmodifiableMap(Tasks.Variable::name, Tasks.Variable::value));
+  }
+
+  /** Returns the secrets by name. Their values are masked in the log, result, items and errors. */
+  public Map<String, String> secrets() {
+    return secrets.values;
+  }
+
+  /** Returns the task's log. A write never waits for the network, and may replace older output. */
+  public PrintStream log() {
+    return log;
   }
 
   /** Reads the parameters of the run. */

@@ -2,6 +2,8 @@ package troupe;
 
 import static java.lang.System.Logger.Level.DEBUG;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,11 +26,15 @@ public final class Worker extends Loop {
   Semaphore freeSlots = new Semaphore(1);
   /** The session in which the worker has last registered. Null before the first registration. */
   volatile Session session;
+  /** Null if the worker takes no task with secrets. */
+  Path secretsDir;
   private final Sessions.Renewed sessions;
-  private final Tasks.RegisterParams settings = new Tasks.RegisterParams().worker(name).slots(1);
   private final Map<Key, Attempt> attempts = new HashMap<>(); // Those in the worker's inbox.
   private final Signal ended = new Signal();
   private String component = "tasks";
+  private int slots = 1;
+  private List<String> labels = List.of();
+  private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
   private boolean isInboxFinal; // It was read after the scheduler had learnt of the drain.
 
   /** A task can run more than once, so its effects must be idempotent. */
@@ -52,20 +58,29 @@ public final class Worker extends Loop {
   /** Sets how many tasks run at once; by default one. */
   public Worker slots(int count) {
     if (count < 1) throw new IllegalArgumentException("a worker needs a slot, but has " + count);
-    settings.slots(count);
+    slots = count;
     freeSlots = new Semaphore(count);
     return this;
   }
 
   /** Sets the labels that tasks may require. */
   public Worker labels(String... labels) {
-    settings.labels(List.of(labels));
+    this.labels = List.of(labels);
     return this;
   }
 
   /** Limits the worker to these jobs. A name may end in {@code *}. */
   public Worker jobs(String... jobs) {
-    settings.jobs(List.of(jobs));
+    this.jobs = List.of(jobs);
+    return this;
+  }
+
+  /** Sets the directory with one file for each secret. A task with secrets needs it. */
+  public Worker secretsDir(Path directory) {
+    if (!Files.isDirectory(directory)) {
+      throw new IllegalArgumentException("secretsDir " + directory + " is not a directory");
+    }
+    secretsDir = directory;
     return this;
   }
 
@@ -137,10 +152,24 @@ public final class Worker extends Loop {
   private void register(Session current, boolean isDraining) {
     if (session != null && session != current) session.startClosing();
     callIn(current, tasks -> {
-      tasks.register(settings.draining(isDraining));
+      if (session == null) { // A server checks settings more strictly than a record.
+        tasks.register(new Tasks.RegisterParams().worker(name).slots(slots).labels(labels)
+            .jobs(jobs).draining(isDraining));
+      }
+      tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining)));
       return null;
     });
     session = current;
+  }
+
+  /**
+   * Servers before 0.4.0 refuse or drop the setting {@code features}, but store a record as it is.
+   * The features therefore take effect as soon as the servers are upgraded.
+   */
+  private String asRecord(boolean isDraining) {
+    return "slots: " + slots + "\nlabels: " + String.join(",", labels) + "\ndraining: " + isDraining
+        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets") + "\n"
+        + (jobs == null || jobs.isEmpty() ? "" : "jobs: " + String.join(",", jobs) + "\n");
   }
 
   <T> T callIn(Session current, Function<Tasks, T> call) {

@@ -432,6 +432,15 @@ public final class Tasks {
     public Long weight() { return weight; }
   }
 
+  public static final class Variable {
+    private String name;
+    private String value;
+    public Variable name(String value) { name = value; return this; }
+    public String name() { return name; }
+    public Variable value(String value) { this.value = value; return this; }
+    public String value() { return value; }
+  }
+
   public static final class Amount {
     private Long amount;
     private String name;
@@ -611,16 +620,21 @@ public final class Tasks {
 
   /**
    * @param cancelled The worker should stop, and report the state `cancelled`.
+   * @param date The date of `fire_time`, as YYYY-MM-DD.
+   * @param env The job's variables, overridden by the task's.
    * @param fence The fencing token of this attempt.
+   * @param fireTime The run's fire time in the job's zone, in RFC 3339 form.
    * @param heartbeatTimeoutMs The worker must report `running` at least this often.
    * @param item The input item, if the task is part of a fan-out.
    * @param name JOB.RUN.TASK. A report names its assignment by it.
+   * @param secrets The names of the job's and the task's secrets.
    * @param text The following fields, as ZooKeeper clients find them in the inbox.
    * @param timeoutMs The time limit of this attempt.
    */
-  public record Assignment(long attempt, boolean cancelled, @Json(unsigned = true) long fence,
-      long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
-      String task, byte[] text, long timeoutMs) {}
+  public record Assignment(long attempt, boolean cancelled, String date, List<Variable> env,
+      @Json(unsigned = true) long fence, String fireTime, long heartbeatTimeoutMs, byte[] item,
+      String job, String name, byte[] payload, String run, List<String> secrets, String task,
+      byte[] text, long timeoutMs) {}
 
   public static final class ReadLogParams {
     private Long attempt;

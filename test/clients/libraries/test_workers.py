@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""The workers of every client library: their inputs, logs and secrets, and a restart of servers."""
+
+import pathlib
+import tempfile
+
+from scenario import ScenarioCase, wait_until
+from support.case import main
+
+PASSWORD = "hunter2-größe"
+DEFAULT_SESSION_S = 10
+OUTAGE_S = 12
+
+
+class Workers(ScenarioCase):
+
+    def secrets_dir(self, **contents):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, content in contents.items():
+            (folder / name).write_bytes(content.encode())
+        return folder
+
+    def test_log(self):
+        self.play(self.log)
+
+    def log(self, client):
+        client.connect_securely().result()
+        worker, run = client.work(), client.start_run()
+        worker.next("task")
+        worker.log("grüße\n")
+        wait_until(lambda: client.task_log(run, 1) == "grüße\n", "the log of the running task")
+        worker.finish("no luck", fail=True)
+        worker.next("task")
+        self.assertRegex(client.task_log(run, 1), r"(?s)^grüße\n.*no luck")
+        for chunk in (*["x" * 50_000] * 8, "the end"):  # More than one call can carry.
+            worker.log(chunk)
+        worker.finish()
+        client.outcome(run)
+        self.assertTrue(client.task_log(run, 2).endswith("x" * 50_000 + "the end"))
+
+    def test_record_announces_the_features(self):
+        self.play(self.features)
+
+    def features(self, client):
+        """A server of release 0.3.0 stores the record too, so its upgrade finds the features."""
+        def record():
+            return next((text for path in self.cluster.children("/troupe/tasks/workers")
+                         if f"labels: {client.name}\n" in (
+                             text := self.cluster.api.get(f"/tree{path}").body.decode())), "")
+
+        client.connect_securely().result()
+        for folder, features in (("", "env"), (self.secrets_dir(), "env,secrets")):
+            worker = client.work(secrets_dir=folder)
+            wait_until(lambda line=f"features: {features}\n": line in record(), features)
+            worker.stop()
+
+    def test_inputs(self):
+        self.play(self.inputs)
+
+    def inputs(self, client):
+        client.connect_securely().result()
+        folder = self.secrets_dir(PASSWORD=f"{PASSWORD}\r\n", KEY="a\nb\n\n", EMPTY="", OTHER="no")
+        worker = client.work(secrets_dir=folder, secrets=["PASSWORD", "KEY", "EMPTY"],
+                             env=[{"name": "STAGE", "value": "a=b\nü"}])
+        client.start_run()
+        task = worker.next("task")
+        self.assertEqual(task["env"], {"STAGE": "a=b\nü"})
+        self.assertEqual(task["secrets"], {"PASSWORD": PASSWORD, "KEY": "a\nb\n", "EMPTY": ""})
+        self.assertRegex(task["date"], r"^\d{4}-\d\d-\d\d$")
+        self.assertRegex(task["fire_time"], f"^{task['date']}T")
+
+    def test_masking(self):
+        self.play(self.masking)
+
+    def masking(self, client):
+        client.connect_securely().result()
+        folder = self.secrets_dir(PASSWORD=PASSWORD, PIN="größe-42")
+        worker = client.work(secrets_dir=folder, secrets=["PASSWORD", "PIN"], max_attempts=1)
+        run = client.start_run()
+        worker.next("task")
+        worker.log(f"one {PASSWORD[:4]}")
+        wait_until(lambda: client.task_log(run, 1) == "one ", "the log up to a possible secret")
+        worker.log(f"{PASSWORD[4:]}-42 two {PASSWORD[:4]}")
+        worker.finish(f"<{PASSWORD}>")
+        self.assertEqual(client.outcome(run), (1, "<***>"))
+        self.assertEqual(client.task_log(run, 1), f"one *** two {PASSWORD[:4]}")
+
+        # Each library would cut this message within a value.
+        run = client.start_run()
+        worker.next("task")
+        worker.finish(f"{PASSWORD * 100} is wrong", fail=True)
+        wait_until(lambda: client.task(run)["state"] == "dead", "the failure")
+        for text in (client.task(run)["error"], client.task_log(run, 1)):
+            self.assertIn("*** is wrong", text)
+        self.assertNotIn(PASSWORD[:7], client.log_tail())
+
+    def test_masked_items(self):
+        self.play(self.masked_items)
+
+    def masked_items(self, client):
+        client.connect_securely().result()
+        worker = client.work(secrets_dir=self.secrets_dir(PASSWORD=PASSWORD))
+        self.cluster.call("tasks", "define_job", job={"name": client.name, "tasks": [
+            {"name": "list", "labels": [client.name], "secrets": ["PASSWORD"]},
+            {"name": "each", "labels": [client.name], "depends_on": ["list"], "for_each": "list"}]})
+        run = client.start_run()
+        worker.next("task")
+        worker.finish(f"<{PASSWORD}>")
+        self.assertEqual(worker.next("task")["secrets"], {})
+        self.assertEqual(self.cluster.call("tasks", "describe_task", job=client.name, run=run,
+                                           task="each~0")["item"], "<***>")
+
+    def test_missing_secret(self):
+        self.play(self.missing_secret)
+
+    def missing_secret(self, client):
+        def fail():
+            run = client.start_run()
+            wait_until(lambda: client.task(run)["state"] == "dead", "the failure")
+            self.assertEqual(client.task(run)["attempt"], 1)
+            self.assertIn(str(folder / "TOKEN"), client.task(run)["error"])
+
+        client.connect_securely().result()
+        folder = self.secrets_dir()
+        worker = client.work(secrets_dir=folder, secrets=["TOKEN"],
+                             errors=[{"error_class": "missing_secret", "retry": False}])
+        fail()
+        for content in (b"\xff", b"a\0b", b"x" * ((64 << 10) + 1)):
+            (folder / "TOKEN").write_bytes(content)
+            fail()
+        (folder / "TOKEN").write_text("new")
+        client.start_run()
+        self.assertEqual(worker.next("task")["secrets"], {"TOKEN": "new"})
+
+    def test_task_runs_once_across_a_restart(self):
+        def kill_all():
+            for member in self.cluster.ensemble.running:
+                self.cluster.ensemble.end(member)
+
+        self.play(self.restart, kill_all, self.cluster.ensemble.start_all)
+
+    def restart(self, client):
+        """The servers are away for longer than the session's timeout, with the default grace."""
+        client.connect_securely(session_timeout_s=DEFAULT_SESSION_S, timeout_s=OUTAGE_S).result()
+        worker, run = client.work(grace_ms=None), client.start_run()
+        worker.next("task")
+        worker.log("before ")
+        wait_until(lambda: client.task_log(run, 1), "the log")
+        yield
+
+        # The driver abandons a call after OUTAGE_S, which is the length of the fault.
+        self.assertEqual(client.send("get", path=client.root).error(), "unavailable")
+        yield
+
+        worker.log("and after")
+        wait_until(lambda: client.task_log(run, 1) == "before and after", "the worker's return")
+        self.assertTrue(worker.events.empty(), worker.events.queue)
+        worker.finish("once")
+        self.assertEqual(client.outcome(run), (1, "once"))
+
+
+if __name__ == "__main__":
+    main()
