@@ -44,6 +44,9 @@ class Apply(CommandCase):
         (self.home / "two/jobs/two.yaml").unlink()
         self.apply("two/jobs", "--prune", code=2)
         self.apply("moved/jobs/one.yaml", "--prune", code=2)
+        self.define("outside", {"name": "t"}, follows=["after"])
+        self.assertIn("the job outside", self.apply("moved/jobs", "--prune", code=2).stderr)
+        self.troupe("tasks", "delete", "outside")
         self.assertEqual(self.revisions(), {"after": 1, "one": 1, "two": 1})
 
         self.assertEqual(self.apply("moved/jobs", "--prune").stdout,

@@ -133,6 +133,18 @@ void plan_deletions(const std::vector<sourced_job>& wanted, definitions_by_name 
     plan.changes.push_back({job_change::kind::remove, *name});
 }
 
+/// Returns an error for each job of `orphans` that `job`, which has no file, refers to.
+std::string outside_reference_errors(const scheduler::job_definition& job,
+                                     const definitions_by_name& orphans) {
+  std::string errors;
+  for (const auto& name : referenced_jobs(job))
+    if (orphans.contains(name))
+      errors += "troupe: --prune would delete the job " + name + ", but the job " + job.name +
+                " names it in `" + (name == job.on_failure.job ? "on_failure" : "follows") +
+                "`; restore its file, or remove the reference first\n";
+  return errors;
+}
+
 }  // namespace
 
 std::string duplicate_job_errors(const std::vector<sourced_job>& jobs) {
@@ -188,6 +200,9 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
     else
       plan.orphans.push_back(name);
   }
+  for (const auto& [name, job] : stored)
+    if (!sources.contains(name) && !orphans.contains(name))
+      plan.errors += outside_reference_errors(job, orphans);
   plan_deletions(wanted, std::move(orphans), plan);
   return plan;
 }

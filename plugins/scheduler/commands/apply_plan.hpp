@@ -35,7 +35,8 @@ std::string duplicate_job_errors(const std::vector<sourced_job>& jobs);
 std::vector<std::string> referenced_jobs(const scheduler::job_definition& job);
 
 /// @param wanted has unique names, and outlives the plan.
-/// @param stored has the server's jobs that are wanted or belong to the sets.
+/// @param stored has the server's jobs that are wanted or belong to the sets. If a job is to be
+/// pruned, it also has the other jobs, which may refer to that one.
 /// @param sets are those of the paths on the command line.
 apply_plan plan_apply(const std::vector<sourced_job>& wanted,
                       const std::map<std::string, scheduler::job_definition>& stored,

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "codec/job_codec.hpp"
+#include "codec/record_codec.hpp"
 #include "commands/apply_plan.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/job_check.hpp"
@@ -105,16 +106,22 @@ std::string job_bytes(const scheduler::job_definition& job) {
   return std::string{scheduler::encode(job).view()};
 }
 
-/// Reads the server's jobs that have a file or belong to one of the sets.
+/// Reads the server's jobs that have a file or belong to one of the sets. Reads all jobs if
+/// one is to be pruned, because any of them may refer to it.
 std::map<std::string, scheduler::job_definition>
 affected_jobs(const job_collector& files, const task_wish& wish, task_door& door, workplace& at) {
   std::set<std::string> names;
   for (const auto& source : files.loaded.jobs)
     names.insert(source.job.name);
-  std::map<std::string, scheduler::job_definition> stored;
-  for (const auto& row : all_jobs(wish.mount, door)) {
+  const auto is_orphan = [&](const job_row& row) {
     const auto covers = [&](const std::string& set) { return job_set_covers(set, row.job_set); };
-    if (!names.contains(row.job) && std::ranges::none_of(files.sets, covers)) continue;
+    return !names.contains(row.job) && std::ranges::any_of(files.sets, covers);
+  };
+  const auto rows = all_jobs(wish.mount, door);
+  const bool needs_all = wish.prune && std::ranges::any_of(rows, is_orphan);
+  std::map<std::string, scheduler::job_definition> stored;
+  for (const auto& row : rows) {
+    if (!needs_all && !names.contains(row.job) && !is_orphan(row)) continue;
     if (auto job = scheduler::decode_job(stored_definition(wish.mount, row.job, at)))
       stored.emplace(row.job, std::move(*job));
   }
@@ -137,6 +144,27 @@ std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_
       errors += change.source->error(refusal.what());
     }
     defined.insert(change.job);
+  }
+  return errors;
+}
+
+/// Returns a line for each follower of a pruned job that the plan could not take into account,
+/// because the caller may not read it.
+std::string hidden_follower_errors(const apply_plan& plan,
+                                   const std::map<std::string, scheduler::job_definition>& stored,
+                                   const task_wish& wish, workplace& at) {
+  std::string errors;
+  for (const auto& change : plan.changes) {
+    if (change.action != job_change::kind::remove) continue;
+    const auto node = at.with.read(get_data_op{wish.mount + "/jobs/" + change.job});
+    scheduler::job_record record;
+    if (node.error != error_code::ok || !scheduler::decode(node.data.view(), record)) continue;
+    for (const auto& follower : record.followers)
+      if (!stored.contains(follower))
+        errors += "troupe: --prune would delete the job " + change.job + ", but the job " +
+                  harmless(follower) +
+                  ", which you cannot read, follows it; restore its file, or have that job's "
+                  "`follows` changed first\n";
   }
   return errors;
 }
@@ -254,7 +282,9 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   if (const auto errors = files.loaded.errors + duplicate_job_errors(jobs); !errors.empty())
     return refuse_apply(errors, exit_usage, at);
 
-  auto plan = plan_apply(jobs, affected_jobs(files, wish, door, at), files.sets, wish.prune);
+  const auto stored = affected_jobs(files, wish, door, at);
+  auto plan = plan_apply(jobs, stored, files.sets, wish.prune);
+  plan.errors += hidden_follower_errors(plan, stored, wish, at);
   if (!plan.errors.empty()) return refuse_apply(plan.errors, exit_usage, at);
   if (const auto errors = server_refusals(plan, wish, door); !errors.empty())
     return refuse_apply(errors, exit_refused, at);

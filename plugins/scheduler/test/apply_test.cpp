@@ -94,6 +94,16 @@ TEST_CASE("apply: prune deletes only jobs of the set, followers first", "[apply]
         "~defined (+ job_set: a/jobs) ");
 }
 
+TEST_CASE("apply: prune keeps a job that a job of another set refers to", "[apply]") {
+  const auto kept = applied_job("kept"), old = applied_job("old");
+  for (const auto* const keys : {"follows: old", "on_failure: { job: old }"}) {
+    const std::vector stored{kept, old, applied_job("theirs", keys, "b/jobs")};
+    CHECK_THAT(applied_changes({kept}, stored),
+               Catch::Contains("delete the job old, but the job theirs"));
+    CHECK(applied_changes({kept}, stored, false).empty());
+  }
+}
+
 TEST_CASE("apply: an invalid job is named with its line", "[apply]") {
   using Catch::StartsWith;
   const std::string job = "# A job.\nname: a\ntasks:\n  - name: t\n";
