@@ -45,6 +45,10 @@ std::string git_origin(const std::filesystem::path& checkout) {
 std::string repository_name(std::string url) {
   std::erase(url, '"');
   if (url.starts_with("file://")) url.erase(0, 7);
+  // A query or a comment can hold a token. These characters may also be part of a password.
+  if (const auto user = url.rfind('@'); !url.starts_with('/'))
+    url = std::string{
+        trim_blanks(std::string_view{url}.substr(0, url.find_first_of("?#;", user + 1)))};
   while (url.ends_with('/') || url.ends_with("/.") || url.ends_with(".git"))
     url.erase(url.size() - (url.ends_with(".git") ? 4 : 1));
   if (url.starts_with('/')) return job_set_host() + ":" + url;

@@ -140,7 +140,8 @@ TEST_CASE("apply: a set has one name in all checkouts of a repository", "[apply]
   std::ofstream{root / "two/.git"} << "gitdir: ../one/.git\n";
   for (const auto* const url :
        {"git@git.example:team/app.git", "https://ci:token@git.example/team/app/",
-        "ssh://git@git.example:2222/team/app.git"}) {
+        "ssh://git@git.example:2222/team/app.git", "https://git.example/team/app.git?token=x",
+        "https://ci:a?b#c@git.example/team/app.git # a comment"}) {
     std::ofstream{root / "one/.git/config"} << "[remote \"fork\"]\n\turl = other\n"
                                             << "[remote \"origin\"]\n\turl = " << url << "\n";
     CHECK(job_set_of_directory(root / "one/jobs/") == "git.example/team/app/jobs");
