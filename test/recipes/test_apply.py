@@ -44,6 +44,8 @@ class Apply(CommandCase):
         (self.home / "two/jobs/two.yaml").unlink()
         self.apply("two/jobs", "--prune", code=2)
         self.apply("moved/jobs/one.yaml", "--prune", code=2)
+        self.assertIn("--job-set",
+                      self.apply("--crontab", "-", "--prune", stdin="@daily a", code=2).stderr)
         self.define("outside", {"name": "t"}, follows=["after"])
         self.assertIn("the job outside", self.apply("moved/jobs", "--prune", code=2).stderr)
         self.troupe("tasks", "delete", "outside")

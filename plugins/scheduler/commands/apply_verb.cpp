@@ -39,6 +39,10 @@ public:
   void add_crontab(const std::string& path) {
     const auto text = text_of_file(path);
     if (!text) return;
+    if (wish_.prune && wish_.job_set.empty() && is_piped_crontab(path))
+      throw usage_error("--prune cannot tell one piped crontab from another, because all have the "
+                        "set " +
+                        job_set_of_crontab(path) + "; name the set with --job-set");
     const auto name = path == "-" ? "stdin" : path;
     const auto first = loaded.jobs.size();
     load_crontab(name, *text, wish_.user_column, loaded);

@@ -76,9 +76,13 @@ std::string job_set_of_directory(const std::filesystem::path& directory) {
   return repository_name(origin) + (below == "." ? "" : "/" + below);
 }
 
+bool is_piped_crontab(const std::filesystem::path& file) {
+  return file == "-" || !std::filesystem::is_regular_file(file) ||
+         file.string().starts_with("/dev/");
+}
+
 std::string job_set_of_crontab(const std::filesystem::path& file) {
-  // A pipe such as /dev/fd/63 has the same name for all users.
-  if (file == "-" || !std::filesystem::is_regular_file(file) || file.string().starts_with("/dev/"))
+  if (is_piped_crontab(file))
     return "crontab:" + job_set_host() + ":uid-" + std::to_string(::getuid());
   return "crontab:" + job_set_of_directory(file.parent_path()) + "/" + file.filename().string();
 }

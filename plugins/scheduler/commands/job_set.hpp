@@ -13,6 +13,11 @@ namespace troupe::cli {
 /// @throws std::filesystem::filesystem_error
 std::string job_set_of_directory(const std::filesystem::path& directory);
 
+/// Whether the crontab comes from stdin or a pipe such as /dev/fd/63, whose name identifies
+/// nothing.
+/// @throws std::filesystem::filesystem_error
+bool is_piped_crontab(const std::filesystem::path& file);
+
 /// Returns the set of a crontab, or of this user's stdin for `-`. No directory's set covers it.
 /// @throws std::filesystem::filesystem_error
 std::string job_set_of_crontab(const std::filesystem::path& file);
