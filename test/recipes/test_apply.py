@@ -2,9 +2,11 @@
 """`troupe tasks apply`, and the commands that show or repair its jobs."""
 
 import shutil
+import subprocess
 
 from support.case import main
 from support.commands import CommandCase
+from support.servers import troupe_program, wait_until
 
 
 class Apply(CommandCase):
@@ -73,6 +75,43 @@ class Apply(CommandCase):
         self.write_job(".", "a", "schedule: 0 0 24,25 12 * UTC\nskip_dates: [ 12-25 ]")
         self.assertEqual({time[5:10] for time in self.json("check", "a.yaml")["next_fire_times"]},
                          {"12-24"})
+
+
+class Repair(CommandCase):
+
+    def define_etl(self, load):
+        self.define("etl", {"name": "fetch", "command": "echo fetch >> done"},
+                    {"name": "load", "command": load, "depends_on": ["fetch"], "max_attempts": 1})
+
+    def expect_end(self, state, problem):
+        wait_until(lambda: self.json("tasks", "runs", "etl")["runs"][0]["state"] == state,
+                   f"the state {state}", poll_s=0.05)
+        self.assertEqual([job["problem"] for job in self.json("tasks", "jobs")["jobs"]], [problem])
+
+    def rerun(self, *options, code=0):
+        return self.troupe("tasks", "rerun", "etl", "1", *options, code=code)
+
+    def test_a_failing_job_is_corrected_and_repeated(self):
+        worker = self.enterContext(subprocess.Popen(
+            [troupe_program(), "worker", "--shell"], env=self.environment, cwd=self.home,
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        self.addCleanup(worker.terminate)
+        self.define_etl("false")
+        self.troupe("tasks", "run", "etl", "--key", "1")
+        self.expect_end("failed", "failing")
+        self.assertRegex(self.troupe("tasks", "jobs").stdout, r"\netl .* failing\n")
+
+        self.define("etl", {"name": "fetch"})
+        self.assertIn('"load" was removed', self.rerun("--latest", code=3).stderr)
+        self.define_etl("echo load >> done")
+        self.assertEqual(self.rerun("--latest").stdout, "1\n")
+        self.expect_end("succeeded", "")
+        self.assertEqual((self.home / "done").read_text(), "fetch\nload\n")
+
+        self.assertIn("there is no task", self.rerun("--task", "absent", code=3).stderr)
+        self.assertEqual(self.rerun("--task", "fetch").stdout, "2\n")
+        self.expect_end("succeeded", "")
+        self.assertEqual((self.home / "done").read_text(), "fetch\nload\n" * 2)
 
 
 if __name__ == "__main__":
