@@ -118,7 +118,7 @@ void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
 }
 
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
-                    calls::BackfillResults::Builder results) {
+                    calls::BackfillResults::Builder) {
   backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(),
            params.getAtATime());
   // The call itself stores almost nothing, because its runs start later.
@@ -129,6 +129,10 @@ void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
                                    "tree.znode; delete runs or other znodes, or raise that limit",
                                    {in.with.paths().root()}};
   }
+}
+
+void serve_check_backfill(call_context& in, calls::CheckBackfillParams::Reader params,
+                          calls::CheckBackfillResults::Builder results) {
   const auto report =
       report_backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs());
   results.setFireTimes(static_cast<std::uint32_t>(report.fire_times));
@@ -480,6 +484,7 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::controlRequest, right::to_control, serve_control),
       typed_method(&calls::Client::rerunRequest, right::to_control, serve_rerun),
       typed_method(&calls::Client::checkJobRequest, right::to_control, serve_check_job),
+      typed_method(&calls::Client::checkBackfillRequest, right::to_look, serve_check_backfill),
       typed_method(&calls::Client::setPoolRequest, right::to_control, serve_set_pool),
       typed_method(&calls::Client::deletePoolRequest, right::to_control, serve_delete_pool),
       typed_method(&calls::Client::runOnceRequest, right::to_run_once, serve_run_once),

@@ -31,11 +31,8 @@ interface Scheduler {
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
                untilMs :Int64 $Recipe.timestamp $Recipe.jsonRequired,
-               atATime :UInt32 $Recipe.jsonName("max_active"))
-           -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool) $Recipe.sessionless;
+               atATime :UInt32 $Recipe.jsonName("max_active")) -> () $Recipe.sessionless;
   # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
-  # Returns the number of fire times, and those of their runs that exist and are not repeated.
-  # Both cover at most the first 1,000 fire times; `more` says that the range has further ones.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
               priority :Int32) -> (tasks :UInt32) $Recipe.sessionless;
@@ -128,6 +125,12 @@ interface Scheduler {
   checkJob @19 (job :Job $Recipe.jsonRequired, pending :List(Text)) -> () $Recipe.sessionless;
   # Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs that the
   # caller is going to define first.
+
+  checkBackfill @20 (job :Text $Recipe.jsonRequired, fromMs :Int64 $Recipe.timestamp,
+                     untilMs :Int64 $Recipe.timestamp $Recipe.jsonRequired)
+                -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool) $Recipe.sessionless;
+  # Returns the number of fire times in a range, and those of their runs that exist, which a
+  # backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
 }
 
 struct LogPage {

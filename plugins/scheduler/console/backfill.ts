@@ -72,10 +72,12 @@ export async function backfill(context: Context, { job, timezone }: Job): Promis
     { name: "until", label: "Last date", value: yesterday, required: true },
     { name: "max_active", label: "Runs at a time", kind: "number", value: "1", required: true },
   ], async ({ from, until, max_active }) => {
-    outcome = report(context, job, await context.call<Backfill>("backfill", {
-      job, max_active: Number(max_active), from_ms: startOfDay(parseDate(from), zone),
+    const range = {
+      job, from_ms: startOfDay(parseDate(from), zone),
       until_ms: startOfDay(parseDate(until) + DAY_MS, zone) - 1,
-    }));
+    };
+    outcome = report(context, job, await context.call<Backfill>("check_backfill", range));
+    await context.call("backfill", { ...range, max_active: Number(max_active) });
   });
   if (started) await ui.show(`Backfill of ${job}`, outcome);
 }

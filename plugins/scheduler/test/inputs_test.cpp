@@ -218,5 +218,16 @@ TEST_CASE("a batch for one free slot reads little, and takes the highest priorit
   CHECK(f.record({"j", "k-1", "t99"}).state == task_state::assigned);
 }
 
+TEST_CASE("a stray znode at the head of a queue hides no task from one free slot", "[inputs]") {
+  zoned_job f;
+  f.definition.tasks.push_back(task("only"));
+  f.define(f.definition);
+  f.start("1");
+  const auto chunk = troupe::parent_path(f.record({"j", "k-1", "only"}).place);
+  f.put_node(std::string{chunk} + "/-stray", "");
+  f.worker("w", 1, "slots: 1");
+  CHECK(f.assign().given_out == 1);
+}
+
 }  // namespace
 }  // namespace scheduler_tests

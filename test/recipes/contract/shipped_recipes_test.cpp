@@ -88,6 +88,7 @@ TEST_CASE("recipe.scheduler") {
       {"read_log", reads, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"describe_job", reads, R"({"job": "etl"})"},
       {"check_job", reads, R"({"job": {"name": "etl", "tasks": [{"name": "new"}]}})"},
+      {"check_backfill", reads, R"({"job": "etl", "until_ms": 1000})"},
       {"rerun", updates, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"list_runs", reads},
       {"list_jobs", reads},

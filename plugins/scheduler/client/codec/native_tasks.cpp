@@ -103,20 +103,29 @@ std::optional<backfill_reply> native_tasks::backfill(const std::string& mount,
                                                      const std::string& job, std::int64_t from_ms,
                                                      std::int64_t until_ms,
                                                      std::uint32_t at_a_time) {
-  return asked(mount, [&](Scheduler::Client& at) {
+  auto found = asked(mount, [&](Scheduler::Client& at) {
+    auto request = at.checkBackfillRequest();
+    request.setJob(job.c_str());
+    request.setFromMs(from_ms);
+    request.setUntilMs(until_ms);
+    return request.send().then(
+        [](auto&& response) -> std::optional<backfill_reply> {
+          backfill_reply reply{response.getFireTimes(), {}, response.getMore()};
+          for (const auto run : response.getExisting())
+            reply.existing.push_back(run_row_of(run));
+          return reply;
+        },
+        if_unimplemented(std::optional<backfill_reply>{}));
+  });
+  asked(mount, [&](Scheduler::Client& at) {
     auto request = at.backfillRequest();
     request.setJob(job.c_str());
     request.setFromMs(from_ms);
     request.setUntilMs(until_ms);
     request.setAtATime(at_a_time);
-    return request.send().then([](auto&& response) -> std::optional<backfill_reply> {
-      if (!response.hasExisting() && response.getFireTimes() == 0) return std::nullopt;
-      backfill_reply reply{response.getFireTimes(), {}, response.getMore()};
-      for (const auto run : response.getExisting())
-        reply.existing.push_back(run_row_of(run));
-      return reply;
-    });
+    return request.send().then([](auto&&) { return true; });
   });
+  return found;
 }
 
 bool native_tasks::check(const std::string& mount, const std::string& job,

@@ -104,16 +104,31 @@ waiting_class look_into(book& with, const std::string& path) {
   return found;
 }
 
+namespace {
+
+std::optional<task_name> task_of_ready_entry(const std::string& entry) {
+  const auto name = troupe::base_name(entry);
+  const auto dot = name.find('.');
+  return dot == name.npos ? std::nullopt : task_of(name.substr(dot + 1));
+}
+
+}  // namespace
+
 void list_first(book& with, waiting_class& which, std::size_t most) {
   auto priorities = with.tree().children(which.path);
   std::reverse(priorities.begin(), priorities.end());  // one digit each
   which.listed += 1 + priorities.size();
   for (const auto& priority : priorities) {
-    for (const auto& entry :
-         first_of(with.tree(), which.path + "/" + priority, most, which.listed)) {
+    const auto list = which.path + "/" + priority;
+    auto entries = first_of(with.tree(), list, most, which.listed);
+    // A stray znode at the head must not hide the tasks behind it.
+    constexpr std::size_t max_strays = 32;
+    if (!entries.empty() && !task_of_ready_entry(entries.front()))
+      entries = first_of(with.tree(), list, most + max_strays, which.listed);
+    for (const auto& entry : entries) {
       const auto name = troupe::base_name(entry);
       const auto dot = name.find('.');
-      auto task = dot == name.npos ? std::nullopt : task_of(name.substr(dot + 1));
+      auto task = task_of_ready_entry(entry);
       if (!task) continue;
       waiting_class::one one{std::move(*task), 0, 0, entry};
       std::from_chars(priority.data(), priority.data() + priority.size(), one.priority);

@@ -132,6 +132,7 @@ def tasks():
             job("start_run", key="first", parameters=SECRET), worker("poll", wait_ms=20_000),
             worker("append_logs", chunks=[report | {"data": SECRET}]), run("read_log", task="t"),
             run("describe_run"), run("describe_task", task="t"), job("describe_job"),
+            job("check_backfill", from_ms=1_600_000_000_000, until_ms=1_610_000_000_000),
             job("list_runs"), Call("list_jobs", {}, lists=True),
             Call("list_workers", {}, lists=True), Call("run_once", {"name": NAME, "slot": 1})], [
             worker("report", reports=[report | {"state": "succeeded", "output": SECRET}]),
