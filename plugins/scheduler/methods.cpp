@@ -6,6 +6,7 @@
 
 #include "codec/amounts.hpp"
 #include "codec/job_reader.hpp"
+#include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
 #include "core/portable_schedule.hpp"
 #include "core/text.hpp"
@@ -25,31 +26,6 @@ namespace {
 namespace sdk = troupe::sdk;
 using calls = wire::Scheduler;
 using troupe::sdk::bad_call;
-
-std::string checked_name(const std::string& what, capnp::Text::Reader text) {
-  auto name = string_of(text);
-  if (is_name(name)) return name;
-  throw bad_call("the " + what + " \"" + name.substr(0, 80) +
-                 "\" is not a valid name; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
-}
-
-std::string job_param(auto params) { return checked_name("job", params.getJob()); }
-
-std::string run_param(auto params) {
-  std::string name = string_of(params.getRun());
-  if (is_run(name)) return name;
-  throw bad_call("the run \"" + name.substr(0, 80) +
-                 "\" is not a valid name; write a fire time, such as 20261122T050000Z, or k-KEY "
-                 "for a run that was started with a key");
-}
-
-task_name task_param(auto params) {
-  task_name name{job_param(params), run_param(params), string_of(params.getTask())};
-  if (task_of(entry_of(name))) return name;
-  throw bad_call("the task \"" + name.task.substr(0, 80) +
-                 "\" is not a valid name; write the name from the job's definition, or NAME~NUMBER "
-                 "for a task of a fan-out");
-}
 
 // Jobs and runs.
 

@@ -25,6 +25,16 @@ class Apply(CommandCase):
         return {job["job"]: int(job["revision"]) for job in self.json("tasks", "jobs")["jobs"]
                 if job["state"] == "on" and job["job"] != "nightly"}
 
+    def test_a_copy_of_an_applied_job_is_not_pruned(self):
+        self.write_job("copied", "original")
+        self.apply("copied")
+        shown = self.troupe("tasks", "show", "original").stdout
+        self.troupe("tasks", "define", "-", stdin=shown.replace("original", "copy"))
+        self.apply("copied", "--prune")
+        self.assertIn("copy", self.revisions())
+        for job in ("original", "copy"):
+            self.troupe("tasks", "delete", job)
+
     def test_two_teams_keep_their_jobs_in_git(self):
         for team in ("one", "two"):
             self.write(f"{team}/.git/config", f'[remote "origin"]\nurl = git@example:{team}.git\n')

@@ -35,13 +35,18 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   const auto text = read_job_input(wish.file);
   if (!text) return wrong(at, text.error().message);
   if (text->empty()) return wrong(at, name + " is empty; a job needs `name` and `tasks`");
-  const auto made = read_job_file(name, *text);
-  const auto job = scheduler::decode_job(made.job);
+  auto made = read_job_file(name, *text);
+  auto job = scheduler::decode_job(made.job);
   if (!job && looks_like_crontab(*text))
     return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
   if (!job) {
     at.err << made.errors;
     return exit_usage;
+  }
+  // A copy from `tasks show` names its original's set, whose next `--prune` would delete it.
+  if (!job->job_set.empty()) {
+    job->job_set.clear();
+    made.job = std::string{scheduler::encode(*job).view()};
   }
   // An older leader would store the job without the key.
   if (const std::string key{scheduler::first_key_of_level_4(*job)};
