@@ -21,6 +21,9 @@ sections:
     scheduler_failure_not_announced:
       meaning: A failed run did not reach its job's [`on_failure`](../recipes/job-failures.md#undelivered-events).
       action: Follow `reason`, and look at the run.
+    scheduler_follower_not_started:
+      meaning: A repaired run did not start a job that follows it.
+      action: Follow `reason`.
     scheduler_instant_dropped:
       meaning: The scheduler began to skip a job's fire times.
       action: Run `troupe tasks explain`.

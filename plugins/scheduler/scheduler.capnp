@@ -470,6 +470,8 @@ struct RunRecord {
   overdue @11 :Bool;            # later than promised, and told
   timer @12 :Text;
   retainedEnd @13 :Int64;       # Set once the run stays beyond `keep_runs`; elapsed time.
+  repaired @14 :Int64;          # When a repair last made it active again; elapsed time.
+  announced @15 :Bool;          # It had failed before that repair, and no task has died since.
 }
 
 struct BulkRecord {             # an operation on a run that takes several transactions

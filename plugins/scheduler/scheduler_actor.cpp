@@ -114,7 +114,7 @@ std::shared_ptr<const settings> scheduler_actor::common() {
                    return found == zones->end() ? nullptr : &found->second;
                  },
                  growth_, definitions_, set_aside{aside_}, logins_, max_log_bytes_,
-                 announcements_});
+                 announcements_, keep_});
   }
   return common_;
 }

@@ -144,8 +144,13 @@ bool decode(std::string_view bytes, dropped_record& to) {
 
 troupe::blob encode(const run_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    auto root = init_record<wire::RunRecord>(pointer, record.retained_end != 0, 6, 1);
-    if (record.retained_end != 0) root.setRetainedEnd(record.retained_end);
+    const bool is_extended = record.retained_end != 0 || record.repaired != 0;
+    auto root = init_record<wire::RunRecord>(pointer, is_extended, 6, 1);
+    if (is_extended) {
+      root.setRetainedEnd(record.retained_end);
+      root.setRepaired(record.repaired);
+      root.setAnnounced(record.announced);
+    }
     root.setRevision(record.revision);
     root.setDue(record.due);
     root.setBegun(record.begun);
@@ -176,6 +181,8 @@ bool decode(std::string_view bytes, run_record& to) {
     to.overdue = root.getOverdue();
     to.timer = string_of(root.getTimer());
     to.retained_end = root.getRetainedEnd();
+    to.repaired = root.getRepaired();
+    to.announced = root.getAnnounced();
     return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
   });
 }

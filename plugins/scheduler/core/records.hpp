@@ -76,6 +76,8 @@ struct run_record {
   std::string timer = {};  ///< the path of its promise among the timers; empty: none
   /// Set once the run stays beyond `keep_runs` (history.hpp): its end, in elapsed time.
   instant retained_end = 0;
+  instant repaired = 0;    ///< When a repair last made it active again, in elapsed time.
+  bool announced = false;  ///< It had failed before that repair, and no task has died since.
   bool operator==(const run_record&) const = default;
 };
 

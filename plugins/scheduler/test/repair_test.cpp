@@ -67,10 +67,11 @@ struct repair_bench : scheduler_tests::begun {
     return decide([&](book& with) { return request_run(with, {"j", key, ""}).begun; });
   }
   /// Compacts the job as the leader does, with `keep_runs: 1h`.
-  void compact_after(duration time) {
+  void compact_after(duration time, const std::string& which = "j") {
+    common.keep_runs = repair_hour;
     pass(time);
     work what;
-    what.compact = "j";
+    what.compact = which;
     what.keep = repair_hour;
     for (int decisions = 0;; ++decisions) {
       REQUIRE(decisions < 100);
@@ -260,6 +261,74 @@ TEST_CASE("a failed run stays for seven days, and the newest run until the next"
   }
 }
 
+TEST_CASE("a late repair starts a follower once, or reports why not", "[repair]") {
+  repair_bench f{{task("a")}};
+  const auto rule = GENERATE(dependency_rule::all_success, dependency_rule::all_done);
+  const std::string other = GENERATE("retained", "archived", "deleted");
+  auto follower = job("c", {task("last")});
+  follower.follows = {"b", "j"};
+  follower.follow_rule = rule;
+  f.define(job("b", {task("other")}));
+  f.define(follower);
+  f.decide([](book& with) { request_run(with, {"b", "1", ""}); });
+  f.execute({"a"});
+  const bool has_run = rule == dependency_rule::all_done;
+  REQUIRE(f.has_node("/tasks/eu/runs/c/k-1") == has_run);
+  if (other == "deleted") f.decide([](book& with) { delete_run(with, "b", "k-1"); });
+  for (const char* name : {"j", "b", "c"}) {
+    f.compact_after(8 * repair_hour, name);
+    if (other == "archived" && *name != 'j')
+      f.decide([&](book& with) { return compact(with, name, with.elapsed(), 1'000); });
+  }
+  const auto notices = f.decide([&](book& with) {
+    mark_success(with, f.name("a"));
+    return with.seen.notices;
+  });
+  CHECK(notices.size() == (!has_run && other == "deleted" ? 1U : 0U));
+  CHECK(f.execute().size() == (!has_run && other != "deleted" ? 1U : 0U));
+}
+
+TEST_CASE("a repair announces only a new death, and no past SLA", "[repair]") {
+  repair_bench f{{task("a")}};
+  f.execute();
+  auto promised = job("j", {task("a"), sharded("parts")});
+  promised.promise = repair_hour;
+  f.define(promised);
+  f.start("2");
+  f.execute({"a", "parts~0", "parts~1"});
+  f.pass(2 * repair_hour);
+  const auto marked = f.decide([](book& with) {
+    mark_success(with, {"j", "k-2", "parts~0"});
+    return with.seen;
+  });
+  CHECK(f.run("j", "k-2").state == run_state::failed);
+  CHECK(marked.runs_failed == 0);
+  CHECK(marked.notices.empty());
+  f.decide([](book& with) { return rerun(with, "j", "k-2", {"a", false}); });
+  f.assign();
+  const auto now = f.record({"j", "k-2", "a"});
+  const auto died = f.decide([&](book& with) {
+    scheduler::fail(with, {"j", "k-2", "a"}, {"w", now.attempt, now.fence}, "", "no", true);
+    return with.seen;
+  });
+  CHECK(died.runs_failed == 1);
+  CHECK(died.notices.size() == 1);
+}
+
+TEST_CASE("of too many runs, the failed ones go last", "[repair]") {
+  repair_bench f{{task("a")}};
+  f.execute({"a"});
+  f.pass(2 * repair_hour);
+  const run_record success{1, 0, 0, f.tree.now().ms, run_state::succeeded};
+  for (std::size_t i = 0; i < most_runs_kept; ++i)
+    f.decide([&](book& with) { with.add_run("j", "k-s" + std::to_string(i), success); });
+  f.start("2");
+  f.execute();
+  f.compact_after(0);
+  CHECK(f.whole_runs().size() == most_runs_kept);
+  CHECK(f.whole_runs().contains("k-1"));
+}
+
 TEST_CASE("retained failures do not hide newer runs in the history", "[repair]") {
   repair_bench f{{task("a")}};
   f.execute({"a"});
@@ -348,6 +417,16 @@ TEST_CASE("a backfill reports the runs that exist, also in the history", "[repai
   CHECK_FALSE(recent.existing[4].archived);
   CHECK(report(minute).fire_times == 1'000);
   CHECK(report(minute).more);
+  for (int i = 0; i < 50; ++i) {
+    f.pass(minute);
+    f.tick();
+    f.work();
+  }
+  f.tree.ensemble_level = {troupe::feature_level::v0_2};
+  const auto shortened = report(999'999 * minute);
+  CHECK(shortened.existing.size() == 50);
+  CHECK(shortened.fire_times == 52);
+  CHECK(shortened.more);
 }
 
 }  // namespace

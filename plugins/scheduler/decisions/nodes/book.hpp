@@ -40,6 +40,7 @@ struct settings {
   std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>();  ///< Never null.
   std::size_t max_log_bytes = 0;  ///< Of all task logs together.
   announcement_route announcements = {};
+  duration keep_runs = 0;  ///< For so long after its end, a run occupies its key.
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.

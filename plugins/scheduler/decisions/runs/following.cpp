@@ -15,26 +15,52 @@ using troupe::error_code;
 
 namespace {
 
-/// How a run ended; nothing if it is active, or not there.
-std::optional<run_state> end_of(book& with, const std::string& job, const std::string& run) {
-  if (const auto* record = current_run(with, job, run)) {
-    return record->state == run_state::active ? std::nullopt : std::optional{record->state};
-  }
-  const auto path = past_run(with, job, run);
+/// The state of a job's run of this name, or nothing if it has none. A keyed run that has freed its
+/// key counts only for a `repaired` run, and only if it had not freed the key when that run began.
+std::optional<run_state> state_of_namesake(book& with, const std::string& job,
+                                           const std::string& run, const run_record* repaired) {
+  if (const auto* record = current_run(with, job, run)) return record->state;
+  const bool finds_freed = repaired != nullptr && !due_of(run);
+  const instant since = finds_freed ? repaired->begun - with.common().keep_runs : 0;
+  if (const auto* retained = with.run(job, run))
+    return finds_freed && retained->ended >= since ? std::optional{retained->state} : std::nullopt;
+  const auto path = finds_freed ? past_run_since(with, job, run, since) : past_run(with, job, run);
   if (path.empty()) return std::nullopt;
   const auto outcome = facts_in(with.tree().node(path)->data.view());
-  return outcome ? std::optional{outcome->state} : std::nullopt;
+  return outcome && outcome->ended >= since ? std::optional{outcome->state} : std::nullopt;
 }
 
-/// How the runs of this name stand in the jobs that a job follows.
-upstream_counts counts_of(book& with, const job_definition& follower, const std::string& run) {
+void note_not_started(book& with, const std::string& follower, const std::string& run,
+                      const std::string& cause) {
+  with.seen.notices.push_back({"scheduler_follower_not_started", follower, run, "",
+                               "the repaired run does not start this follower, because " + cause +
+                                   "; start it with `troupe tasks run` or `backfill` if needed"});
+}
+
+/// Whether the follower's rule is met, and it has not had this run yet.
+bool is_due_to_follow(book& with, const job_definition& follower, const std::string& run,
+                      const run_record* repaired) {
   upstream_counts counts{static_cast<std::uint32_t>(follower.follows.size()), 0, 0, 0};
+  std::string absent;
   for (const auto& job : follower.follows) {
-    const auto end = end_of(with, job, run);
-    if (!end) continue;
-    counts.add(*end == run_state::succeeded ? task_state::succeeded : task_state::dead);
+    const auto state = state_of_namesake(with, job, run, repaired);
+    if (!state) absent = job;
+    if (!state || *state == run_state::active) continue;
+    counts.add(*state == run_state::succeeded ? task_state::succeeded : task_state::dead);
   }
-  return counts;
+  const auto verdict = judge(follower.follow_rule, counts);
+  const bool lacks_run = repaired != nullptr && verdict == readiness::wait && !absent.empty();
+  if (verdict != readiness::go && !lacks_run) return false;
+  const bool may_search = may_look_back(with);
+  if (state_of_namesake(with, follower.name, run, repaired)) return false;
+  if (repaired == nullptr) return true;
+  const auto remembered =
+      std::max(with.common().keep_runs, duration{86'400'000} * follower.days_kept);
+  if (!lacks_run && may_search && with.now() - repaired->begun <= remembered) return true;
+  note_not_started(with, follower.name, run,
+                   lacks_run ? "no such run of job \"" + absent + "\" was found"
+                             : std::string{"its history cannot show whether it has run already"});
+  return false;
 }
 
 void tell_follower(book& with, const std::string& job, const std::string& follower,
@@ -46,10 +72,9 @@ void tell_follower(book& with, const std::string& job, const std::string& follow
   auto& trigger = trigger_of(with, follower);
   const bool known = current_run(with, follower, run) != nullptr ||
                      std::count(trigger.following.begin(), trigger.following.end(), run) > 0;
-  if (known || judge(definition.follow_rule, counts_of(with, definition, run)) != readiness::go ||
-      !past_run(with, follower, run).empty()) {
-    return;
-  }
+  const auto* ended = with.run(job, run);
+  const auto* repaired = ended != nullptr && ended->repaired != 0 ? ended : nullptr;
+  if (known || !is_due_to_follow(with, definition, run, repaired)) return;
   if (trigger.following.size() >= most_following) {
     ++with.seen.dropped;
     return;

@@ -129,15 +129,19 @@ public:
                  with.tree().has_room(with.paths().folder("runs"), retention_headroom)) {}
 
   /// Marks the run if it stays beyond `keep_runs`.
-  bool keeps(const std::string& run, run_record& record, bool has_surplus, bool takes_recent) {
+  bool keeps(const std::string& run, run_record& record, bool has_surplus,
+ const compact_place& place) {
     const auto end = elapsed_end(with_, job_, run);
-    if (end >= before_) return !has_surplus || !takes_recent;
+    const auto* trigger = with_.trigger(job_);
+    const bool is_newest = trigger != nullptr && trigger->newest_finished == run;
+    const bool has_failed = record.state == run_state::failed;
+    const bool is_evicted =
+        has_surplus && (has_failed || is_newest ? place.takes_failed : place.takes_recent);
+    if (end >= before_) return !is_evicted;
     // `vacate_key` has only one decision.
     if (!retains_ || (!due_of(run) && record.tasks > most_together)) return false;
-    const bool is_repairable =
-        record.state == run_state::failed && end + keep_failed_ > with_.elapsed() && !has_surplus;
-    const auto* trigger = with_.trigger(job_);
-    if (!is_repairable && (trigger == nullptr || trigger->newest_finished != run)) return false;
+    const bool is_repairable = has_failed && end + keep_failed_ > with_.elapsed() && !is_evicted;
+    if (!is_repairable && !is_newest) return false;
     record.retained_end = end;
     return true;
   }
@@ -256,9 +260,18 @@ std::vector<std::string> folders_since(book& with, const std::string& job, insta
 
 std::string past_run(book& with, const std::string& job, const std::string& run) {
   const auto due = due_of(run);
-  if (!due || with.looked_back >= most_looked_back) return {};
+  return due ? past_run_since(with, job, run, *due) : std::string{};
+}
+
+bool may_look_back(const book& with) { return with.looked_back < most_looked_back; }
+
+std::string past_run_since(book& with, const std::string& job, const std::string& run,
+                           instant since) {
+  if (!may_look_back(with)) return {};
   // It is in a folder of the day on which it ended.
-  for (const auto& folder : folders_since(with, job, *due)) {
+  auto folders = folders_since(with, job, since);
+  if (!due_of(run)) std::ranges::reverse(folders);  // A key can be in several.
+  for (const auto& folder : folders) {
     ++with.looked_back;
     if (auto path = folder + "/" + run; with.tree().node(path)) return path;
   }
@@ -301,7 +314,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
   auto surplus = runs.size() - std::min(runs.size(), most_runs_kept);
   std::size_t spent = 0, looked_at = 0;
   run_retention retention{with, job, before, keep_failed};
-  if (keep_failed == 0) place.takes_recent = true;
+  if (keep_failed == 0) place.takes_recent = place.takes_failed = true;
   for (auto run = std::upper_bound(runs.begin(), runs.end(), from.run); run != runs.end(); ++run) {
     reply.more = ++looked_at > most_looked_at;
     if (reply.more) break;
@@ -309,7 +322,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     const bool has_bulk = with.tree().node(with.paths().bulk(job, *run)).has_value();
     if (has_bulk) reply.bulk_runs.push_back(*run);
     if (record != nullptr && record->state != run_state::active && !has_bulk &&
-        !retention.keeps(*run, *record, surplus > 0, place.takes_recent)) {
+        !retention.keeps(*run, *record, surplus > 0, place)) {
       reply.more = spent > 0 && spent + cost_of_moving(record->tasks) > most;
       if (reply.more) break;
       reply.more = record->tasks > most_together && is_oversized(with, job, *run);
@@ -332,7 +345,8 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     }
     place.run = *run;
   }
-  if (!reply.more && surplus > 0 && !place.takes_recent) {
+  if (!reply.more && surplus > 0 && !place.takes_failed) {
+    place.takes_failed = place.takes_recent;
     place.takes_recent = reply.more = true;
     place.run.clear();
   }

@@ -20,6 +20,7 @@ struct compact_place {
   std::string to_shorten = {};          ///< A large run that gets the next decision to itself.
   /// The job still had too many runs after a pass that spared those younger than `keep_runs`.
   bool takes_recent = false;
+  bool takes_failed = false;  ///< The same after a further pass that spared the failed runs.
 };
 
 struct compact_reply {
@@ -48,8 +49,8 @@ inline constexpr duration repair_window = 7 * duration{86'400'000};
 /// `before` is elapsed time.
 ///
 /// Unless `keep_failed` is 0, a failed run is retained for that long after its end, and the job's
-/// newest finished run until another one finishes. Retained runs are the first to go if the job has
-/// too many runs or the mount is nearly full. Of a quarantined job, only a deletion goes on.
+/// newest finished run until another one finishes. None is retained while the mount is nearly full.
+/// Of too many runs, the failed ones go last. Of a quarantined job, only a deletion goes on.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {}, duration keep_failed = 0);
 
@@ -64,6 +65,13 @@ void vacate_key(book& with, const std::string& job, const std::string& run);
 /// called after a key, because keys may be used again, and if this decision has looked for too
 /// many.
 std::string past_run(book& with, const std::string& job, const std::string& run);
+
+/// Like `past_run`, for any name: the newest outcome from the day of `since` or a later one.
+std::string past_run_since(book& with, const std::string& job, const std::string& run,
+                           instant since);
+
+/// Whether this decision may still search the history.
+bool may_look_back(const book& with);
 
 /// The text of a run's outcome; above 256 KiB the rest of its tasks is left out.
 std::string outcome_of(book& with, const std::string& job, const std::string& run);

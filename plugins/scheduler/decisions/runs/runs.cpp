@@ -256,6 +256,8 @@ std::vector<task_name> tasks_of(book& with, const std::string& job, const std::s
 void reactivate_run(book& with, const std::string& job, const std::string& run,
                     run_record& record) {
   if (record.state == run_state::active) return;
+  record.repaired = with.elapsed();
+  record.announced = record.state == run_state::failed;
   record.state = run_state::active;
   record.ended = record.retained_end = 0;
   trigger_of(with, job).active.push_back(run);

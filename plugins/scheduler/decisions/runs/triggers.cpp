@@ -226,8 +226,9 @@ void begin_following(book& with, const std::string& job, const job_definition& d
       ++with.seen.dropped;
       continue;
     }
-    const auto* before =
-        current_run(with, definition.follows.empty() ? job : definition.follows.front(), run);
+    const run_record* before = nullptr;
+    for (const auto& followed : definition.follows)
+      if (before == nullptr) before = current_run(with, followed, run);
     const auto due = before != nullptr ? before->due : due_of(run).value_or(with.now());
     begin_run(with, job, run, due, run_cause::upstream);
   }

@@ -16,7 +16,10 @@ std::optional<instant> late_at(book& with, const std::string& job, const std::st
   const auto promise = with.definition(job, record.revision).job.promise;
   if (promise == 0 || record.overdue) return std::nullopt;
   const auto from = sla_start(with, job, record);
-  return with.tree().elapsed_at(with.run_zxids(job, run).created, {from}).ms + promise;
+  const auto at = with.tree().elapsed_at(with.run_zxids(job, run).created, {from}).ms + promise;
+  // The run had ended when its SLA passed.
+  if (record.repaired != 0 && at <= record.repaired) return std::nullopt;
+  return at;
 }
 
 }  // namespace

@@ -139,11 +139,13 @@ void note_job_outcome(trigger_record& trigger, const std::string& name, const ru
   trigger.failing = run.state == run_state::failed;
 }
 
-void tell_run(book& with, const task_name& name, task_state end) {
+void tell_run(book& with, const task_name& name, const task_record& task) {
   auto& run = *with.run(name.job, name.run);
   ++run.over;
-  if (end == task_state::dead) ++run.failed;
-  if (end == task_state::cancelled) ++run.cancelled;
+  if (task.state == task_state::dead) ++run.failed;
+  // A group also dies again of items that were dead before the repair.
+  if (task.state == task_state::dead && task.why != reason::upstream_rule) run.announced = false;
+  if (task.state == task_state::cancelled) ++run.cancelled;
   end_run_if_over(with, name.job, name.run);
 }
 
@@ -158,12 +160,13 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
               : run.cancelled > 0 ? run_state::cancelled
                                   : run_state::succeeded;
   auto& seen = with.seen;
-  ++(run.state == run_state::succeeded ? seen.runs_succeeded
-     : run.state == run_state::failed  ? seen.runs_failed
-                                       : seen.runs_cancelled);
+  const bool is_new_failure = run.state == run_state::failed && !run.announced;
+  if (is_new_failure) ++seen.runs_failed;
+  if (run.state == run_state::succeeded) ++seen.runs_succeeded;
+  if (run.state == run_state::cancelled) ++seen.runs_cancelled;
   note_job_outcome(trigger_of(with, job), name, run);
   check_promise(with, job, name, run);
-  if (run.state == run_state::failed) announce_failure(with, job, name);
+  if (is_new_failure) announce_failure(with, job, name);
   run_ended(with, job, name);
 }
 
@@ -281,7 +284,7 @@ void settle(book& with) {
     if (is_being_deleted(with, name.job, name.run)) continue;
     auto& task = task_in(with, name);
     tell_successors(with, name, task);
-    tell_run(with, name, task.state);
+    tell_run(with, name, task);
   }
 }
 
