@@ -9,11 +9,12 @@ namespace scheduler_tests {
 TEST_CASE("a task that kills its worker takes no other task to DEAD", "[life]") {
   const auto max_losses = GENERATE(1U, 2U, 8U);
   auto deadly = task("deadly"), good = task("good");
-  deadly.retry.most_losses = good.retry.most_losses = max_losses;
+  deadly.retry.most_losses = max_losses;
+  good.retry.most_losses = GENERATE(1U, 2U, 8U);
   deadly.priority = GENERATE(1, 9);
   good.priority = 5;
   begun f{{deadly, good}};
-  for (std::uint64_t session = 1; session <= max_losses + 2; ++session) {
+  for (std::uint64_t session = 1; session <= max_losses + 10; ++session) {
     f.worker("w", session);
     f.assign();
     // The good task ends only if the other one leaves it the time.
@@ -30,6 +31,24 @@ TEST_CASE("a task that kills its worker takes no other task to DEAD", "[life]") 
   CHECK(f.state("good") == s::succeeded);
   CHECK(f.state("deadly") == s::dead);
   CHECK(f.record(begun::name("deadly")).losses == max_losses + 1);
+}
+
+TEST_CASE("a task that owns a shard keeps no suspect waiting", "[life]") {
+  auto shard = task("shard"), last = task("last");
+  shard.retry.most_losses = 4'294'967'295U;
+  last.retry.most_losses = 1;
+  begun f{{shard, last}};
+  f.worker("w", 1);
+  f.assign();
+  f.tree.close({1});
+  f.gone("w");
+  f.pass(10'100);
+  f.tick();
+  f.worker("w", 2);
+  f.assign();
+  CHECK(f.record(begun::name("last")).losses == 1);
+  CHECK(f.state("last") == s::assigned);
+  CHECK(f.state("shard") == s::assigned);
 }
 
 TEST_CASE("only a worker's own key takes its name from a session that lives", "[life]") {

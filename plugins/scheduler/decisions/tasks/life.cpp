@@ -107,7 +107,10 @@ void release(book& with, const task_name& name, task_record& task, reason why) {
     used -= amount;
     if (used <= 0) holding->used.erase(resource);
   }
-  if (holding->tasks == 0 || is_suspect(task, definition)) holding->used.erase(suspect_resource);
+  if (const auto used = holding->used.find(suspect_resource); used != holding->used.end()) {
+    used->second -= suspect_units(with, task, definition);
+    if (holding->tasks == 0 || used->second <= 0) holding->used.erase(used);
+  }
   std::erase(holding->apart, definition.needs.apart);
   count_in_group(*holding, name.job, definition.needs, -1);
   if (holding->gone) clear_away(with, attempt.worker);
@@ -193,7 +196,8 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   holding.load += definition.weight;
   for (const auto& [resource, amount] : definition.needs.needs)
     if (amount > 0) holding.used[resource] += amount;
-  if (needs_suspect_resource(with, task, definition)) holding.used[suspect_resource] = 1;
+  if (const auto units = suspect_units(with, task, definition); units > 0)
+    holding.used[suspect_resource] += units;
   if (!definition.needs.apart.empty()) holding.apart.push_back(definition.needs.apart);
   count_in_group(holding, name.job, definition.needs, 1);
   count_in_pool(with, definition.needs.pool, true);

@@ -2,26 +2,33 @@
 ///
 /// The loss of a worker does not show which of its tasks caused it, so it counts for all of them.
 /// A task that has used half of its `max_losses` is a suspect. A worker holds at most one suspect,
-/// so two tasks that were lost together run apart before either of them is DEAD.
+/// so two tasks that were lost together run apart before either of them is DEAD. A suspect whose
+/// next loss makes it DEAD shares a worker with no task that has lost one. Tasks with the largest
+/// `max_losses` are exempt: they own shards and never end, so the suspect would wait for ever.
 #pragma once
 
 #include <cstdint>
+#include <limits>
 
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
 
-/// Every worker has one unit of this resource, which a suspect needs. No job can name it.
+/// Every worker has `suspect_capacity` units of this resource. No job can name it.
 inline constexpr const char* suspect_resource = "~suspect";
+/// Holds one suspect and, in all other slots of the largest worker, tasks that need one unit.
+inline constexpr std::int64_t suspect_capacity = 20'002;
 
-inline bool is_suspect(const task_record& task, const task_definition& definition) {
-  return task.losses > 0 && std::uint64_t{2} * task.losses >= definition.retry.most_losses;
-}
-
-/// Whether the task must be placed with `suspect_resource`. Older leaders do not provide it.
-inline bool needs_suspect_resource(book& with, const task_record& task,
-                                   const task_definition& definition) {
-  return is_suspect(task, definition) && with.tree().has_level(troupe::feature_level::v0_4);
+/// Returns how much of `suspect_resource` the task needs. Older leaders do not provide it.
+inline std::int64_t suspect_units(book& with, const task_record& task,
+                                  const task_definition& definition) {
+  const auto max_losses = definition.retry.most_losses;
+  if (task.losses == 0 || max_losses == std::numeric_limits<std::uint32_t>::max() ||
+      !with.tree().has_level(troupe::feature_level::v0_4)) {
+    return 0;
+  }
+  if (task.losses >= max_losses) return suspect_capacity;
+  return std::uint64_t{2} * task.losses >= max_losses ? (suspect_capacity / 2) + 1 : 1;
 }
 
 }  // namespace scheduler

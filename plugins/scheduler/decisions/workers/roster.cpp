@@ -26,7 +26,7 @@ std::optional<open_worker> look_at(book& with, const std::string& id, std::size_
   slots += said->slots;
   worker.load = said->load;
   worker.capacity = said->capacity;
-  worker.capacity[suspect_resource] = 1;
+  worker.capacity[suspect_resource] = suspect_capacity;
   worker.labels.insert(said->labels.begin(), said->labels.end());
   for (const auto& feature : said->features)
     worker.labels.insert(std::string{feature_label_prefix}.append(feature));
@@ -98,7 +98,7 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   const auto told = with_.tree().node(with_.paths().assignment(task->attempts.back().worker, name));
   if (!told || told->stat.num_children > 0) return;
   const auto& definition = with_.definition(name, *task);
-  if (is_suspect(*task, definition)) return;  // Moving it could put it beside another suspect.
+  if (suspect_units(with_, *task, definition) > 0) return;  // It could end up beside a suspect.
   const auto& known = with_.definition(name.job, with_.run(name.job, name.run)->revision);
   if (with_.aside().has(with_.paths().pool(definition.needs.pool))) return;
   const auto matters =
