@@ -229,6 +229,8 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   settings.takeover_key = workers::random_takeover_key();
   const hidden_variable token{client::token_variable}, token_file{client::token_file_variable};
   const hidden_variable login{"TROUPE_AUTH"};
+  // A task whose assignment has no fire time must not inherit one.
+  const hidden_variable fire_time{"TROUPE_FIRE_TIME"}, date{"TROUPE_DATE"};
   settings.mount = find_worker_mount(settings.connection, options.mount);
   background_log log{at.show, at.err};  // It outlives `signals`, so a signal can end its last wait.
   shutdown_signals signals{"running tasks finish first"};

@@ -14,6 +14,7 @@
 #include "core/text.hpp"
 #include "worker/core/secret_masker.hpp"
 #include "worker/secret_files.hpp"
+#include "worker/task_directory.hpp"
 
 namespace scheduler::worker {
 namespace {
@@ -50,6 +51,16 @@ TEST_CASE("worker: an assignment carries variables after its item", "[worker]") 
   CHECK(read_assignment(text).value() == sent);
   text.back() = 'x';
   CHECK_FALSE(read_assignment(text).ok());
+}
+
+TEST_CASE("worker: an assignment without a fire time sets no variables for it", "[worker]") {
+  assignment_text task;
+  const std::size_t expected = GENERATE(0U, 1U);
+  if (expected == 1) task.fire_time = task.date = "2026-11-22";
+  const task_directory directory{task, {}};
+  const variables set{directory.variables().begin(), directory.variables().end()};
+  CHECK(set.count("TROUPE_FIRE_TIME") == expected);
+  CHECK(set.count("TROUPE_DATE") == expected);
 }
 
 TEST_CASE("worker: a secret is masked before its first byte leaves", "[worker]") {

@@ -87,8 +87,6 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
                 {"TROUPE_TASK", task.task.task},
                 {"TROUPE_ATTEMPT", std::to_string(task.attempt)},
                 {"TROUPE_FENCE", std::to_string(task.fence)},
-                {"TROUPE_FIRE_TIME", task.fire_time},
-                {"TROUPE_DATE", task.date},
                 {"TROUPE_PARAMETERS", as_variable(inputs.parameters)},
                 {"TROUPE_PARAMETERS_FILE", parameters},
                 {"TROUPE_ITEM", as_variable(task.item)},
@@ -96,6 +94,9 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
                 {"TROUPE_UPSTREAM_DIR", upstream.string()},
                 {"TROUPE_RESULT_FILE", path_ + "/result"},
                 {"TROUPE_ITEMS_FILE", items}};
+  // A 0.3.0 server sends neither.
+  if (!task.fire_time.empty()) variables_.emplace_back("TROUPE_FIRE_TIME", task.fire_time);
+  if (!task.date.empty()) variables_.emplace_back("TROUPE_DATE", task.date);
 }
 
 std::string task_directory::read_items(const scheduler::variables& secrets) const {
