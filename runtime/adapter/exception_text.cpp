@@ -23,6 +23,10 @@ struct exception_handler_access : caf::scheduled_actor {
   static exception_handler of(const caf::scheduled_actor& actor) {
     return actor.*&exception_handler_access::exception_handler_;
   }
+  static bool is_default(const exception_handler& handler) {
+    const auto* const function = handler.target<decltype(&default_exception_handler)>();
+    return function != nullptr && *function == &default_exception_handler;
+  }
 };
 
 caf::error error_with_text(const std::exception_ptr& thrown) {
@@ -41,8 +45,9 @@ caf::error error_with_text(const std::exception_ptr& thrown) {
 /// it. Its content is a timeout that was never set, which every actor drops.
 class handler_installer final : public caf::mailbox_element {
 public:
-  explicit handler_installer(caf::scheduled_actor& receiver)
-      : caf::mailbox_element(nullptr, caf::make_message_id(), {}), receiver_(&receiver) {}
+  handler_installer(caf::scheduled_actor& receiver, bool may_print)
+      : caf::mailbox_element(nullptr, caf::make_message_id(), {}), receiver_(&receiver),
+        may_print_(may_print) {}
 
   caf::type_erased_tuple& content() override {
     if (auto* const receiver = std::exchange(receiver_, nullptr)) install(*receiver);
@@ -53,32 +58,36 @@ public:
   caf::message copy_content_to_message() const override { return timeout_; }
 
 private:
-  static void install(caf::scheduled_actor& receiver) {
-    receiver.set_exception_handler([previous = exception_handler_access::of(receiver)](
-                                       caf::scheduled_actor* self, std::exception_ptr& thrown) {
-      const auto reason = previous(self, thrown);
-      const bool is_bare = reason == caf::sec::runtime_error && reason.context().empty();
-      return is_bare ? error_with_text(thrown) : reason;
-    });
+  void install(caf::scheduled_actor& receiver) const {
+    const auto previous = exception_handler_access::of(receiver);
+    const bool skips_previous = !may_print_ && exception_handler_access::is_default(previous);
+    receiver.set_exception_handler(
+        [previous, skips_previous](caf::scheduled_actor* self, std::exception_ptr& thrown) {
+          if (skips_previous) return error_with_text(thrown);
+          const auto reason = previous(self, thrown);
+          const bool is_bare = reason == caf::sec::runtime_error && reason.context().empty();
+          return is_bare ? error_with_text(thrown) : reason;
+        });
   }
 
   caf::scheduled_actor* receiver_;  ///< Null once the handler is installed.
+  bool may_print_;
   caf::message timeout_ = caf::make_message(caf::timeout_msg{caf::receive_atom::value, 0});
 };
 
 }  // namespace
 
-void keep_exception_text(const caf::actor& actor) {
+void keep_exception_text(const caf::actor& actor, bool may_print) {
   auto* const target = caf::actor_cast<caf::abstract_actor*>(actor);
   // A blocking actor and a proxy have no exception handler.
   if (auto* const receiver = dynamic_cast<caf::scheduled_actor*>(target))
-    target->enqueue(caf::mailbox_element_ptr{new handler_installer{*receiver}}, nullptr);
+    target->enqueue(caf::mailbox_element_ptr{new handler_installer{*receiver, may_print}}, nullptr);
 }
 
 }  // namespace troupe::adapter
 
 #else
 
-void troupe::adapter::keep_exception_text(const caf::actor&) {}
+void troupe::adapter::keep_exception_text(const caf::actor&, bool) {}
 
 #endif

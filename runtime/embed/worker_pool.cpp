@@ -33,7 +33,7 @@ caf::actor worker_pool::assign_worker(job_id id, std::function<void(std::string)
   if (idle_.empty()) {
     auto spawned = spawn_child(spawn_worker_);
     if (!spawned) return {};
-    adapter::keep_exception_text(spawned);
+    adapter::keep_exception_text(spawned, /*may_print=*/max_error_bytes_ != std::string::npos);
     idle_.push_back(std::move(spawned));
   }
   auto worker = std::move(idle_.front());

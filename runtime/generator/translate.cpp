@@ -220,7 +220,7 @@ private:
     if (field.getProto().isGroup()) return add_fields(into, schema, depth);
     const auto first_member = into.model.members.size();
     auto code = add_fields(into, schema, depth + 1);
-    // Recipes take a struct with empty Data for a given one, so an untouched one stays blank.
+    // Recipes take a struct with empty Data for a given one, so an untouched one stays null.
     std::string is_given = "false";
     for (auto i = first_member; i < into.model.members.size(); ++i) {
       const auto& member = into.model.members[i];
@@ -229,8 +229,8 @@ private:
     }
     const auto inner = "auto " + wire_name(depth + 1) + " = structs::";
     const auto place = wire_name(depth) + ", " + offset_of(field);
-    return {block("", inner + "init_struct(" + place + ", " + layout_of(schema) + ");\n" +
-                          block("if (" + is_given + ") ", code.write)),
+    return {block("if (" + is_given + ") ",
+                  inner + "init_struct(" + place + ", " + layout_of(schema) + ");\n" + code.write),
             block("", inner + "struct_at(" + place + ");\n" + code.read)};
   }
 

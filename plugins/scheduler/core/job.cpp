@@ -145,13 +145,6 @@ std::size_t tasks_at_first(const job_definition& job) noexcept {
   return tasks;
 }
 
-bool is_name(std::string_view text) noexcept {
-  return !text.empty() && text.size() <= 64 && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-           c == '-';
-  });
-}
-
 std::string_view first_key_of_level_4(const job_definition& job) noexcept {
   if (!job.env.empty()) return "env";
   if (!job.secrets.empty()) return "secrets";

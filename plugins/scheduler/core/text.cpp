@@ -227,6 +227,14 @@ troupe::result<report_text> read_report(std::string_view text) {
   return what;
 }
 
+// This is here because the task pool links this file, but not job.cpp.
+bool is_name(std::string_view text) noexcept {
+  return !text.empty() && text.size() <= 64 && std::all_of(text.begin(), text.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
+           c == '-';
+  });
+}
+
 bool is_job_pattern(std::string_view text) noexcept {
   return text == "*" || is_name(text.ends_with('*') ? text.substr(0, text.size() - 1) : text);
 }

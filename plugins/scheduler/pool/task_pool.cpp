@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <caf/actor_system.hpp>
+#include <caf/deep_to_string.hpp>
 
 #include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
@@ -34,9 +35,21 @@ std::string shortened(std::string_view text) {
   return std::string{utf8_prefix(text, ::scheduler::most_words)};
 }
 
+/// Adds each secret as CAF prints it in the context of an error, with escaped characters.
+::scheduler::variables with_escaped_forms(const ::scheduler::variables& secrets) {
+  auto all = secrets;
+  for (const auto& [name, value] : secrets) {
+    // CAF does not escape a string that starts with a quote, so this one starts with a letter.
+    const auto quoted = caf::deep_to_string("x" + value);
+    if (quoted.starts_with("\"x")) all[name + " escaped"] = quoted.substr(2, quoted.size() - 3);
+  }
+  return all;
+}
+
 result<work_result> without_secrets(const result<work_result>& answer,
                                     const ::scheduler::variables& secrets) {
-  if (!answer) return failure{attempts::masked(answer.error().message, secrets)};
+  if (!answer)
+    return failure{attempts::masked(answer.error().message, with_escaped_forms(secrets))};
   work_result clean{.output = attempts::masked(answer->output, secrets),
                     .error_class = attempts::masked(answer->error_class, secrets),
                     .retry = answer->retry};
@@ -137,7 +150,24 @@ private:
     return std::chrono::duration_cast<milliseconds>(elapsed).count();
   }
 
+  /// Sends the text record: a 0.3.0 leader stores it whole, but drops `features` from `settings`.
   [[nodiscard]] register_ registration() const {
+    ::scheduler::worker_record record{.slots = pool_.size,
+                                      .load = pool_.load,
+                                      .capacity = {},
+                                      .labels = pool_.labels,
+                                      .draining = table_.is_draining(),
+                                      .jobs = pool_.jobs,
+                                      .features = attempts::worker_features(pool_.secrets_dir)};
+    for (const auto& [name, quantity] : pool_.resources)
+      record.capacity[name] = quantity;
+    auto text = ::scheduler::write_worker(record);
+    if (const auto parsed = ::scheduler::read_worker(text); parsed && *parsed == record) {
+      register_ request{.worker = pool_.worker, .record = std::move(text), .mount = pool_.mount};
+      request.takeover_key = takeover_key_;
+      return request;
+    }
+    // The text would hide an invalid name, such as "a,b". In this form, the server reports it.
     register_ settings{.worker = pool_.worker,
                        .slots = pool_.size,
                        .load = pool_.load,
@@ -146,7 +176,7 @@ private:
                        .draining = table_.is_draining(),
                        .jobs = pool_.jobs,
                        .mount = pool_.mount};
-    settings.features = attempts::worker_features(pool_.secrets_dir);
+    settings.features = record.features;
     settings.takeover_key = takeover_key_;
     return settings;
   }

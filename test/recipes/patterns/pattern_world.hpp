@@ -121,6 +121,9 @@ public:
               },
               [=](const Answer& answer) { promise->deliver(answer); },
               [](std::int32_t row) { throw std::out_of_range{"no row " + std::to_string(row)}; },
+              [=](const std::string& reason, std::int32_t row) {
+                promise->deliver(caf::make_error(caf::sec::runtime_error, reason, row));
+              },
               [=](const std::string& reason) {
                 promise->deliver(caf::make_error(caf::sec::runtime_error, reason));
               }};

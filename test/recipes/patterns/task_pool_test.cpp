@@ -1,5 +1,7 @@
 #include <fstream>
 
+#include <caf/actor_ostream.hpp>
+
 #include <troupe/patterns/task_pool.hpp>
 
 #include "test/recipes/patterns/pattern_world.hpp"
@@ -14,6 +16,7 @@ struct task_pool_world : pattern_world {
     call(tasks::define_job{tasks::job{.name = "report", .tasks = std::move(job_tasks)}});
     run = call(tasks::start_run{"report", "first", "for May"}).run;
     std::ofstream{secrets.path + "/TOKEN"} << "hunter2\n";
+    std::ofstream{secrets.path + "/KEY"} << "first\"\\\nlast";
     pool =
         keep(tasks::spawn_pool(app.system, servers, {.worker = "ann", .secrets_dir = secrets.path},
                                workers<tasks::work_result>(started)));
@@ -109,6 +112,34 @@ TEST_CASE("task pool: an actor gets variables and secrets, and its output is mas
   }
   CHECK(world.call(tasks::read_log{.job = "report", .run = world.run, .task = "sum"}).text ==
         "a *** hunt");
+}
+
+TEST_CASE("task pool: a secret is masked in an error with several values", "[embed]") {
+  tasks::task sum{.name = "sum", .max_attempts = 1};
+  sum.secrets = {"KEY"};
+  task_pool_world world{std::vector{sum}};
+  const auto first = world.started->pop();
+  caf::anon_send(first.worker, "<" + first.job.secrets.at("KEY") + ">", std::int32_t{7});
+  CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("<***>"));
+}
+
+TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]") {
+  task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
+  // CAF sends redirected output to the local group of this name.
+  const std::string sink = ":printed";
+  caf::scoped_actor reader{world.app.system};
+  reader->join(world.app.system.groups().get_local(sink));
+  caf::actor_ostream::redirect_all(world.app.system, sink);
+  caf::anon_send(world.started->pop().worker, std::int32_t{7});
+  world.await_state("sum", "dead");
+  caf::aout(reader) << "end\n" << std::flush;
+  reader->receive([](const std::string&, const std::string& line) { CHECK(line == "end\n"); });
+}
+
+TEST_CASE("task pool: a session actor can register with a text record", "[embed]") {
+  task_pool_world world{{{.name = "sum"}}};
+  // A server refuses a record beside `settings`, even blank ones.
+  world.call(tasks::register_{.worker = "bob", .record = "slots: 0\nfeatures: env\n"});
 }
 
 TEST_CASE("task pool: a missing secret fails the attempt before an actor gets it", "[embed]") {

@@ -47,8 +47,8 @@ protected:
   /// Stops the job's worker. The job fails when that worker has ended, whatever it answers.
   void abort_job(job_id id);
 
-  /// By default, the text of a worker's error is cut at 500 bytes. This leaves the cut to the
-  /// subclass, which may have to mask secrets first.
+  /// By default, the text of a worker's error is cut at 500 bytes, and CAF prints that of an
+  /// exception. This leaves both to the subclass, which may have to mask secrets first.
   void keep_whole_errors() { max_error_bytes_ = std::string::npos; }
 
 private:
