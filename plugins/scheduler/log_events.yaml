@@ -19,7 +19,7 @@ sections:
       meaning: A znode below `events/` was invalid and was removed.
       action: Correct it and create it again.
     scheduler_failure_not_announced:
-      meaning: A failed run did not reach its job's [`on_failure`](../recipes/job-failures.md#undelivered-events).
+      meaning: A failed run has not reached its job's [`on_failure`](../recipes/job-failures.md#undelivered-events).
       action: Follow `reason`, and look at the run.
     scheduler_follower_not_started:
       meaning: A repaired run did not start a job that follows it.

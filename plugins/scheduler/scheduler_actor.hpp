@@ -182,6 +182,7 @@ private:
   troupe::sdk::timer survey_timer_, census_timer_;
   std::map<std::uint64_t, planned_call> awaiting_overview_;  ///< By the number of the call.
   announcement_route announcements_;
+  troupe::monotonic_time route_expiry_{};  ///< Until then, a mount in `announcements_` is reused.
   std::unique_ptr<alert_sender> alerts_;  ///< null if nobody wants to be told
 };
 

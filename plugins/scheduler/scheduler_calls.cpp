@@ -16,6 +16,8 @@ using troupe::sdk::recipe_call;
 namespace {
 
 constexpr std::int64_t longest_poll_ms = 60'000;
+/// An overview scans all jobs, so definitions share its result. A reload can outdate that.
+constexpr troupe::milliseconds route_lifetime{10'000};
 
 /// Chooses the trigger component with the default name, or else the only one.
 announcement_route route_in(const troupe::role::overview::report& report, std::string sender) {
@@ -143,6 +145,8 @@ void scheduler_actor::decide(const planned_call& planned) {
 }
 
 void scheduler_actor::find_triggers(const planned_call& planned) {
+  if (!announcements_.mount.empty() && context().ports.clock.now() < route_expiry_)
+    return decide(planned);
   const auto number = planned.call.number;
   awaiting_overview_.emplace(number, planned);
   if (!context().overview) {
@@ -158,6 +162,7 @@ void scheduler_actor::take_overview(const troupe::role::overview::report& report
   const auto waiting = awaiting_overview_.extract(report.token);
   if (waiting.empty()) return;
   announcements_ = route_in(report, context().name);
+  route_expiry_ = context().ports.clock.now() + route_lifetime;
   common_.reset();
   go_on_with(report.token, [&] { decide(waiting.mapped()); });
 }

@@ -105,6 +105,36 @@ void describe_rule(sdk::txn& txn, Triggers::DescribeParams::Reader params,
                results.initStatus());
 }
 
+/// Appends a page of the announcing rules that the caller may see. Returns the cursor of the next
+/// page, or nothing. The cursor is a listed name, so that it reveals no hidden job.
+std::string list_announcing_rules(sdk::txn& txn, std::string after, std::vector<rule>& rules) {
+  constexpr std::size_t chunk_size = 250;
+  std::string last_listed, name_prefix, path_prefix;
+  for (std::size_t scanned = 0; scanned < max_rule_znodes || last_listed.empty();
+       scanned += chunk_size) {
+    const auto names = txn.children(announcements_parent(txn), chunk_size, after);
+    for (const auto& name : names) {
+      // A scheduler's rules share both prefixes, so a job without a grant costs no further access.
+      const auto job_start = name.rfind(':') + 1;
+      if (name.substr(0, job_start) == name_prefix &&
+          !txn.policy().grants(txn.caller(), troupe::grant_read,
+                               path_prefix + name.substr(job_start)))
+        continue;
+      auto found = find_rule(txn, name);
+      if (!found) continue;
+      name_prefix = name.substr(0, job_start);
+      path_prefix = found->path.substr(0, found->path.rfind('/') + 1);
+      const auto job = governing_znode(txn, *found);
+      if (!txn.may_list(job, job)) continue;
+      last_listed = name;
+      rules.push_back(*std::move(found));
+    }
+    if (names.size() < chunk_size) return {};
+    after = names.back();
+  }
+  return last_listed;
+}
+
 void list_rules(sdk::txn& txn, Triggers::ListParams::Reader params,
                 Triggers::ListResults::Builder results) {
   std::vector<rule> rules;
@@ -120,11 +150,9 @@ void list_rules(sdk::txn& txn, Triggers::ListParams::Reader params,
     }
     rules.push_back(*std::move(found));
   }
-  for (const auto& name : txn.children(announcements_parent(txn), max_rule_znodes, after)) {
-    auto found = find_rule(txn, name);
-    if (!found) continue;
-    const auto job = governing_znode(txn, *found);
-    if (txn.may_list(job, job)) rules.push_back(*std::move(found));
+  if (const auto next = list_announcing_rules(txn, std::string{after}, rules); !next.empty()) {
+    std::erase_if(rules, [&](const rule& listed) { return listed.name > next; });
+    results.setNext(next);
   }
   std::ranges::sort(rules, {}, &rule::name);
   if (rules.empty()) txn.require_list(txn.mount(), after);
@@ -218,8 +246,9 @@ void purge(sdk::txn& txn, Triggers::PurgeParams::Reader params,
 void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
                  Triggers::DeleteResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getName();
-  txn.require(node, troupe::permission_delete);
-  // The record is not read, so that a corrupt rule can be deleted.
+  // A corrupt rule can be deleted too.
+  const auto found = find_rule(txn, node.name());
+  txn.require(found ? governing_znode(txn, *found) : node, troupe::permission_delete);
   const auto record = rule_record(txn, node.name());
   if (!txn.find(record)) {
     sdk::txn::refuse(error_code::no_node,

@@ -66,7 +66,7 @@ interface Triggers {
 
   list @2 (after :Text) -> (rules :List(Status), next :Text) $Recipe.sessionless;
   # Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and its
-  # last error. One page holds all rules of a mount, so `next` is empty.
+  # last error. Unless `next` is empty, pass it as `after` to get the next page.
 
   pause @3 (name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
   # Stops a rule's actions. Its events are kept.

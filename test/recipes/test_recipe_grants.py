@@ -232,7 +232,11 @@ class Grants(RecipeAccessCase):
         for name, path in (("rulemaker", "triggers"), ("colleague", "tasks/jobs/nightly")):
             other = self.access.api(self.user(name, path))
             self.assert_denied(other.call("triggers", "dead_letters", name=rule))
-        self.root.call("triggers", "delete", name=rule).ok()
+            if name == "rulemaker":
+                self.assert_denied(other.call("triggers", "delete", name=rule))
+                self.assertNotIn(rule, str(other.call("triggers", "list").ok().json))
+        self.assertIn(rule, str(ann.call("triggers", "list").ok().json))
+        ann.call("triggers", "delete", name=rule).ok()
 
     def resolve(self, service):
         """Returns the code of the response to a query for A records."""

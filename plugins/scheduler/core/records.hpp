@@ -73,7 +73,7 @@ struct run_record {
   std::uint32_t cancelled = 0;
   bool withdrawn = false;  ///< cancelled: workers are asked to give up what they have of it
   bool overdue = false;    ///< it is later than promised, and that was told
-  std::string timer = {};  ///< the path of its promise among the timers; empty: none
+  std::string timer = {};  ///< Path of the timer of its SLA, or of a refused announcement.
   /// Set once the run stays beyond `keep_runs` (history.hpp): its end, in elapsed time.
   instant retained_end = 0;
   instant repaired = 0;    ///< When a repair last made it active again, in elapsed time.

@@ -96,7 +96,7 @@ TEST_CASE("a failure's event has the failed tasks and the end of their logs", "[
   CHECK(dropped.notices[0].job == "j");
 }
 
-TEST_CASE("a run ends, and says so, if its announcement is refused", "[failures]") {
+TEST_CASE("a run ends, and says so and retries, if its announcement is refused", "[failures]") {
   begun run{{task_without_retry("bad")}};
   put_failure_handler(run, "j", "handler");
   run.worker("w", 1);
@@ -107,6 +107,16 @@ TEST_CASE("a run ends, and says so, if its announcement is refused", "[failures]
   REQUIRE(seen.notices.size() == 2);
   CHECK(seen.notices[0].event == "scheduler_run_failed");
   CHECK(seen.notices[1].event == "scheduler_failure_not_announced");
+
+  for (int retry = 0; retry < 2; ++retry) {
+    run.pass(400'000);
+    run.tick();
+    REQUIRE(!run.run("j", "k-1").timer.empty());
+  }
+  run.decide([](book& with) { forget_failure_action(with, "j"); });
+  run.pass(400'000);
+  run.tick();
+  CHECK(run.run("j", "k-1").timer.empty());
 }
 
 }  // namespace

@@ -42,7 +42,13 @@ json_value readable(json_value rule) {
 }
 
 int list_rules(recipe_client& client, const arguments& /*given*/) {
-  const auto results = client.call("list", {});
+  auto results = client.call("list", {});
+  while (!results.value("next", "").empty()) {
+    const auto page = client.call("list", {{"after", results.at("next")}});
+    for (const auto& rule : page.at("rules"))
+      results.at("rules").push_back(rule);
+    results["next"] = page.value("next", "");
+  }
   auto rows = json_value::array();
   for (const auto& rule : results.at("rules"))
     rows.push_back(readable(rule));

@@ -1,7 +1,7 @@
 // The console's page for trigger rules.
 
 import type { Child, Column, Context, Page } from "troupe/console";
-import { Rule, actionOf, createRule, deleteRule, pauseButton, purge, redrive, stateOf }
+import { Rule, actionOf, allRules, createRule, deleteRule, pauseButton, purge, redrive, stateOf }
   from "./rule";
 
 interface DeadLetter {
@@ -31,7 +31,7 @@ function listView(context: Context): Child {
   return [
     ui.header("Triggers", { subtitle: context.recipe.mount,
                             actions: ui.button("New rule", () => createRule(context), "primary") }),
-    context.live(() => context.call<{ rules: Rule[] }>("list"), ({ rules }) =>
+    context.live(() => allRules(context), rules =>
       ui.card(null, ui.table(columns, rules, ui.empty("No rules yet",
         "A rule turns changes of znodes into messages, runs of a job, or calls of a webhook.",
         "troupe trigger define reload '/config/*' --queue reloads")))),

@@ -56,11 +56,16 @@ export async function createRule(context: Context): Promise<void> {
     if (on.length === 0) throw new Error("Select at least one kind of change.");
     name = values.name;
     // `define` would replace the rule without asking.
-    const { rules } = await context.call<{ rules: Rule[] }>("list");
+    const rules = await allRules(context);
     if (rules.some(rule => rule.name === name)) throw new Error(`The rule ${name} exists already.`);
     await context.call("define", { name, path: values.path, on, [values.action]: values.target });
   });
   if (created) context.go("rule", name);
+}
+
+export async function allRules(context: Context, after = ""): Promise<Rule[]> {
+  const { rules, next } = await context.call<{ rules: Rule[]; next: string }>("list", { after });
+  return next ? rules.concat(await allRules(context, next)) : rules;
 }
 
 export async function deleteRule(context: Context, { name }: Rule): Promise<void> {

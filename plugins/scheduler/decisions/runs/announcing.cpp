@@ -10,10 +10,15 @@
 #include <nlohmann/json.hpp>
 
 #include "decisions/calls/rights.hpp"
+#include "decisions/nodes/timers.hpp"
+#include "decisions/runs/deleting.hpp"
 #include "decisions/runs/failure_event.hpp"
 
 namespace scheduler {
 namespace {
+
+/// Between these limits, the delay before another announcement is the time since the run's end.
+constexpr duration min_announcing_delay = 1'000, max_announcing_delay = 300'000;
 
 /// The newest definition's `on_failure`, and the identities with which it acts.
 struct stored_action {
@@ -161,6 +166,28 @@ void note_unannounced(book& with, const std::string& job, const std::string& run
   with.seen.notices.push_back({"scheduler_failure_not_announced", job, run, "", std::move(reason)});
 }
 
+/// Hands the run to the trigger recipe. Otherwise, arms the run's timer and returns the reason.
+std::optional<std::string> try_announcing(book& with, const std::string& job,
+                                          const std::string& run) {
+  const auto action = find_action(with, job);
+  if (!action) return std::nullopt;
+  std::string problem = "its stored `on_failure` is corrupt; define it again";
+  if (!action->triggers.empty()) {
+    try {
+      const auto event = describe_failure(with, job, run, owner_identities(*action));
+      send_action(with, job, *action, event, false);
+      return std::nullopt;
+    } catch (const troupe::decision_refused& refusal) {
+      problem = refusal.what();
+    }
+  }
+  auto& record = *with.run(job, run);
+  const auto delay =
+      std::clamp<duration>(with.now() - record.ended, min_announcing_delay, max_announcing_delay);
+  arm(with, timer_of(job, run), with.elapsed() + delay, record.timer);
+  return problem;
+}
+
 }  // namespace
 
 void check_failure_action(book& with, const job_definition& job, const troupe::identities& definer,
@@ -203,16 +230,13 @@ void announce_failure(book& with, const std::string& job, const std::string& run
   with.seen.notices.push_back({"scheduler_run_failed", job, run, "",
                                "job " + job + " has failed; `troupe tasks explain " + job + " " +
                                    run + "` shows the cause"});
-  const auto action = find_action(with, job);
-  if (!action) return;
-  if (action->triggers.empty())
-    return note_unannounced(with, job, run, "its stored `on_failure` is corrupt; define it again");
-  try {
-    const auto event = describe_failure(with, job, run, owner_identities(*action));
-    send_action(with, job, *action, event, false);
-  } catch (const troupe::decision_refused& refusal) {
-    note_unannounced(with, job, run, refusal.what());
-  }
+  if (const auto problem = try_announcing(with, job, run))
+    note_unannounced(with, job, run, *problem + " (the scheduler retries)");
+}
+
+void retry_announcement(book& with, const std::string& job, const std::string& run) {
+  arm(with, timer_of(job, run), 0, with.run(job, run)->timer);
+  if (!is_being_deleted(with, job, run)) try_announcing(with, job, run);
 }
 
 void note_dropped_announcement(book& with, const std::string& job, std::string_view event) {

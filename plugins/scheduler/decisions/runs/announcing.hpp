@@ -22,8 +22,11 @@ void store_failure_action(book& with, const job_definition& job, const troupe::i
 void forget_failure_action(book& with, const std::string& job);
 
 /// Reports a run that has just failed. A refused announcement becomes a notice, so that the run
-/// ends in any case.
+/// ends in any case, and arms the run's timer.
 void announce_failure(book& with, const std::string& job, const std::string& run);
+
+/// Handles the timer of a failed run. Another refusal arms it again, without a notice.
+void retry_announcement(book& with, const std::string& job, const std::string& run);
 
 /// Adds a notice if `event`, which the overlap rule of `job` has dropped, announces a failure.
 void note_dropped_announcement(book& with, const std::string& job, std::string_view event);

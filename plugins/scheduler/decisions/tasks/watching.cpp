@@ -10,6 +10,7 @@
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/announcing.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -106,6 +107,7 @@ void ring_run(book& with, const run_name& name, const std::string& entry) {
   if (run == nullptr || run->timer != entry) {
     return remove_entry(with.tree(), entry, with.paths().folder("timers"));
   }
+  if (run->state == run_state::failed) return retry_announcement(with, name.job, name.run);
   check_promise(with, name.job, name.run, *run);
   arm_promise(with, name.job, name.run, *run);  // it may have come up early
 }
