@@ -43,6 +43,9 @@ numbers::numbers(troupe::sdk::component_context& context)
           "Fire times, events and follow-up runs dropped by an overlap rule, limit or error.")),
       missed_(context.metrics->counter(
           "scheduler_missed_total",
+          "Occasions on which fire times were noticed too late and skipped.")),
+      missed_fire_times_(context.metrics->counter(
+          "scheduler_missed_fire_times_total",
           "Missed fire times that started no run; at most 4,000 per gap of a cron schedule.")),
       dropped_log_bytes_(
           context.metrics->counter("scheduler_log_dropped_bytes_total",
@@ -81,6 +84,7 @@ void numbers::count(const tally& seen) const {
   overdue_.add(seen.overdue);
   dropped_.add(seen.dropped);
   missed_.add(seen.missed);
+  missed_fire_times_.add(seen.missed_fire_times);
   dropped_log_bytes_.add(seen.dropped_log_bytes);
   unannounced_.add(seen.unannounced);
   runs_succeeded_.add(seen.runs_succeeded);

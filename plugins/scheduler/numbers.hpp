@@ -22,7 +22,7 @@ public:
 
 private:
   const troupe::sdk::counter succeeded_, retried_, dead_, lost_, moved_, preempted_, overdue_,
-      dropped_, missed_, dropped_log_bytes_, unannounced_;
+      dropped_, missed_, missed_fire_times_, dropped_log_bytes_, unannounced_;
   const troupe::sdk::counter runs_succeeded_, runs_failed_, runs_cancelled_, runs_overdue_;
   const troupe::sdk::histogram lateness_, waited_;
   const troupe::sdk::gauge classes_, stuck_, slots_, free_slots_, idle_, busy_, full_;

@@ -87,7 +87,7 @@ TEST_CASE("the fire times that a step skips are missed, counted and explained", 
   f.tree.step_calendar(troupe::milliseconds{60 * minute});
   const auto seen = f.fire_now();
   CHECK(f.runs() == std::set<std::string>{run_of(1'000'060 * minute)});
-  CHECK(seen.missed == 1'799);
+  CHECK(seen.missed_fire_times == 1'799);
   REQUIRE(seen.notices.size() == 1);
   CHECK_THAT(seen.notices[0].reason, Catch::Contains("stepped forward by 3600 s"));
   CHECK_THAT(f.explain(run_of(1'000'030 * minute)), Catch::Contains("stepped forward by 3600 s"));

@@ -123,7 +123,8 @@ TEST_CASE("a job tells when it did not run, newest first, and so does the log", 
     return with.seen;
   });
   REQUIRE(seen.notices.size() == 1);
-  CHECK(seen.missed == 60);
+  CHECK(seen.missed == 1);
+  CHECK(seen.missed_fire_times == 60);
   CHECK(seen.notices[0].event == "scheduler_instant_dropped");
   f.pass(29'000);
   f.tick();    // in time: a run begins

@@ -57,7 +57,8 @@ struct tally {
   std::size_t moved = 0, preempted = 0;  ///< tasks that left a worker for another, or for others
   std::size_t dropped = 0;  ///< instants, events and runs to follow that became no runs
   std::size_t overdue = 0;  ///< tasks that are later than promised
-  std::size_t missed = 0;   ///< fire times that were not made up for
+  std::size_t missed = 0;   ///< occasions on which fire times were not made up for
+  std::size_t missed_fire_times = 0;
   /// Runs that ended, and those that are later than their job promises.
   std::size_t runs_succeeded = 0, runs_failed = 0, runs_cancelled = 0, runs_overdue = 0;
   std::size_t dropped_log_bytes = 0;  ///< Output of tasks for which there was no room.

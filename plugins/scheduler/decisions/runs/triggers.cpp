@@ -128,7 +128,8 @@ std::vector<std::string> history_days_from(book& with, const std::string& job, i
 /// `step` is the clock step that has just been noticed, or 0.
 void note_missed(book& with, const std::string& job, const schedule& when, dropped_range missed,
                  duration step) {
-  with.seen.missed += count_within(when, missed.first - 1, missed.last);
+  ++with.seen.missed;
+  with.seen.missed_fire_times += count_within(when, missed.first - 1, missed.last);
   missed.step_seconds = static_cast<std::int32_t>(
       std::clamp<duration>(step / 1000, 0, std::numeric_limits<std::int32_t>::max()));
   note_dropped(with, job, std::move(missed));
@@ -138,6 +139,7 @@ void note_missed(book& with, const std::string& job, const schedule& when, dropp
 void note_existing_run(book& with, const std::string& job, instant due) {
   if (due > trigger_of(with, job).gaps.repeated_until) return;
   ++with.seen.missed;
+  ++with.seen.missed_fire_times;
   dropped_range repeated{due, due, 0, drop_reason::missed, ""};
   repeated.repeated = true;
   note_dropped(with, job, std::move(repeated));
