@@ -15,7 +15,7 @@
 namespace troupe {
 namespace {
 
-constexpr std::chrono::milliseconds max_file_wait_per_second{10};
+constexpr std::chrono::milliseconds max_file_wait_per_second{100};
 /// The default of 8 MiB would count against a limit on the process's memory.
 constexpr std::size_t line_thread_stack_bytes = 256 << 10;
 

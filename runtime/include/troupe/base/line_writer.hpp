@@ -34,7 +34,7 @@ public:
   line_writer(output write, std::size_t max_backlog_bytes, drop_report report);
   /// Keeps the descriptor up to date while it works, so that a killed process loses no line. The
   /// caller writes to a pipe, socket or terminal itself if that has room. A file gives no such
-  /// warning, so the caller lets the thread write, and waits for at most 10 ms in a second. It
+  /// warning, so the caller lets the thread write, and waits for at most 100 ms in a second. It
   /// does not wait behind a line that is late already.
   line_writer(int descriptor, std::size_t max_backlog_bytes, drop_report report);
 
