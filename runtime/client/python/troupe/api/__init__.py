@@ -8,7 +8,7 @@ docs/use/generating-clients.md in Troupe's repository.
 """
 
 from ._calls import AsyncCaller, Call, Caller, CallerT, Calls, Request, method, recipe, route
-from ._codec import Empty
+from ._codec import Empty, empty_list
 
-__all__ = ["AsyncCaller", "Call", "Caller", "CallerT", "Calls", "Empty", "Request", "method",
-           "recipe", "route"]
+__all__ = ["AsyncCaller", "Call", "Caller", "CallerT", "Calls", "Empty", "Request",
+           "empty_list", "method", "recipe", "route"]

@@ -17,6 +17,11 @@ class Empty:
     """The value of a field that has no content, such as a Void member of a union."""
 
 
+def empty_list() -> Any:
+    """Declares a field of a dataclass whose default is an empty list."""
+    return dataclasses.field(default_factory=list)
+
+
 @functools.cache
 def _fields(kind: Any) -> list[tuple[str, str, Any]]:
     """Returns the Python name, the JSON name and the type of each field of a dataclass."""

@@ -107,10 +107,26 @@ def _members(struct: Struct) -> list[tuple[Field, str, str]]:
 
 def _record(struct: Struct) -> list[str]:
     members = _members(struct)
+    body = _released_constructor(struct) if struct.added_fields else []
     return [*_javadoc("  ", struct.doc, {name: field.doc for field, name, _ in members}),
             *listed(f"  public record {struct.name}(",
                     (f"{annotation}{_type(field, field.is_nullable)} {name}"
-                     for field, name, annotation in members), ") {}", " " * 6)]
+                     for field, name, annotation in members), ") {" + "}" * (not body), " " * 6),
+            *body, *["  }"] * bool(body)]
+
+
+def _released_constructor(struct: Struct) -> list[str]:
+    parameters, arguments = [], []
+    for field, name, _ in _members(struct):
+        if field.name in struct.added_fields:
+            empty = {"bool": "false", "int": "0L", "string": '""'}.get(str(field.type), "null")
+            arguments.append("List.of()" if field.depth else empty)
+        else:
+            parameters.append(f"{_type(field, field.is_nullable)} {name}")
+            arguments.append(name)
+    return [*_javadoc(MEMBER, "Leaves the components of later releases empty."),
+            *listed(f"{MEMBER}public {struct.name}(", parameters, ") {", " " * 8),
+            *listed(f"{MEMBER}  this(", arguments, ");", " " * 10), f"{MEMBER}}}"]
 
 
 def _class(struct: Struct) -> list[str]:

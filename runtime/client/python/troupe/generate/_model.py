@@ -15,6 +15,11 @@ HAND_WRITTEN = {"read_znode", "write_znode", "delete_znode", "watch", "open_sess
 # The generated code of some language uses each of these types.
 RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json", "JsonNode",
                   "List", "Literal", "Long", "None", "Route", "Sequence", "String", "True"}
+# Fields that shipped result types have gained since their first release. Programs that construct
+# such a type, as tests do, need not give them.
+ADDED_FIELDS = {"Assignment": {"date", "env", "fire_time", "secrets"},
+                "JobFacts": {"failing", "job_set", "last_success_ms"},
+                "RunFacts": {"archived"}, "WorkerFacts": {"features"}}
 
 Scalar = Literal["bool", "int", "uint", "float", "string", "bytes", "empty", "json"]
 SCALARS: dict[str, Scalar] = {"boolean": "bool", "integer": "int", "number": "float",
@@ -38,6 +43,13 @@ class Struct:
     is_params: bool = False  #: Only one method's parameters have this type.
     is_sent: bool = False  #: A request can contain it, so its optional fields can be unset.
     fields: list["Field"] = dataclasses.field(default_factory=list)
+
+    @property
+    def added_fields(self) -> set[str]:
+        """Returns the JSON names of the fields that a constructor may omit."""
+        added = ADDED_FIELDS.get(self.name, set())
+        is_shipped = not self.is_sent and added < {field.name for field in self.fields}
+        return added if is_shipped else set()
 
 
 @dataclasses.dataclass
