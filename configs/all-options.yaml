@@ -915,8 +915,10 @@ components:
     # A waiting task gains one priority level after each such interval. 0 turns ageing off.
     # (duration, from 0s to 24h; members must agree)
     ageing: 1m
-    # How long a finished run keeps its tasks and results before it moves to the history. It moves
-    # earlier if its job has over 4,000 runs. (duration, from 0s to 720h; members must agree)
+    # How long a finished run keeps its key, tasks and results before it moves to the history. A
+    # failed run keeps its tasks for seven days, and a job's newest finished run until the next
+    # one finishes. Runs move earlier if their job has over 4,000. (duration, from 0s to 720h;
+    # members must agree)
     keep_runs: 1h
     # Maximum total size of all task logs. The oldest output is deleted first. 0 stores no logs.
     # (size, from 0B to 1GiB; members must agree)
@@ -931,11 +933,14 @@ components:
     # corrupt records and deletions below MOUNT/once remain allowed. (true or false; members must
     # agree)
     protect: true
-    # The URL of an Alertmanager, or a compatible receiver, for alerts about runs and tasks that
-    # miss their SLA. (text)
+    # The URL of an Alertmanager, or a compatible receiver, for alerts about failed and missed
+    # runs, and missed SLAs. (text)
     # alerts: http://alertmanager:9093/api/v2/alerts
     # The CAs to trust for an https:// URL in `alerts`, instead of the system's. (text)
     # alerts_ca_file: /etc/troupe/alerts-ca.pem
+    # Maximum number of jobs that have metrics of their own. Without it, that is 1,000, or 0 under
+    # access control, because /metrics needs no login. (number of jobs, from 0 to 15000)
+    # max_job_metrics: 1000
 
   # Barriers, latches, counters and rate limits.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.

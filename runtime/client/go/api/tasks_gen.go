@@ -28,6 +28,19 @@ func (c Tasks) Backfill(ctx context.Context, p TasksBackfillParams) error {
 	return Do(ctx, c.Caller, Recipe(c.Component, "backfill", false), p)
 }
 
+// CheckBackfill: Returns the number of fire times in a range, and those of their runs that exist,
+// which a backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further
+// ones.
+func (c Tasks) CheckBackfill(ctx context.Context, p TasksCheckBackfillParams) (TasksCheckBackfillResult, error) {
+	return Send[TasksCheckBackfillResult](ctx, c.Caller, Recipe(c.Component, "check_backfill", false), p)
+}
+
+// CheckJob: Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs
+// that the caller is going to define first.
+func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
+	return Do(ctx, c.Caller, Recipe(c.Component, "check_job", false), p)
+}
+
 // Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
 // the action does not need them. Returns the number of affected tasks, after the last batch of a
 // large run.
@@ -68,7 +81,8 @@ func (c Tasks) DescribeTask(ctx context.Context, p TasksDescribeTaskParams) (Tas
 
 // ListJobs: Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass
 // `next` as `after` for the next page; `next` is empty on the last one. `search` selects the names
-// that contain it, in any case; a page can then be empty although it is not the last.
+// that contain it, in any case; a page can then be empty although it is not the last. Likewise,
+// `failing` selects the jobs whose newest finished run has failed.
 func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJobsResult, error) {
 	return Send[TasksListJobsResult](ctx, c.Caller, Recipe(c.Component, "list_jobs", false), p)
 }
@@ -100,7 +114,9 @@ func (c Tasks) ReadLog(ctx context.Context, p TasksReadLogParams) (TasksReadLogR
 }
 
 // Register: Makes this session the named worker until the session ends. Call it again to change the
-// settings. `record` is the text form of the settings; give one of the two.
+// settings. `record` is the text form of the settings; give one of the two. `takeover_key` is a
+// random secret of the worker's process. With the same key, a new session takes the name from a
+// lost one at once.
 func (c Tasks) Register(ctx context.Context, p TasksRegisterParams) error {
 	return Do(ctx, c.Caller, Recipe(c.Component, "register", true), p)
 }
@@ -109,6 +125,14 @@ func (c Tasks) Register(ctx context.Context, p TasksRegisterParams) error {
 // report.
 func (c Tasks) Report(ctx context.Context, p TasksReportParams) (TasksReportResult, error) {
 	return Send[TasksReportResult](ctx, c.Caller, Recipe(c.Component, "report", true), p)
+}
+
+// Rerun: Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after
+// them. With `latest`, the run continues with the job's current definition, which must fit its
+// graph. Returns the number of tasks, the revision that the run uses, and the job's current
+// revision.
+func (c Tasks) Rerun(ctx context.Context, p TasksRerunParams) (TasksRerunResult, error) {
+	return Send[TasksRerunResult](ctx, c.Caller, Recipe(c.Component, "rerun", false), p)
 }
 
 // RunOnce: Claims a numbered slot of a name. `mine` is true only for the first session that asks
@@ -123,8 +147,8 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 }
 
 // StartRun: Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
-// same key starts no second run until its run is deleted or moves to the history, which happens
-// after `keep_runs`, or earlier if the job has over 4,000 runs.
+// same key starts no second run until its run is deleted or has been over for `keep_runs`. The key
+// is free earlier if the job has over 4,000 runs.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, Recipe(c.Component, "start_run", false), p)
 }
@@ -157,37 +181,56 @@ type TasksBackfillParams struct {
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }
 
-type TasksControlParams struct {
-	Action   TasksControlParamsAction `json:"action,omitempty"`
-	Job      string                   `json:"job,omitempty"`
-	Priority *int64                   `json:"priority,omitempty"`
-	Run      string                   `json:"run,omitempty"`
-	Task     string                   `json:"task,omitempty"`
-	// How long the call may wait, in milliseconds. Default: 0.
-	WaitMs int64 `json:"wait_ms,omitempty"`
+type TasksCheckBackfillParams struct {
+	FromMs  *int64 `json:"from_ms,omitempty"`
+	Job     string `json:"job"`
+	UntilMs int64  `json:"until_ms"`
 }
 
-type TasksControlResult struct {
-	Tasks int64 `json:"tasks"`
+type TasksCheckBackfillResult struct {
+	Existing  []TasksRunFacts `json:"existing"`
+	FireTimes int64           `json:"fire_times"`
+	More      bool            `json:"more"`
 }
 
-type TasksDefineJobParams struct {
-	Job *TasksJob `json:"job"`
-	// How long the call may wait, in milliseconds. Default: 0.
-	WaitMs int64 `json:"wait_ms,omitempty"`
+type TasksRunFacts struct {
+	// Only the run's summary is left, so it cannot be repaired.
+	Archived bool `json:"archived"`
+	// The fire time.
+	DueMs   int64 `json:"due_ms"`
+	EndedMs int64 `json:"ended_ms"`
+	// The job's name. It is set only in a list of runs.
+	Job string `json:"job"`
+	// The run has missed its SLA.
+	Overdue bool `json:"overdue"`
+	// The revision of the job's definition that the run uses.
+	Revision  int64              `json:"revision"`
+	Run       string             `json:"run"`
+	StartedMs int64              `json:"started_ms"`
+	State     TasksRunFactsState `json:"state"`
+	Tasks     int64              `json:"tasks"`
+}
+
+type TasksCheckJobParams struct {
+	Job     *TasksJob `json:"job"`
+	Pending []string  `json:"pending,omitempty"`
 }
 
 // TasksJob: One revision of a job's definition.
 type TasksJob struct {
 	// How long a worker has to stop a cancelled task. Default: 30000.
-	CancelGraceMs *int64             `json:"cancel_grace_ms,omitempty"`
-	FollowRule    TasksJobFollowRule `json:"follow_rule,omitempty"`
+	CancelGraceMs *int64 `json:"cancel_grace_ms,omitempty"`
+	// Environment variables of all tasks.
+	Env        []TasksVariable    `json:"env,omitempty"`
+	FollowRule TasksJobFollowRule `json:"follow_rule,omitempty"`
 	// Jobs whose finished runs start a run of the same name.
 	Follows []string `json:"follows,omitempty"`
 	// Default: 30.
 	HistoryDays *int64 `json:"history_days,omitempty"`
 	// The maximum delay of a run's start.
 	JitterMs *int64 `json:"jitter_ms,omitempty"`
+	// The set of files that `troupe tasks apply` took the job from.
+	JobSet string `json:"job_set,omitempty"`
 	// Default: 100.
 	MaxActive *int64 `json:"max_active,omitempty"`
 	// Default: 10.
@@ -197,14 +240,21 @@ type TasksJob struct {
 	// What happens to missed fire times.
 	Misfire TasksJobMisfire `json:"misfire,omitempty"`
 	// A fire time that is noticed later than this is missed. Default: 60000.
-	MisfireToleranceMs *int64 `json:"misfire_tolerance_ms,omitempty"`
-	Name               string `json:"name,omitempty"`
+	MisfireToleranceMs *int64              `json:"misfire_tolerance_ms,omitempty"`
+	Name               string              `json:"name,omitempty"`
+	OnFailure          *TasksFailureAction `json:"on_failure,omitempty"`
 	// What happens to a fire time while a run is active.
 	Overlap TasksJobOverlap `json:"overlap,omitempty"`
+	// For runs that bring none.
+	Parameters []byte `json:"parameters,omitempty"`
 	// Fire twice at a local time that occurs twice.
 	RepeatDst *bool `json:"repeat_dst,omitempty"`
 	// A cron expression, `@every 90s` or `@at MS`. Empty: none.
 	Schedule string `json:"schedule,omitempty"`
+	// Secrets of all tasks.
+	Secrets []string `json:"secrets,omitempty"`
+	// Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD.
+	SkipDates []string `json:"skip_dates,omitempty"`
 	// A run is overdue this long after it was due.
 	SlaMs *int64 `json:"sla_ms,omitempty"`
 	// An older fire time never starts a run.
@@ -214,6 +264,19 @@ type TasksJob struct {
 	Timezone string `json:"timezone,omitempty"`
 	// How long a lost worker keeps its tasks. Default: 10000.
 	WorkerGraceMs *int64 `json:"worker_grace_ms,omitempty"`
+}
+
+type TasksVariable struct {
+	Name  string `json:"name,omitempty"`
+	Value string `json:"value,omitempty"`
+}
+
+// TasksFailureAction: Where a failed run is announced. At most one field is set.
+type TasksFailureAction struct {
+	Job     string `json:"job,omitempty"`
+	Queue   string `json:"queue,omitempty"`
+	Topic   string `json:"topic,omitempty"`
+	Webhook string `json:"webhook,omitempty"`
 }
 
 // TasksTask: A task in a job's definition.
@@ -227,9 +290,11 @@ type TasksTask struct {
 	// Placement costs from 0 to 10,000, by a worker's label or name.
 	Costs []TasksAmount `json:"costs,omitempty"`
 	// The wait after the rule is met.
-	DelayMs   *int64           `json:"delay_ms,omitempty"`
-	DependsOn []string         `json:"depends_on,omitempty"`
-	Errors    []TasksErrorRule `json:"errors,omitempty"`
+	DelayMs   *int64   `json:"delay_ms,omitempty"`
+	DependsOn []string `json:"depends_on,omitempty"`
+	// Environment variables, which override the job's.
+	Env    []TasksVariable  `json:"env,omitempty"`
+	Errors []TasksErrorRule `json:"errors,omitempty"`
 	// Fan out over the items of this upstream task.
 	ForEach string `json:"for_each,omitempty"`
 	// Each further retry multiplies the bound by this. Default: 200.
@@ -260,6 +325,8 @@ type TasksTask struct {
 	Result    TasksTaskResult `json:"result,omitempty"`
 	// The required upstream outcome.
 	Rule TasksTaskRule `json:"rule,omitempty"`
+	// Names of files in the worker's secrets directory.
+	Secrets []string `json:"secrets,omitempty"`
 	// Fan out over the items 0, 1, and so on.
 	Shards *int64 `json:"shards,omitempty"`
 	// The task is overdue this long after ready.
@@ -276,11 +343,6 @@ type TasksTask struct {
 	Weight *int64 `json:"weight,omitempty"`
 }
 
-type TasksVariable struct {
-	Name  string `json:"name,omitempty"`
-	Value string `json:"value,omitempty"`
-}
-
 type TasksAmount struct {
 	Amount *int64 `json:"amount,omitempty"`
 	Name   string `json:"name,omitempty"`
@@ -292,6 +354,26 @@ type TasksErrorRule struct {
 	ErrorClass string `json:"error_class,omitempty"`
 	// False makes the failure permanent. Default: true.
 	Retry *bool `json:"retry,omitempty"`
+}
+
+type TasksControlParams struct {
+	Action   TasksControlParamsAction `json:"action,omitempty"`
+	Job      string                   `json:"job,omitempty"`
+	Priority *int64                   `json:"priority,omitempty"`
+	Run      string                   `json:"run,omitempty"`
+	Task     string                   `json:"task,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type TasksControlResult struct {
+	Tasks int64 `json:"tasks"`
+}
+
+type TasksDefineJobParams struct {
+	Job *TasksJob `json:"job"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
 }
 
 type TasksDefineJobResult struct {
@@ -316,8 +398,14 @@ type TasksDescribeJobResult struct {
 }
 
 type TasksJobFacts struct {
-	ActiveRuns int64  `json:"active_runs"`
-	Job        string `json:"job"`
+	ActiveRuns int64 `json:"active_runs"`
+	// The newest finished run has failed.
+	Failing bool   `json:"failing"`
+	Job     string `json:"job"`
+	// The set of files that `troupe tasks apply` took the job from.
+	JobSet string `json:"job_set"`
+	// The end of the newest successful run.
+	LastSuccessMs int64 `json:"last_success_ms"`
 	// The next fire time.
 	NextMs int64 `json:"next_ms"`
 	Paused bool  `json:"paused"`
@@ -330,22 +418,6 @@ type TasksJobFacts struct {
 	Schedule string          `json:"schedule"`
 	Tasks    int64           `json:"tasks"`
 	Timezone string          `json:"timezone"`
-}
-
-type TasksRunFacts struct {
-	// The fire time.
-	DueMs   int64 `json:"due_ms"`
-	EndedMs int64 `json:"ended_ms"`
-	// The job's name. It is set only in a list of runs.
-	Job string `json:"job"`
-	// The run has missed its SLA.
-	Overdue bool `json:"overdue"`
-	// The revision of the job's definition that the run uses.
-	Revision  int64              `json:"revision"`
-	Run       string             `json:"run"`
-	StartedMs int64              `json:"started_ms"`
-	State     TasksRunFactsState `json:"state"`
-	Tasks     int64              `json:"tasks"`
 }
 
 type TasksDescribeRunParams struct {
@@ -418,8 +490,9 @@ type TasksDescribeTaskResult struct {
 }
 
 type TasksListJobsParams struct {
-	After  string `json:"after,omitempty"`
-	Search string `json:"search,omitempty"`
+	After   string `json:"after,omitempty"`
+	Failing *bool  `json:"failing,omitempty"`
+	Search  string `json:"search,omitempty"`
 }
 
 type TasksListJobsResult struct {
@@ -458,6 +531,8 @@ type TasksWorkerFacts struct {
 	Assignments []string `json:"assignments"`
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
+	// What the worker passes on to tasks: `env`, `secrets`.
+	Features []string `json:"features"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs"`
 	Labels []string `json:"labels"`
@@ -539,6 +614,8 @@ type TasksReadLogResult struct {
 type TasksRegisterParams struct {
 	// The worker takes no new tasks.
 	Draining *bool `json:"draining,omitempty"`
+	// What the worker passes on to tasks: `env`, `secrets`.
+	Features []string `json:"features,omitempty"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs,omitempty"`
 	Labels []string `json:"labels,omitempty"`
@@ -547,7 +624,8 @@ type TasksRegisterParams struct {
 	Record    string        `json:"record,omitempty"`
 	Resources []TasksAmount `json:"resources,omitempty"`
 	// How many tasks the worker runs at once. Default: 1.
-	Slots *int64 `json:"slots,omitempty"`
+	Slots       *int64 `json:"slots,omitempty"`
+	TakeoverKey string `json:"takeover_key,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64  `json:"wait_ms,omitempty"`
 	Worker string `json:"worker"`
@@ -587,6 +665,21 @@ type TasksReportResult struct {
 	Replies []TasksReportResultReplies `json:"replies"`
 }
 
+type TasksRerunParams struct {
+	Job    string `json:"job"`
+	Latest *bool  `json:"latest,omitempty"`
+	Run    string `json:"run"`
+	Task   string `json:"task,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type TasksRerunResult struct {
+	NewestRevision int64 `json:"newest_revision"`
+	Revision       int64 `json:"revision"`
+	Tasks          int64 `json:"tasks"`
+}
+
 type TasksRunOnceParams struct {
 	Name string `json:"name"`
 	Slot *int64 `json:"slot,omitempty"`
@@ -620,24 +713,13 @@ type TasksStartRunResult struct {
 	Started bool   `json:"started"`
 }
 
-type TasksControlParamsAction string
+type TasksRunFactsState string
 
 const (
-	TasksControlParamsActionPauseJob     TasksControlParamsAction = "pause_job"
-	TasksControlParamsActionResumeJob    TasksControlParamsAction = "resume_job"
-	TasksControlParamsActionCancelRun    TasksControlParamsAction = "cancel_run"
-	TasksControlParamsActionRerun        TasksControlParamsAction = "rerun"
-	TasksControlParamsActionPauseTask    TasksControlParamsAction = "pause_task"
-	TasksControlParamsActionResumeTask   TasksControlParamsAction = "resume_task"
-	TasksControlParamsActionCancelTask   TasksControlParamsAction = "cancel_task"
-	TasksControlParamsActionSkipTask     TasksControlParamsAction = "skip_task"
-	TasksControlParamsActionMarkSuccess  TasksControlParamsAction = "mark_success"
-	TasksControlParamsActionSetPriority  TasksControlParamsAction = "set_priority"
-	TasksControlParamsActionDeleteJob    TasksControlParamsAction = "delete_job"
-	TasksControlParamsActionDeleteRun    TasksControlParamsAction = "delete_run"
-	TasksControlParamsActionPauseAll     TasksControlParamsAction = "pause_all"
-	TasksControlParamsActionResumeAll    TasksControlParamsAction = "resume_all"
-	TasksControlParamsActionStopBackfill TasksControlParamsAction = "stop_backfill"
+	TasksRunFactsStateActive    TasksRunFactsState = "active"
+	TasksRunFactsStateSucceeded TasksRunFactsState = "succeeded"
+	TasksRunFactsStateFailed    TasksRunFactsState = "failed"
+	TasksRunFactsStateCancelled TasksRunFactsState = "cancelled"
 )
 
 type TasksJobFollowRule string
@@ -682,13 +764,24 @@ const (
 	TasksTaskRuleNoneFailed TasksTaskRule = "none_failed"
 )
 
-type TasksRunFactsState string
+type TasksControlParamsAction string
 
 const (
-	TasksRunFactsStateActive    TasksRunFactsState = "active"
-	TasksRunFactsStateSucceeded TasksRunFactsState = "succeeded"
-	TasksRunFactsStateFailed    TasksRunFactsState = "failed"
-	TasksRunFactsStateCancelled TasksRunFactsState = "cancelled"
+	TasksControlParamsActionPauseJob     TasksControlParamsAction = "pause_job"
+	TasksControlParamsActionResumeJob    TasksControlParamsAction = "resume_job"
+	TasksControlParamsActionCancelRun    TasksControlParamsAction = "cancel_run"
+	TasksControlParamsActionRerun        TasksControlParamsAction = "rerun"
+	TasksControlParamsActionPauseTask    TasksControlParamsAction = "pause_task"
+	TasksControlParamsActionResumeTask   TasksControlParamsAction = "resume_task"
+	TasksControlParamsActionCancelTask   TasksControlParamsAction = "cancel_task"
+	TasksControlParamsActionSkipTask     TasksControlParamsAction = "skip_task"
+	TasksControlParamsActionMarkSuccess  TasksControlParamsAction = "mark_success"
+	TasksControlParamsActionSetPriority  TasksControlParamsAction = "set_priority"
+	TasksControlParamsActionDeleteJob    TasksControlParamsAction = "delete_job"
+	TasksControlParamsActionDeleteRun    TasksControlParamsAction = "delete_run"
+	TasksControlParamsActionPauseAll     TasksControlParamsAction = "pause_all"
+	TasksControlParamsActionResumeAll    TasksControlParamsAction = "resume_all"
+	TasksControlParamsActionStopBackfill TasksControlParamsAction = "stop_backfill"
 )
 
 type TasksListRunsParamsState string

@@ -37,7 +37,7 @@ func (c Triggers) Describe(ctx context.Context, p TriggersDescribeParams) (Trigg
 }
 
 // List: Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and
-// its last error. One page holds all rules of a mount, so `next` is empty.
+// its last error. Unless `next` is empty, pass it as `after` to get the next page.
 func (c Triggers) List(ctx context.Context, p TriggersListParams) (TriggersListResult, error) {
 	return Send[TriggersListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
 }

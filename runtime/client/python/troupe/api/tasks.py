@@ -40,6 +40,22 @@ class Tasks(_api.Calls[_api.CallerT]):
             "wait_ms": wait_ms})
 
     @_api.method
+    def check_backfill(self, *, from_ms: int | None = None, job: str,
+                       until_ms: int) -> _api.Request[CheckBackfillResult]:
+        """Returns the number of fire times in a range, and those of their runs that exist, which a
+        backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
+        """
+        return _api.recipe(self, "check_backfill", CheckBackfillResult, {
+            "from_ms": from_ms, "job": job, "until_ms": until_ms})
+
+    @_api.method
+    def check_job(self, *, job: Job, pending: Sequence[str] | None = None) -> _api.Request[None]:
+        """Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs
+        that the caller is going to define first.
+        """
+        return _api.recipe(self, "check_job", None, {"job": job, "pending": pending})
+
+    @_api.method
     def control(self, *, action: ControlParamsAction | None = None, job: str | None = None,
                 priority: int | None = None, run: str | None = None, task: str | None = None,
                 wait_ms: int | None = None) -> _api.Request[ControlResult]:
@@ -95,13 +111,15 @@ class Tasks(_api.Calls[_api.CallerT]):
             "job": job, "run": run, "task": task})
 
     @_api.method
-    def list_jobs(self, *, after: str | None = None,
+    def list_jobs(self, *, after: str | None = None, failing: bool | None = None,
                   search: str | None = None) -> _api.Request[ListJobsResult]:
         """Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next`
         as `after` for the next page; `next` is empty on the last one. `search` selects the names
         that contain it, in any case; a page can then be empty although it is not the last.
+        Likewise, `failing` selects the jobs whose newest finished run has failed.
         """
-        return _api.recipe(self, "list_jobs", ListJobsResult, {"after": after, "search": search})
+        return _api.recipe(self, "list_jobs", ListJobsResult, {
+            "after": after, "failing": failing, "search": search})
 
     @_api.method
     def list_runs(self, *, after: str | None = None, from_ms: int | None = None,
@@ -148,24 +166,28 @@ class Tasks(_api.Calls[_api.CallerT]):
             "attempt": attempt, "job": job, "offset": offset, "run": run, "task": task})
 
     @_api.method
-    def register(self, *, draining: bool | None = None, jobs: Sequence[str] | None = None,
-                 labels: Sequence[str] | None = None, load: int | None = None,
-                 record: str | None = None, resources: Sequence[Amount] | None = None,
-                 slots: int | None = None, wait_ms: int | None = None,
+    def register(self, *, draining: bool | None = None, features: Sequence[str] | None = None,
+                 jobs: Sequence[str] | None = None, labels: Sequence[str] | None = None,
+                 load: int | None = None, record: str | None = None,
+                 resources: Sequence[Amount] | None = None, slots: int | None = None,
+                 takeover_key: str | None = None, wait_ms: int | None = None,
                  worker: str) -> _api.Request[None]:
         """Makes this session the named worker until the session ends. Call it again to change the
-        settings. `record` is the text form of the settings; give one of the two.
+        settings. `record` is the text form of the settings; give one of the two. `takeover_key` is
+        a random secret of the worker's process. With the same key, a new session takes the name
+        from a lost one at once.
 
         draining: The worker takes no new tasks.
+        features: What the worker passes on to tasks: `env`, `secrets`.
         jobs: The only jobs to take; empty means all. A name may end in `*`.
         load: The worker's load apart from the scheduler's tasks.
         slots: How many tasks the worker runs at once. Default: 1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "register", None, {
-            "draining": draining, "jobs": jobs, "labels": labels, "load": load, "record": record,
-            "resources": resources, "slots": slots, "wait_ms": wait_ms,
-            "worker": worker}, needs_session=True)
+            "draining": draining, "features": features, "jobs": jobs, "labels": labels,
+            "load": load, "record": record, "resources": resources, "slots": slots,
+            "takeover_key": takeover_key, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
 
     @_api.method
     def report(self, *, reports: Sequence[Report] | None = None, wait_ms: int | None = None,
@@ -177,6 +199,19 @@ class Tasks(_api.Calls[_api.CallerT]):
         """
         return _api.recipe(self, "report", ReportResult, {
             "reports": reports, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
+
+    @_api.method
+    def rerun(self, *, job: str, latest: bool | None = None, run: str, task: str | None = None,
+              wait_ms: int | None = None) -> _api.Request[RerunResult]:
+        """Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after
+        them. With `latest`, the run continues with the job's current definition, which must fit its
+        graph. Returns the number of tasks, the revision that the run uses, and the job's current
+        revision.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "rerun", RerunResult, {
+            "job": job, "latest": latest, "run": run, "task": task, "wait_ms": wait_ms})
 
     @_api.method
     def run_once(self, *, name: str, slot: int | None = None,
@@ -203,8 +238,8 @@ class Tasks(_api.Calls[_api.CallerT]):
     def start_run(self, *, job: str, key: str | None = None, parameters: bytes | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
         """Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
-        same key starts no second run until its run is deleted or moves to the history, which
-        happens after `keep_runs`, or earlier if the job has over 4,000 runs.
+        same key starts no second run until its run is deleted or has been over for `keep_runs`. The
+        key is free earlier if the job has over 4,000 runs.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -212,16 +247,16 @@ class Tasks(_api.Calls[_api.CallerT]):
             "job": job, "key": key, "parameters": parameters, "wait_ms": wait_ms})
 
 
-ControlParamsAction = Literal[
-    "pause_job", "resume_job", "cancel_run", "rerun", "pause_task", "resume_task", "cancel_task",
-    "skip_task", "mark_success", "set_priority", "delete_job", "delete_run", "pause_all",
-    "resume_all", "stop_backfill"]
+RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
 JobFollowRule = Literal["all_success", "all_done", "one_success", "none_failed"]
 JobMisfire = Literal["fire_once", "fire_all", "skip"]
 JobOverlap = Literal["allow", "forbid", "replace", "queue"]
 TaskResult = Literal["keep", "none"]
 TaskRule = Literal["all_success", "all_done", "one_success", "none_failed"]
-RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
+ControlParamsAction = Literal[
+    "pause_job", "resume_job", "cancel_run", "rerun", "pause_task", "resume_task", "cancel_task",
+    "skip_task", "mark_success", "set_priority", "delete_job", "delete_run", "pause_all",
+    "resume_all", "stop_backfill"]
 ListRunsParamsState = Literal["active", "succeeded", "failed", "cancelled"]
 ReportState = Literal["running", "succeeded", "failed", "cancelled"]
 ReportResultReplies = Literal["accepted", "cancel", "stale", "duplicate", "invalid"]
@@ -243,7 +278,30 @@ class LogChunk:
 
 
 @dataclass(frozen=True, kw_only=True)
-class ControlResult:
+class CheckBackfillResult:
+    existing: list[RunFacts]
+    fire_times: int
+    more: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunFacts:
+    """
+    archived: Only the run's summary is left, so it cannot be repaired.
+    due_ms: The fire time.
+    job: The job's name. It is set only in a list of runs.
+    overdue: The run has missed its SLA.
+    revision: The revision of the job's definition that the run uses.
+    """
+    archived: bool = False
+    due_ms: int
+    ended_ms: int
+    job: str
+    overdue: bool
+    revision: int
+    run: str
+    started_ms: int
+    state: RunFactsState
     tasks: int
 
 
@@ -252,41 +310,67 @@ class Job:
     """One revision of a job's definition.
 
     cancel_grace_ms: How long a worker has to stop a cancelled task. Default: 30000.
+    env: Environment variables of all tasks.
     follows: Jobs whose finished runs start a run of the same name.
     history_days: Default: 30.
     jitter_ms: The maximum delay of a run's start.
+    job_set: The set of files that `troupe tasks apply` took the job from.
     max_active: Default: 100.
     max_missed: Default: 10.
     max_queued: Default: 10.
     misfire: What happens to missed fire times.
     misfire_tolerance_ms: A fire time that is noticed later than this is missed. Default: 60000.
     overlap: What happens to a fire time while a run is active.
+    parameters: For runs that bring none.
     repeat_dst: Fire twice at a local time that occurs twice.
     schedule: A cron expression, `@every 90s` or `@at MS`. Empty: none.
+    secrets: Secrets of all tasks.
+    skip_dates: Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD.
     sla_ms: A run is overdue this long after it was due.
     start_deadline_ms: An older fire time never starts a run.
     timezone: An IANA time zone. Empty: UTC.
     worker_grace_ms: How long a lost worker keeps its tasks. Default: 10000.
     """
     cancel_grace_ms: int | None = None
+    env: Sequence[Variable] | None = None
     follow_rule: JobFollowRule | None = None
     follows: Sequence[str] | None = None
     history_days: int | None = None
     jitter_ms: int | None = None
+    job_set: str | None = None
     max_active: int | None = None
     max_missed: int | None = None
     max_queued: int | None = None
     misfire: JobMisfire | None = None
     misfire_tolerance_ms: int | None = None
     name: str | None = None
+    on_failure: FailureAction | None = None
     overlap: JobOverlap | None = None
+    parameters: bytes | None = None
     repeat_dst: bool | None = None
     schedule: str | None = None
+    secrets: Sequence[str] | None = None
+    skip_dates: Sequence[str] | None = None
     sla_ms: int | None = None
     start_deadline_ms: int | None = None
     tasks: Sequence[Task] | None = None
     timezone: str | None = None
     worker_grace_ms: int | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Variable:
+    name: str | None = None
+    value: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class FailureAction:
+    """Where a failed run is announced. At most one field is set."""
+    job: str | None = None
+    queue: str | None = None
+    topic: str | None = None
+    webhook: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -298,6 +382,7 @@ class Task:
     command: What `troupe worker --shell` runs.
     costs: Placement costs from 0 to 10,000, by a worker's label or name.
     delay_ms: The wait after the rule is met.
+    env: Environment variables, which override the job's.
     for_each: Fan out over the items of this upstream task.
     growth_percent: Each further retry multiplies the bound by this. Default: 200.
     heartbeat_timeout_ms: Limits a gap in reports.
@@ -312,6 +397,7 @@ class Task:
     priority: 0 to 9, highest first.
     resources: What the worker must have free.
     rule: The required upstream outcome.
+    secrets: Names of files in the worker's secrets directory.
     shards: Fan out over the items 0, 1, and so on.
     sla_ms: The task is overdue this long after ready.
     spread: `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
@@ -326,6 +412,7 @@ class Task:
     costs: Sequence[Amount] | None = None
     delay_ms: int | None = None
     depends_on: Sequence[str] | None = None
+    env: Sequence[Variable] | None = None
     errors: Sequence[ErrorRule] | None = None
     for_each: str | None = None
     growth_percent: int | None = None
@@ -343,6 +430,7 @@ class Task:
     resources: Sequence[Amount] | None = None
     result: TaskResult | None = None
     rule: TaskRule | None = None
+    secrets: Sequence[str] | None = None
     shards: int | None = None
     sla_ms: int | None = None
     spread: str | None = None
@@ -370,6 +458,11 @@ class ErrorRule:
 
 
 @dataclass(frozen=True, kw_only=True)
+class ControlResult:
+    tasks: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class DefineJobResult:
     keeps_commands: bool
     revision: int
@@ -384,13 +477,19 @@ class DescribeJobResult:
 @dataclass(frozen=True, kw_only=True)
 class JobFacts:
     """
+    failing: The newest finished run has failed.
+    job_set: The set of files that `troupe tasks apply` took the job from.
+    last_success_ms: The end of the newest successful run.
     next_ms: The next fire time.
     quarantined: A znode of the job is corrupt. Only the name is set.
     revision: The revision of the current definition.
     runs: The job's runs, newest first.
     """
     active_runs: int
+    failing: bool = False
     job: str
+    job_set: str = ""
+    last_success_ms: int = 0
     next_ms: int
     paused: bool
     quarantined: bool
@@ -399,25 +498,6 @@ class JobFacts:
     schedule: str
     tasks: int
     timezone: str
-
-
-@dataclass(frozen=True, kw_only=True)
-class RunFacts:
-    """
-    due_ms: The fire time.
-    job: The job's name. It is set only in a list of runs.
-    overdue: The run has missed its SLA.
-    revision: The revision of the job's definition that the run uses.
-    """
-    due_ms: int
-    ended_ms: int
-    job: str
-    overdue: bool
-    revision: int
-    run: str
-    started_ms: int
-    state: RunFactsState
-    tasks: int
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -512,6 +592,7 @@ class WorkerFacts:
     """
     assignments: The first 20 assigned tasks, as JOB.RUN.TASK.
     draining: The worker takes no new tasks.
+    features: What the worker passes on to tasks: `env`, `secrets`.
     jobs: The only jobs to take; empty means all. A name may end in `*`.
     load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.
@@ -520,6 +601,7 @@ class WorkerFacts:
     """
     assignments: list[str]
     draining: bool
+    features: list[str] = _api.empty_list()
     jobs: list[str]
     labels: list[str]
     load: int
@@ -540,22 +622,30 @@ class PollResult:
 class Assignment:
     """
     cancelled: The worker should stop, and report the state `cancelled`.
+    date: The date of `fire_time`, as YYYY-MM-DD.
+    env: The job's variables, overridden by the task's.
     fence: The fencing token of this attempt.
+    fire_time: The run's fire time in the job's zone, in RFC 3339 form.
     heartbeat_timeout_ms: The worker must report `running` at least this often.
     item: The input item, if the task is part of a fan-out.
     name: JOB.RUN.TASK. A report names its assignment by it.
+    secrets: The names of the job's and the task's secrets.
     text: The following fields, as ZooKeeper clients find them in the inbox.
     timeout_ms: The time limit of this attempt.
     """
     attempt: int
     cancelled: bool
+    date: str = ""
+    env: list[Variable] = _api.empty_list()
     fence: int
+    fire_time: str = ""
     heartbeat_timeout_ms: int
     item: bytes
     job: str
     name: str
     payload: bytes
     run: str
+    secrets: list[str] = _api.empty_list()
     task: str
     text: bytes
     timeout_ms: int
@@ -606,6 +696,13 @@ class Report:
 @dataclass(frozen=True, kw_only=True)
 class ReportResult:
     replies: list[ReportResultReplies]
+
+
+@dataclass(frozen=True, kw_only=True)
+class RerunResult:
+    newest_revision: int
+    revision: int
+    tasks: int
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -33,6 +33,23 @@ public final class Tasks {
   }
 
   /**
+   * Returns the number of fire times in a range, and those of their runs that exist, which a
+   * backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
+   */
+  public CheckBackfillResult checkBackfill(CheckBackfillParams params) {
+    return Route.recipe(component, "check_backfill", false).send(caller, params,
+        CheckBackfillResult.class);
+  }
+
+  /**
+   * Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs that the
+   * caller is going to define first.
+   */
+  public void checkJob(CheckJobParams params) {
+    Route.recipe(component, "check_job", false).send(caller, params, Empty.class);
+  }
+
+  /**
    * Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
    * action does not need them. Returns the number of affected tasks, after the last batch of a
    * large run.
@@ -82,7 +99,8 @@ public final class Tasks {
   /**
    * Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
    * `after` for the next page; `next` is empty on the last one. `search` selects the names that
-   * contain it, in any case; a page can then be empty although it is not the last.
+   * contain it, in any case; a page can then be empty although it is not the last. Likewise,
+   * `failing` selects the jobs whose newest finished run has failed.
    */
   public ListJobsResult listJobs(ListJobsParams params) {
     return Route.recipe(component, "list_jobs", false).send(caller, params, ListJobsResult.class);
@@ -124,7 +142,9 @@ public final class Tasks {
 
   /**
    * Makes this session the named worker until the session ends. Call it again to change the
-   * settings. `record` is the text form of the settings; give one of the two.
+   * settings. `record` is the text form of the settings; give one of the two. `takeover_key` is a
+   * random secret of the worker's process. With the same key, a new session takes the name from a
+   * lost one at once.
    */
   public void register(RegisterParams params) {
     Route.recipe(component, "register", true).send(caller, params, Empty.class);
@@ -135,6 +155,15 @@ public final class Tasks {
    */
   public ReportResult report(ReportParams params) {
     return Route.recipe(component, "report", true).send(caller, params, ReportResult.class);
+  }
+
+  /**
+   * Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after them.
+   * With `latest`, the run continues with the job's current definition, which must fit its graph.
+   * Returns the number of tasks, the revision that the run uses, and the job's current revision.
+   */
+  public RerunResult rerun(RerunParams params) {
+    return Route.recipe(component, "rerun", false).send(caller, params, RerunResult.class);
   }
 
   /**
@@ -152,8 +181,8 @@ public final class Tasks {
 
   /**
    * Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
-   * starts no second run until its run is deleted or moves to the history, which happens after
-   * `keep_runs`, or earlier if the job has over 4,000 runs.
+   * starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
+   * earlier if the job has over 4,000 runs.
    */
   public StartRunResult startRun(StartRunParams params) {
     return Route.recipe(component, "start_run", false).send(caller, params, StartRunResult.class);
@@ -208,49 +237,65 @@ public final class Tasks {
     public BackfillParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public static final class ControlParams {
-    private ControlParamsAction action;
+  public static final class CheckBackfillParams {
+    private Long fromMs;
     private String job;
-    private Long priority;
-    private String run;
-    private String task;
-    private Long waitMs;
-    public ControlParams action(ControlParamsAction value) { action = value; return this; }
-    public ControlParams job(String value) { job = value; return this; }
-    public ControlParams priority(long value) { priority = value; return this; }
-    public ControlParams run(String value) { run = value; return this; }
-    public ControlParams task(String value) { task = value; return this; }
-    /** How long the call may wait, in milliseconds. Default: 0. */
-    public ControlParams waitMs(long value) { waitMs = value; return this; }
+    private Long untilMs;
+    public CheckBackfillParams fromMs(long value) { fromMs = value; return this; }
+    /** Required. */
+    public CheckBackfillParams job(String value) { job = value; return this; }
+    /** Required. */
+    public CheckBackfillParams untilMs(long value) { untilMs = value; return this; }
   }
 
-  public record ControlResult(long tasks) {}
+  public record CheckBackfillResult(List<RunFacts> existing, long fireTimes, boolean more) {}
 
-  public static final class DefineJobParams {
+  /**
+   * @param archived Only the run's summary is left, so it cannot be repaired.
+   * @param dueMs The fire time.
+   * @param job The job's name. It is set only in a list of runs.
+   * @param overdue The run has missed its SLA.
+   * @param revision The revision of the job's definition that the run uses.
+   */
+  public record RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
+      long revision, String run, long startedMs, RunFactsState state, long tasks) {
+    /** Leaves the components of later releases empty. */
+    public RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
+        String run, long startedMs, RunFactsState state, long tasks) {
+      this(false, dueMs, endedMs, job, overdue, revision, run, startedMs, state, tasks);
+    }
+  }
+
+  public static final class CheckJobParams {
     private Job job;
-    private Long waitMs;
+    private List<String> pending;
     /** Required. */
-    public DefineJobParams job(Job value) { job = value; return this; }
-    /** How long the call may wait, in milliseconds. Default: 0. */
-    public DefineJobParams waitMs(long value) { waitMs = value; return this; }
+    public CheckJobParams job(Job value) { job = value; return this; }
+    public CheckJobParams pending(List<String> value) { pending = value; return this; }
   }
 
   /** One revision of a job's definition. */
   public static final class Job {
     private Long cancelGraceMs;
+    private List<Variable> env;
     private JobFollowRule followRule;
     private List<String> follows;
     private Long historyDays;
     private Long jitterMs;
+    private String jobSet;
     private Long maxActive;
     private Long maxMissed;
     private Long maxQueued;
     private JobMisfire misfire;
     private Long misfireToleranceMs;
     private String name;
+    private FailureAction onFailure;
     private JobOverlap overlap;
+    private byte[] parameters;
     private Boolean repeatDst;
     private String schedule;
+    private List<String> secrets;
+    private List<String> skipDates;
     private Long slaMs;
     private Long startDeadlineMs;
     private List<Task> tasks;
@@ -259,6 +304,9 @@ public final class Tasks {
     /** How long a worker has to stop a cancelled task. Default: 30000. */
     public Job cancelGraceMs(long value) { cancelGraceMs = value; return this; }
     public Long cancelGraceMs() { return cancelGraceMs; }
+    /** Environment variables of all tasks. */
+    public Job env(List<Variable> value) { env = value; return this; }
+    public List<Variable> env() { return env; }
     public Job followRule(JobFollowRule value) { followRule = value; return this; }
     public JobFollowRule followRule() { return followRule; }
     /** Jobs whose finished runs start a run of the same name. */
@@ -270,6 +318,9 @@ public final class Tasks {
     /** The maximum delay of a run's start. */
     public Job jitterMs(long value) { jitterMs = value; return this; }
     public Long jitterMs() { return jitterMs; }
+    /** The set of files that `troupe tasks apply` took the job from. */
+    public Job jobSet(String value) { jobSet = value; return this; }
+    public String jobSet() { return jobSet; }
     /** Default: 100. */
     public Job maxActive(long value) { maxActive = value; return this; }
     public Long maxActive() { return maxActive; }
@@ -287,15 +338,26 @@ public final class Tasks {
     public Long misfireToleranceMs() { return misfireToleranceMs; }
     public Job name(String value) { name = value; return this; }
     public String name() { return name; }
+    public Job onFailure(FailureAction value) { onFailure = value; return this; }
+    public FailureAction onFailure() { return onFailure; }
     /** What happens to a fire time while a run is active. */
     public Job overlap(JobOverlap value) { overlap = value; return this; }
     public JobOverlap overlap() { return overlap; }
+    /** For runs that bring none. */
+    public Job parameters(byte[] value) { parameters = value; return this; }
+    public byte[] parameters() { return parameters; }
     /** Fire twice at a local time that occurs twice. */
     public Job repeatDst(boolean value) { repeatDst = value; return this; }
     public Boolean repeatDst() { return repeatDst; }
     /** A cron expression, `&#64;every 90s` or `&#64;at MS`. Empty: none. */
     public Job schedule(String value) { schedule = value; return this; }
     public String schedule() { return schedule; }
+    /** Secrets of all tasks. */
+    public Job secrets(List<String> value) { secrets = value; return this; }
+    public List<String> secrets() { return secrets; }
+    /** Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD. */
+    public Job skipDates(List<String> value) { skipDates = value; return this; }
+    public List<String> skipDates() { return skipDates; }
     /** A run is overdue this long after it was due. */
     public Job slaMs(long value) { slaMs = value; return this; }
     public Long slaMs() { return slaMs; }
@@ -312,6 +374,31 @@ public final class Tasks {
     public Long workerGraceMs() { return workerGraceMs; }
   }
 
+  public static final class Variable {
+    private String name;
+    private String value;
+    public Variable name(String value) { name = value; return this; }
+    public String name() { return name; }
+    public Variable value(String value) { this.value = value; return this; }
+    public String value() { return value; }
+  }
+
+  /** Where a failed run is announced. At most one field is set. */
+  public static final class FailureAction {
+    private String job;
+    private String queue;
+    private String topic;
+    private String webhook;
+    public FailureAction job(String value) { job = value; return this; }
+    public String job() { return job; }
+    public FailureAction queue(String value) { queue = value; return this; }
+    public String queue() { return queue; }
+    public FailureAction topic(String value) { topic = value; return this; }
+    public String topic() { return topic; }
+    public FailureAction webhook(String value) { webhook = value; return this; }
+    public String webhook() { return webhook; }
+  }
+
   /** A task in a job's definition. */
   public static final class Task {
     private String antiAffinity;
@@ -320,6 +407,7 @@ public final class Tasks {
     private List<Amount> costs;
     private Long delayMs;
     private List<String> dependsOn;
+    private List<Variable> env;
     private List<ErrorRule> errors;
     private String forEach;
     private Long growthPercent;
@@ -337,6 +425,7 @@ public final class Tasks {
     private List<Amount> resources;
     private TaskResult result;
     private TaskRule rule;
+    private List<String> secrets;
     private Long shards;
     private Long slaMs;
     private String spread;
@@ -361,6 +450,9 @@ public final class Tasks {
     public Long delayMs() { return delayMs; }
     public Task dependsOn(List<String> value) { dependsOn = value; return this; }
     public List<String> dependsOn() { return dependsOn; }
+    /** Environment variables, which override the job's. */
+    public Task env(List<Variable> value) { env = value; return this; }
+    public List<Variable> env() { return env; }
     public Task errors(List<ErrorRule> value) { errors = value; return this; }
     public List<ErrorRule> errors() { return errors; }
     /** Fan out over the items of this upstream task. */
@@ -409,6 +501,9 @@ public final class Tasks {
     /** The required upstream outcome. */
     public Task rule(TaskRule value) { rule = value; return this; }
     public TaskRule rule() { return rule; }
+    /** Names of files in the worker's secrets directory. */
+    public Task secrets(List<String> value) { secrets = value; return this; }
+    public List<String> secrets() { return secrets; }
     /** Fan out over the items 0, 1, and so on. */
     public Task shards(long value) { shards = value; return this; }
     public Long shards() { return shards; }
@@ -430,15 +525,6 @@ public final class Tasks {
     /** The load that the task puts on a worker. Default: 1. */
     public Task weight(long value) { weight = value; return this; }
     public Long weight() { return weight; }
-  }
-
-  public static final class Variable {
-    private String name;
-    private String value;
-    public Variable name(String value) { name = value; return this; }
-    public String name() { return name; }
-    public Variable value(String value) { this.value = value; return this; }
-    public String value() { return value; }
   }
 
   public static final class Amount {
@@ -464,6 +550,33 @@ public final class Tasks {
     public Boolean retry() { return retry; }
   }
 
+  public static final class ControlParams {
+    private ControlParamsAction action;
+    private String job;
+    private Long priority;
+    private String run;
+    private String task;
+    private Long waitMs;
+    public ControlParams action(ControlParamsAction value) { action = value; return this; }
+    public ControlParams job(String value) { job = value; return this; }
+    public ControlParams priority(long value) { priority = value; return this; }
+    public ControlParams run(String value) { run = value; return this; }
+    public ControlParams task(String value) { task = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public ControlParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record ControlResult(long tasks) {}
+
+  public static final class DefineJobParams {
+    private Job job;
+    private Long waitMs;
+    /** Required. */
+    public DefineJobParams job(Job value) { job = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public DefineJobParams waitMs(long value) { waitMs = value; return this; }
+  }
+
   public record DefineJobResult(boolean keepsCommands, long revision) {}
 
   public static final class DeletePoolParams {
@@ -485,23 +598,24 @@ public final class Tasks {
   public record DescribeJobResult(Job definition, JobFacts summary) {}
 
   /**
+   * @param failing The newest finished run has failed.
+   * @param jobSet The set of files that `troupe tasks apply` took the job from.
+   * @param lastSuccessMs The end of the newest successful run.
    * @param nextMs The next fire time.
    * @param quarantined A znode of the job is corrupt. Only the name is set.
    * @param revision The revision of the current definition.
    * @param runs The job's runs, newest first.
    */
-  public record JobFacts(long activeRuns, String job, long nextMs, boolean paused,
-      boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
-      String timezone) {}
-
-  /**
-   * @param dueMs The fire time.
-   * @param job The job's name. It is set only in a list of runs.
-   * @param overdue The run has missed its SLA.
-   * @param revision The revision of the job's definition that the run uses.
-   */
-  public record RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
-      String run, long startedMs, RunFactsState state, long tasks) {}
+  public record JobFacts(long activeRuns, boolean failing, String job, String jobSet,
+      long lastSuccessMs, long nextMs, boolean paused, boolean quarantined, long revision,
+      List<RunFacts> runs, String schedule, long tasks, String timezone) {
+    /** Leaves the components of later releases empty. */
+    public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
+        long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
+      this(activeRuns, false, job, "", 0L, nextMs, paused, quarantined, revision, runs, schedule,
+          tasks, timezone);
+    }
+  }
 
   public static final class DescribeRunParams {
     private String job;
@@ -559,8 +673,10 @@ public final class Tasks {
 
   public static final class ListJobsParams {
     private String after;
+    private Boolean failing;
     private String search;
     public ListJobsParams after(String value) { after = value; return this; }
+    public ListJobsParams failing(boolean value) { failing = value; return this; }
     public ListJobsParams search(String value) { search = value; return this; }
   }
 
@@ -595,15 +711,24 @@ public final class Tasks {
   /**
    * @param assignments The first 20 assigned tasks, as JOB.RUN.TASK.
    * @param draining The worker takes no new tasks.
+   * @param features What the worker passes on to tasks: `env`, `secrets`.
    * @param jobs The only jobs to take; empty means all. A name may end in `*`.
    * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
    * @param slots How many tasks the worker runs at once. Default: 1.
    * @param tasks The number of assigned tasks.
    */
-  public record WorkerFacts(List<String> assignments, boolean draining, List<String> jobs,
-      List<String> labels, long load, List<Amount> resources, @Json(unsigned = true) long session,
-      long sinceMs, long slots, long tasks, String worker) {}
+  public record WorkerFacts(List<String> assignments, boolean draining, List<String> features,
+      List<String> jobs, List<String> labels, long load, List<Amount> resources,
+      @Json(unsigned = true) long session, long sinceMs, long slots, long tasks, String worker) {
+    /** Leaves the components of later releases empty. */
+    public WorkerFacts(List<String> assignments, boolean draining, List<String> jobs,
+        List<String> labels, long load, List<Amount> resources, long session, long sinceMs,
+        long slots, long tasks, String worker) {
+      this(assignments, draining, List.of(), jobs, labels, load, resources, session, sinceMs, slots,
+          tasks, worker);
+    }
+  }
 
   public static final class PollParams {
     private List<String> known;
@@ -634,7 +759,15 @@ public final class Tasks {
   public record Assignment(long attempt, boolean cancelled, String date, List<Variable> env,
       @Json(unsigned = true) long fence, String fireTime, long heartbeatTimeoutMs, byte[] item,
       String job, String name, byte[] payload, String run, List<String> secrets, String task,
-      byte[] text, long timeoutMs) {}
+      byte[] text, long timeoutMs) {
+    /** Leaves the components of later releases empty. */
+    public Assignment(long attempt, boolean cancelled, long fence, long heartbeatTimeoutMs,
+        byte[] item, String job, String name, byte[] payload, String run, String task, byte[] text,
+        long timeoutMs) {
+      this(attempt, cancelled, "", List.of(), fence, "", heartbeatTimeoutMs, item, job, name,
+          payload, run, List.of(), task, text, timeoutMs);
+    }
+  }
 
   public static final class ReadLogParams {
     private Long attempt;
@@ -664,16 +797,20 @@ public final class Tasks {
 
   public static final class RegisterParams {
     private Boolean draining;
+    private List<String> features;
     private List<String> jobs;
     private List<String> labels;
     private Long load;
     private String record;
     private List<Amount> resources;
     private Long slots;
+    private String takeoverKey;
     private Long waitMs;
     private String worker;
     /** The worker takes no new tasks. */
     public RegisterParams draining(boolean value) { draining = value; return this; }
+    /** What the worker passes on to tasks: `env`, `secrets`. */
+    public RegisterParams features(List<String> value) { features = value; return this; }
     /** The only jobs to take; empty means all. A name may end in `*`. */
     public RegisterParams jobs(List<String> value) { jobs = value; return this; }
     public RegisterParams labels(List<String> value) { labels = value; return this; }
@@ -683,6 +820,7 @@ public final class Tasks {
     public RegisterParams resources(List<Amount> value) { resources = value; return this; }
     /** How many tasks the worker runs at once. Default: 1. */
     public RegisterParams slots(long value) { slots = value; return this; }
+    public RegisterParams takeoverKey(String value) { takeoverKey = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public RegisterParams waitMs(long value) { waitMs = value; return this; }
     /** Required. */
@@ -745,6 +883,24 @@ public final class Tasks {
 
   public record ReportResult(List<ReportResultReplies> replies) {}
 
+  public static final class RerunParams {
+    private String job;
+    private Boolean latest;
+    private String run;
+    private String task;
+    private Long waitMs;
+    /** Required. */
+    public RerunParams job(String value) { job = value; return this; }
+    public RerunParams latest(boolean value) { latest = value; return this; }
+    /** Required. */
+    public RerunParams run(String value) { run = value; return this; }
+    public RerunParams task(String value) { task = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public RerunParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record RerunResult(long newestRevision, long revision, long tasks) {}
+
   public static final class RunOnceParams {
     private String name;
     private Long slot;
@@ -785,9 +941,7 @@ public final class Tasks {
 
   public record StartRunResult(String run, boolean started) {}
 
-  public enum ControlParamsAction { PAUSE_JOB, RESUME_JOB, CANCEL_RUN, RERUN, PAUSE_TASK,
-    RESUME_TASK, CANCEL_TASK, SKIP_TASK, MARK_SUCCESS, SET_PRIORITY, DELETE_JOB, DELETE_RUN,
-    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, UNRECOGNIZED }
+  public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
   public enum JobFollowRule { ALL_SUCCESS, ALL_DONE, ONE_SUCCESS, NONE_FAILED, UNRECOGNIZED }
 
@@ -799,7 +953,9 @@ public final class Tasks {
 
   public enum TaskRule { ALL_SUCCESS, ALL_DONE, ONE_SUCCESS, NONE_FAILED, UNRECOGNIZED }
 
-  public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
+  public enum ControlParamsAction { PAUSE_JOB, RESUME_JOB, CANCEL_RUN, RERUN, PAUSE_TASK,
+    RESUME_TASK, CANCEL_TASK, SKIP_TASK, MARK_SUCCESS, SET_PRIORITY, DELETE_JOB, DELETE_RUN,
+    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, UNRECOGNIZED }
 
   public enum ListRunsParamsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 

@@ -42,7 +42,7 @@ public final class Triggers {
 
   /**
    * Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and its
-   * last error. One page holds all rules of a mount, so `next` is empty.
+   * last error. Unless `next` is empty, pass it as `after` to get the next page.
    */
   public ListResult list(ListParams params) {
     return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
