@@ -223,8 +223,9 @@ TEST_CASE("a stray znode at the head of a queue hides no task from one free slot
   f.definition.tasks.push_back(task("only"));
   f.define(f.definition);
   f.start("1");
-  const auto chunk = troupe::parent_path(f.record({"j", "k-1", "only"}).place);
-  f.put_node(std::string{chunk} + "/-stray", "");
+  const auto place = f.record({"j", "k-1", "only"}).place;
+  REQUIRE_FALSE(place.empty());
+  f.put_node(std::string{troupe::parent_path(place)} + "/-stray", "");
   f.worker("w", 1, "slots: 1");
   CHECK(f.assign().given_out == 1);
 }
