@@ -182,8 +182,16 @@ private:
   }
 
   /// After a restart, the registration fails until the previous session of this name has expired.
-  void on_session() override {
-    call(registration(), [this](const call_result<register_result>& registered) {
+  void on_session() override { send_registration(registration()); }
+
+  void send_registration(const register_& request) {
+    call(request, [this, request](const call_result<register_result>& registered) {
+      if (!registered && !request.takeover_key.empty() &&
+          attempts::refuses_takeover_key(registered.error().message)) {
+        auto without_key = request;
+        without_key.takeover_key.clear();
+        return send_registration(without_key);
+      }
       if (!registered) return retry(registered.error(), [this] { on_session(); });
       is_registered_ = true;
       table_.registered();

@@ -8,6 +8,7 @@
 #include "core/job_filter.hpp"
 #include "worker/input_reader.hpp"
 #include "worker/open_mount.hpp"
+#include "worker/takeover_key.hpp"
 
 namespace scheduler::worker {
 namespace {
@@ -110,7 +111,11 @@ kj::Promise<void> worker::stay_registered() {
 }
 
 kj::Promise<void> worker::register_worker() {
-  return calls_->register_worker(settings_.record, settings_.takeover_key);
+  return calls_->register_worker(settings_.record, settings_.takeover_key)
+      .catch_([this](kj::Exception&& error) -> kj::Promise<void> {
+        if (!refuses_takeover_key(error.getDescription().cStr())) return kj::mv(error);
+        return calls_->register_worker(settings_.record, {});
+      });
 }
 
 kj::Promise<void> worker::connect() {

@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import socket
+import subprocess
 import unittest
 
 from support import servers
@@ -53,6 +54,22 @@ class RollingUpgrade(AccidentCase):
         self.ensemble_id(ensemble)
         self.assertEqual(self.answer_to_old_hello(ensemble), REFUSAL)
         self.assertEqual(self.created(ensemble.address(3)), list(range(10)))
+
+    @upgrades_from("0.3.0")
+    def test_a_new_worker_serves_old_members(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
+        server = ("--server", f"127.0.0.1:{ensemble.native_ports[ensemble.start_all()]}")
+        Api(ensemble.http(1).port).call("tasks", "define_job", job={"name": "etl", "tasks": [
+            {"name": "load", "command": "echo ${TROUPE_DATE-unset}"}]}).ok()
+        worker = subprocess.Popen([servers.troupe_program(), *server, "worker", "--shell"],
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(worker.wait)
+        self.addCleanup(worker.kill)
+        run_troupe(*server, "tasks", "run", "etl", "--key", "a", "--wait")
+        self.assertEqual(run_troupe(*server, "tasks", "result", "etl", "a", "load").stdout.strip(),
+                         "unset")
 
     @unittest.skipUnless(OLD_PROGRAM, "TROUPE_OLD_PROGRAM does not name the program of 0.1.0")
     def test_upgrade_and_rollback_with_the_old_program(self):

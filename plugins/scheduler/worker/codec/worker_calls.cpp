@@ -22,7 +22,7 @@ kj::Promise<void> worker_calls::register_worker(const worker_record& record,
   auto request = scheduler_.castAs<wire::Scheduler>().registerRequest();
   request.setWorker(text_of(worker_));
   request.setRecord(text_of(write_worker(record)));
-  request.setTakeoverKey(text_of(takeover_key));
+  if (!takeover_key.empty()) request.setTakeoverKey(text_of(takeover_key));
   return request.send().ignoreResult();
 }
 
