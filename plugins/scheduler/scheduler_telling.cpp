@@ -1,6 +1,7 @@
 /// What people hear of the scheduler: metrics, the log, its status.
 
 #include <utility>
+#include <vector>
 
 #include <troupe/base/health.hpp>
 #include <troupe/sdk/log.hpp>
@@ -23,11 +24,11 @@ bool is_alert(const notice& one) {
 void scheduler_actor::tell(const tally& seen) {
   numbers_.count(seen);
   for (const auto& one : seen.notices) {
-    troupe::sdk::log::warning(one.event, {{"mount", mount()},
-                                          {"job", one.job},
-                                          {"run", one.run},
-                                          {"task", one.task},
-                                          {"reason", one.reason}});
+    std::vector<troupe::sdk::log::field> fields{
+        {"mount", mount()}, {"job", one.job}, {"run", one.run}};
+    if (!one.task.empty()) fields.emplace_back("task", one.task);
+    fields.emplace_back("reason", one.reason);
+    troupe::sdk::log::write(troupe::sdk::log::level::warning, one.event, fields);
     if (alerts_ && is_alert(one)) alerts_->tell(one);
     if (one.event != "scheduler_run_failed") continue;
     job_monitor_.count_failed_run(one.job);

@@ -28,11 +28,17 @@ class Apply(CommandCase):
     def test_a_copy_of_an_applied_job_is_not_pruned(self):
         self.write_job("copied", "original")
         self.apply("copied")
+        self.write_job("copied/below", "second")
+        self.apply("copied")
+        shutil.copytree(self.home / "copied", self.home / "renamed")
+        errors = self.apply("renamed", code=2).stderr
+        self.assertEqual(errors.count("error:"), 1, errors)
+        self.assertIn("original and 1 more belong", errors)
         shown = self.troupe("tasks", "show", "original").stdout
         self.troupe("tasks", "define", "-", stdin=shown.replace("original", "copy"))
         self.apply("copied", "--prune")
         self.assertIn("copy", self.revisions())
-        for job in ("original", "copy"):
+        for job in ("original", "second", "copy"):
             self.troupe("tasks", "delete", job)
 
     def test_two_teams_keep_their_jobs_in_git(self):
@@ -64,6 +70,7 @@ class Apply(CommandCase):
         self.assertEqual(self.revisions(), {"after": 1, "one": 1, "two": 1})
 
         self.assertEqual(self.apply("moved/jobs", "--prune").stdout,
+                         "applying this plan; a summary follows when it is complete:\n"
                          "update one from moved/jobs/one.yaml:1\n  + sla: 1h\ndelete after\n"
                          "0 created, 1 updated, 1 deleted, 0 unchanged\n")
         self.assertEqual(self.json("tasks", "apply", "moved/jobs")["changes"], [])
@@ -75,13 +82,31 @@ class Apply(CommandCase):
         self.troupe("tasks", "run", "nightly", "--key", "1")
         self.troupe("tasks", "cancel", "nightly", "1")
         self.define("nightly", {"name": "t", "command": "true"}, **job)
-        self.assertIn("--latest", self.troupe("tasks", "rerun", "nightly", "1").stderr)
+        self.assertRegex(self.troupe("tasks", "rerun", "nightly", "1").stderr,
+                         "old definition.*tasks cancel nightly k-1`.*rerun nightly k-1 --latest")
+        self.assertNotIn("--latest", self.troupe("tasks", "rerun", "nightly", "1").stderr)
+        self.troupe("tasks", "cancel", "nightly", "1")
+        self.assertEqual(self.troupe("tasks", "rerun", "nightly", "1", "--latest").stdout, "1\n")
         self.assertIn("2 fire times from 2024-01-31T23:00:00Z to 2024-02-02T22:59:59Z",
                       self.troupe("tasks", "backfill", "nightly", "2024-02-01",
                                   "2024-02-02").stdout)
 
+        def explain(date, code=0):
+            return self.troupe("tasks", "explain", "nightly", date, code=code)
+
+        self.define("nightly", {"name": "t"}, skip_dates=["12-25"], **job)
+        self.assertIn("skip_dates", explain("2099-12-25").stdout)
+        self.assertIn("20991223T233000", explain("2099-12-24").stdout)
+        self.troupe("tasks", "run", "nightly", "--key", "2099-12-24")
+        self.assertIn("k-2099-12-24", explain("2099-12-24").stdout)
+        self.define("nightly", {"name": "t"}, schedule="0 1,2 * * *")
+        self.assertIn("such as 2099-12-25T01:00:00Z", explain("2099-12-25", code=3).stderr)
+
     def test_check_names_a_crontab_and_leaves_out_skipped_dates(self):
         self.assertIn("ok, crontab with 1 job", self.troupe("check", "-", stdin="@daily a").stdout)
+        self.assertRegex(self.apply("--crontab", "-", "--dry-run",
+                                    stdin="@daily postgres vacuumdb").stderr,
+                         "(?s)pass --user-column.*the worker's directory")
         self.write_job(".", "a", "schedule: 0 0 24,25 12 * UTC\nskip_dates: [ 12-25 ]")
         self.assertEqual({time[5:10] for time in self.json("check", "a.yaml")["next_fire_times"]},
                          {"12-24"})
@@ -122,6 +147,11 @@ class Repair(CommandCase):
         self.assertEqual(self.rerun("--task", "fetch").stdout, "2\n")
         self.expect_end("succeeded", "")
         self.assertEqual((self.home / "done").read_text(), "fetch\nload\n" * 2)
+
+        self.define("secret", {"name": "t", "command": "true"}, secrets=["TOKEN"])
+        self.troupe("tasks", "run", "secret")
+        wait_until(lambda: "--secrets-dir" in self.troupe("tasks", "waiting").stdout,
+                   "the name of the missing flag", poll_s=0.05)
 
 
 if __name__ == "__main__":

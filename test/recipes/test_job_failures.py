@@ -63,6 +63,7 @@ class JobFailures(MessagingCase):
                    "the second failure")
         wait_until(lambda: not self.rules(), "the end of the drained rule")
         self.assertRegex(self.server.log(), f"scheduler_run_failed .*job={self.name}")
+        self.assertNotIn('task=""', self.server.log())
         wait_until(lambda: self.name in json.dumps(self.http.json("/health")), "the finding")
 
     def test_a_dead_letter_goes_to_the_corrected_action(self):

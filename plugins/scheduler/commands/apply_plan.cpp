@@ -102,8 +102,31 @@ bool is_in_job_sets(const std::vector<std::string>& sets, const scheduler::job_d
                              [&](const auto& root) { return job_set_covers(root, job.job_set); });
 }
 
+/// The jobs that the server has in other sets, by those sets.
+using foreign_jobs = std::map<std::string, std::vector<const sourced_job*>>;
+
+/// Returns one error for each set with its subdirectories, because a moved directory has many jobs.
+std::string foreign_job_errors(foreign_jobs sets) {
+  std::string errors;
+  while (!sets.empty()) {
+    const auto root = sets.begin()->first;
+    const auto& source = *sets.begin()->second.front();
+    std::size_t count = 0;
+    for (const auto& [set, jobs] : sets)
+      if (job_set_covers(root, set)) count += jobs.size();
+    std::erase_if(sets, [&](const auto& entry) { return job_set_covers(root, entry.first); });
+    errors += source.error(
+        "the job " + source.job.name +
+        (count == 1 ? " belongs" : " and " + std::to_string(count - 1) + " more belong") +
+        " to the set " + root + ", not to " + source.job.job_set + "; rename the job" +
+        (count == 1 ? "" : "s") + ", or pass --job-set with that set if these are its files");
+  }
+  return errors;
+}
+
 void plan_definition(const sourced_job& source, const scheduler::job_definition* stored,
-                     const std::vector<std::string>& sets, apply_plan& plan) {
+                     const std::vector<std::string>& sets, apply_plan& plan,
+                     foreign_jobs& foreign) {
   const auto& job = source.job;
   if (stored == nullptr) {
     plan.changes.push_back({job_change::kind::create, job.name, &source});
@@ -113,9 +136,7 @@ void plan_definition(const sourced_job& source, const scheduler::job_definition*
     plan.changes.push_back(
         {job_change::kind::update, job.name, &source, job_differences(*stored, job)});
   } else {
-    plan.errors += source.error(
-        "the job " + job.name + " belongs to the set " + stored->job_set + ", not to " +
-        job.job_set + "; rename the job, or pass --job-set with that set if these are its files");
+    foreign[stored->job_set].push_back(&source);
   }
 }
 
@@ -182,10 +203,11 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
                               "; remove one entry of `follows` or `on_failure`");
     return plan;
   }
+  foreign_jobs foreign;
   for (const auto& name : in_reference_order(unordered)) {
     const auto& source = *sources.at(name);
     const auto found = stored.find(name);
-    plan_definition(source, found == stored.end() ? nullptr : &found->second, sets, plan);
+    plan_definition(source, found == stored.end() ? nullptr : &found->second, sets, plan, foreign);
     unordered.erase(name);
     if (const auto& handler = source.job.on_failure.job;
         unordered.contains(handler) && !stored.contains(handler))
@@ -193,6 +215,7 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
                                   ", which needs this job to exist first; apply the files once "
                                   "without this key");
   }
+  plan.errors += foreign_job_errors(std::move(foreign));
   for (const auto& [name, job] : stored) {
     if (sources.contains(name) || !is_in_job_sets(sets, job)) continue;
     if (prune)

@@ -306,7 +306,10 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
     at.show.record(json, as_job_files(jobs, plan_text(plan) + summary));
     return exit_ok;
   }
-  at.show.record("", plan_text(plan));
+  const std::string heading = wish.dry_run || plan.changes.empty()
+                                  ? ""
+                                  : "applying this plan; a summary follows when it is complete:\n";
+  at.show.record("", heading + plan_text(plan));
   if (!wish.dry_run) execute_plan(plan, wish, door, at);
   at.show.record(json, summary);
   return exit_ok;

@@ -65,6 +65,14 @@ bool runs_as_system_account(std::string_view line) {
   return word == "root" || word == "www-data" || word == "nobody";
 }
 
+/// Some of these accounts are also programs, so they only cause a warning.
+bool may_be_service_account(std::string_view word) {
+  static const std::set<std::string_view> accounts{
+      "admin",   "apache", "app",   "backup", "daemon",   "deploy", "ec2-user", "jenkins",
+      "mongodb", "mysql",  "nginx", "oracle", "postgres", "redis",  "ubuntu"};
+  return accounts.contains(word);
+}
+
 bool is_identifier_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
 }
@@ -214,6 +222,8 @@ private:
                     "write a user such as root after the schedule");
       warn_once("the user " + first_word + " is ignored: a command runs as its worker's user");
       line = rest;
+    } else if (may_be_service_account(first_word) && !rest.empty() && !rest.starts_with('-')) {
+      warn_once(first_word + " is run as the command; if it is a user, pass --user-column");
     }
     add_job(schedule, line);
   }
@@ -227,6 +237,9 @@ private:
       return fail("the line has no command; write one after the schedule");
     if (!task.payload.empty())
       warn("as in cron, % ends the command and starts its input; write \\% for a percent sign");
+    if (!task.command.starts_with("cd "))
+      warn_once("commands run in the worker's directory, not in $HOME; if one uses relative paths, "
+                "start it with `cd DIRECTORY &&`");
     if (job.zone.empty())
       warn_once("the times are in UTC; for local time, write a line such as "
                 "CRON_TZ=Europe/Berlin above");

@@ -83,9 +83,13 @@ int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
   at.show.number("tasks", reply->tasks);
   tell_terminal(at, "repeating " + count_of(reply->tasks, "task") + " of the run " + wish.on.run +
                         (wish.latest ? " with revision " + std::to_string(reply->revision) : ""));
-  if (reply->revision != reply->newest_revision)
-    at.err << "troupe: the job's definition has changed: this run uses revision " << reply->revision
-           << ", not " << reply->newest_revision << "; pass --latest to use the current one\n";
+  if (reply->tasks == 0 || reply->revision == reply->newest_revision) return exit_ok;
+  const auto run = wish.on.job + " " + wish.on.run;
+  at.err << "troupe: the rerun has started with the run's old definition (revision "
+         << reply->revision << "); to use revision " << reply->newest_revision
+         << ", run `troupe tasks cancel " << run << "`, wait until its tasks have stopped, and run "
+         << "`troupe tasks rerun " << run << (wish.on.task.empty() ? "" : " --task " + wish.on.task)
+         << " --latest`\n";
   return exit_ok;
 }
 

@@ -7,7 +7,11 @@
 #include <troupe/commands/workplace.hpp>
 #include <troupe/config/diagnostic.hpp>
 
+#include "codec/job_codec.hpp"
+#include "commands/date_range.hpp"
+#include "commands/task_verbs.hpp"
 #include "core/layout.hpp"
+#include "zone_files.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -21,6 +25,22 @@ bool run_exists(const std::string& run, const std::string& job, const std::strin
   } catch (const call_refused&) {
     return false;  // The command's own call reports any other reason.
   }
+}
+
+/// Ignores `skip_dates`, so that `explain` can name them as the reason for a missing run.
+std::string run_of_date(const std::string& date, const scheduler::job_definition& job) {
+  const auto zone = job.zone.empty() ? scheduler::time_zone{} : scheduler::read_zone(job.zone);
+  if (!zone) throw usage_error(zone.error().message);
+  std::vector<scheduler::instant> times;
+  if (const auto when = scheduler::parse_schedule(job.schedule, *zone, job.repeat_dst))
+    times =
+        scheduler::oldest_within(*when, *range_start(date, *zone) - 1, *range_end(date, *zone), 2);
+  if (times.size() == 1) return scheduler::run_of(times.front());
+  throw call_refused("there is no run with the key " + date + ", and the job " + job.name +
+                     (times.empty() ? " has no fire time on that date; name the run"
+                                    : " has several fire times on that date; name one, such as " +
+                                          utc_text(times.front()) + ", or name the run") +
+                     " as `troupe tasks runs " + job.name + "` lists it");
 }
 
 }  // namespace
@@ -40,7 +60,7 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 }
 
 std::string run_named(const std::string& word, const std::string& job, const std::string& mount,
-                      task_door& door) {
+                      task_door& door, workplace& at) {
   const auto time = read_utc(word);
   auto name = time ? scheduler::run_of(*time) : word;
   auto of_key = scheduler::run_of_key(word);
@@ -49,6 +69,15 @@ std::string run_named(const std::string& word, const std::string& job, const std
                       " names no run; write its key (1 to 64 of the characters a-z, A-Z, "
                       "0-9, _ and -) or its time, such as 2026-11-22T05:00:00Z");
   if (!scheduler::is_run(of_key)) return name;
+  if (is_date_word(word)) {
+    const auto definition = scheduler::decode_job(stored_definition(mount, job, at));
+    // The znode also reveals a keyed run that the scheduler cannot explain.
+    const auto path = scheduler::layout{mount}.run(job, of_key);
+    if (!definition || at.with.read(get_data_op{path}).error != error_code::no_node ||
+        run_exists(of_key, job, mount, door))
+      return of_key;
+    return run_of_date(word, *definition);
+  }
   if (!name.starts_with("k-") && !scheduler::due_of(name)) return of_key;
   return !run_exists(name, job, mount, door) && run_exists(of_key, job, mount, door) ? of_key
                                                                                      : name;

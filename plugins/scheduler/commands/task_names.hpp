@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/commands/session.hpp>
+#include <troupe/commands/workplace.hpp>
 
 #include "client/tasks.hpp"
 
@@ -16,9 +17,10 @@ namespace troupe::cli {
 std::string scheduler_mount(const std::string& chosen, const std::vector<client::mount>& mounts);
 
 /// Returns the name of the run that `word` stands for: a run's name, a fire time in ISO 8601, or
-/// the key that started the run. A name wins over a key that is spelled the same.
+/// the key that started the run. A name wins over a key that is spelled the same. A date that is
+/// no run's key stands for the job's only fire time on that date.
 std::string run_named(const std::string& word, const std::string& job, const std::string& mount,
-                      task_door& door);
+                      task_door& door, workplace& at);
 
 /// Completes the arguments JOB, RUN and TASK.
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given);

@@ -134,7 +134,8 @@ int with_door(task_job how, task_wish wish, workplace& at) {
   native_tasks door{at.with.native()};
   try {
     wish.mount = scheduler_mount(wish.mount, at.with.mounts());
-    if (!wish.on.run.empty()) wish.on.run = run_named(wish.on.run, wish.on.job, wish.mount, door);
+    if (!wish.on.run.empty())
+      wish.on.run = run_named(wish.on.run, wish.on.job, wish.mount, door, at);
     return how(wish, door, at);
   } catch (const usage_error& error) {
     return wrong(at, error.what());
@@ -191,7 +192,7 @@ public:
       std::string& value;
       const char* help;
     } words[] = {{"JOB", wish_->on.job, "The job's name"},
-                 {"RUN", wish_->on.run, "The run's name, key or fire time"},
+                 {"RUN", wish_->on.run, "The run's name, key, fire time or date"},
                  {"TASK", wish_->on.task, "The task's name, such as pack, or pack~0 in a fan-out"}};
     for (int i = 0; i < most; ++i)
       command.add_option(words[i].name, words[i].value, words[i].help)

@@ -423,10 +423,10 @@ TEST_CASE("a backfill reports the runs that exist, also in the history", "[repai
     f.work();
   }
   f.tree.ensemble_level = {troupe::feature_level::v0_2};
-  const auto shortened = report(999'999 * minute);
-  CHECK(shortened.existing.size() == 50);
-  CHECK(shortened.fire_times == 52);
-  CHECK(shortened.more);
+  const auto complete = report(999'999 * minute);
+  CHECK(complete.existing.size() == 55);
+  CHECK(complete.fire_times == 57);
+  CHECK_FALSE(complete.more);
 }
 
 }  // namespace

@@ -14,8 +14,6 @@ constexpr std::size_t max_reported_fire_times = 1'000;
 /// Names that a report may list in the folders of the history.
 constexpr std::size_t max_report_listing = 8'000;
 constexpr std::size_t max_report_page = 128;
-/// Below level 3, one znode holds a session's last 64 replies (asked.hpp), at 150 bytes per run.
-constexpr std::size_t max_runs_in_old_answers = 50;
 
 /// The runs of the fire times, by name.
 using fire_time_runs = std::map<std::string, std::optional<run_facts>>;
@@ -63,13 +61,6 @@ backfill_report report_backfill(book& with, const std::string& job, instant from
     if (!run) continue;
     run->job = job;
     report.existing.push_back(std::move(*run));
-  }
-  if (!with.tree().has_level(troupe::feature_level::v0_3) &&
-      report.existing.size() > max_runs_in_old_answers) {
-    report.existing.resize(max_runs_in_old_answers);
-    report.fire_times = static_cast<std::size_t>(
-        std::ranges::upper_bound(times, report.existing.back().due) - times.begin());
-    report.more = true;
   }
   return report;
 }
