@@ -13,6 +13,10 @@ long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|component_
 long_tests+='|^plugin:lock:all_orders$|^embedded:installed$|^console:(recipe|server)_pages$|^server:zookeeper_package$'
 long_tests+='|^machines:|^compat:installed_api$|^console:demo$|^recipes:mixed_locks$'
 long_tests+='|^server:(secure_deployment|fanout|foreign_member|older_history|many_children|two_teams)$'
+long_tests+='|^server:(ensemble_configs|session_renewal|access_recovery)$|^install:cpp_client$'
+long_tests+='|^recipes:(lifecycle|quarantine)$|^conformance:(migration|migrate_command)$'
+long_tests+='|^robustness:(isolation|disks)$|^clients:(access_commands|python_install)$'
+long_tests+='|^console:(job_repairs|access_page)$'
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
