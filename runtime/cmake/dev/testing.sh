@@ -7,16 +7,22 @@ failed=0
 skipped=0
 failures=() # The lines of the closing report.
 # These take minutes to build or run, so `./dev long-test` runs them instead of CI.
-long_tests='^(cmake:subproject|install:headers|package:install)$|^simulation:.*planted in ensembles'
-long_tests+='|^bench:|^robustness:load_generator$|^lint:finds_violations$'
-long_tests+='|^clients:(libraries|generator)$|^install:(example|guide|component_guide|faulty_plugin)$'
-long_tests+='|^plugin:lock:all_orders$|^embedded:installed$|^console:(recipe|server)_pages$|^server:zookeeper_package$'
-long_tests+='|^machines:|^compat:installed_api$|^console:demo$|^recipes:mixed_locks$'
-long_tests+='|^server:(secure_deployment|fanout|foreign_member|older_history|many_children|two_teams)$'
-long_tests+='|^server:(ensemble_configs|session_renewal|access_recovery)$|^install:cpp_client$'
-long_tests+='|^recipes:(lifecycle|quarantine)$|^conformance:(migration|migrate_command)$'
-long_tests+='|^robustness:(isolation|disks)$|^clients:(access_commands|python_install)$'
-long_tests+='|^console:(job_repairs|access_page)$'
+# The patterns have no parentheses: ctest ignores an expression with over nine pairs.
+long_test_names=(
+  'bench:.*' 'machines:.*' 'simulation:.*planted in ensembles.*'
+  cmake:subproject compat:installed_api embedded:installed lint:finds_violations package:install
+  clients:{access_commands,generator,libraries,python_install}
+  conformance:{migrate_command,migration}
+  console:{access_page,demo,job_repairs,recipe_pages,server_pages}
+  install:{component_guide,cpp_client,example,faulty_plugin,guide,headers}
+  plugin:lock:all_orders
+  recipes:{lifecycle,mixed_locks,quarantine}
+  robustness:{disks,isolation,load_generator}
+  server:{access_recovery,ensemble_configs,fanout,foreign_member,many_children,older_history}
+  server:{secure_deployment,session_renewal,two_teams,zookeeper_package}
+)
+long_tests=$(printf '^%s$|' "${long_test_names[@]}")
+long_tests=${long_tests%|}
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
