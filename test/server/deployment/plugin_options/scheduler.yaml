@@ -26,6 +26,7 @@ components:
     batch: [ 5 ]
     ageing: 60
     keep_runs: 721h
+    max_job_metrics: -1
     protect: mostly
     rebalance: often
     preempt: 1
