@@ -102,6 +102,8 @@ ROWS = [
     Row("py-subscriber", Key, "python subscriber", on_sigterm=DRAINS),
     Row("py-views", Views, "python group_watch", on_sigterm=DRAINS),
     Row("py-watch", Znode, "python watch", **FOLLOWER),
+    Row("py-mirror", Znode, "python mirror", **FOLLOWER),
+    Row("py-observer", Election, "python observer", **FOLLOWER),
     Row("py-balancer", Service, "python balancer", **FOLLOWER),
 
     Row("aio-worker", Job, "python aio_worker", **WORKS),

@@ -129,6 +129,17 @@ def watch(client, name):
         print(event.data.decode(), flush=True)
 
 
+def mirror(client, name):
+    with client.mirror(f"/{name}", on_change=lambda events: print(events[-1].data.decode(),
+                                                                  flush=True)):
+        threading.Event().wait()
+
+
+def observer(client, name):
+    for term in client.observe(name):
+        print(term.value.decode(), flush=True)
+
+
 def balancer(client, name):
     with client.service(name).balancer() as picks:
         shown = None

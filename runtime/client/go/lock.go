@@ -23,6 +23,10 @@ type LockOptions struct {
 	Kind   api.LocksWantedLockKind // "exclusive" (the default), "read", "write" or "leader".
 	Data   []byte                  // For other clients, such as the address of a leader.
 	NoWait bool                    // Fail with ErrBusy instead of waiting.
+
+	// With Permits, the lock is a semaphore of this size, and the claim takes Count of its permits
+	// (by default one). Kind does not apply.
+	Permits, Count int64
 }
 
 // Lock is a held lock, or the term of a leader. It has a session of its own, because closing that
@@ -31,13 +35,14 @@ type Lock struct {
 	Path  string
 	Token uint64 // The fencing token. It grows from holder to holder.
 
-	session *Session
-	locks   api.Locks
-	ctx     context.Context
-	cancel  context.CancelFunc
-	revoked chan struct{}
-	release sync.Once
-	outcome error // Of Release.
+	session    *Session
+	locks      api.Locks
+	hasPermits bool
+	ctx        context.Context
+	cancel     context.CancelFunc
+	revoked    chan struct{}
+	release    sync.Once
+	outcome    error // Of Release.
 }
 
 // Lock waits for a lock, also through outages. A relative name is below the lock recipe's mount.
@@ -47,7 +52,7 @@ type Lock struct {
 // Otherwise the caller must call Release, also after a loss.
 func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
 	own, owner := c.newRenewedSession(true), randomID()
-	l := &Lock{revoked: make(chan struct{})}
+	l := &Lock{revoked: make(chan struct{}), hasPermits: options.Permits != 0}
 	var last error
 	acquire := func() (err error) {
 		defer func() { last = err }()
@@ -65,11 +70,11 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		} else if !options.NoWait {
 			claim.WaitMs = maxWaitMs
 		}
-		granted, err := l.locks.Acquire(ctx, claim)
+		granted, err := l.acquire(ctx, claim, options)
 		if err != nil {
 			return err
 		}
-		l.Token = granted.Locks[0].Token
+		l.Token = granted[0].Token
 		return l.session.Err()
 	}
 	var err error
@@ -88,8 +93,22 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		return nil, err
 	}
 	l.ctx, l.cancel = join(detached{ctx}, l.session.Context())
-	go l.awaitLoss()
+	if !l.hasPermits { // Permits cannot be revoked, so they last as long as their session.
+		go l.awaitLoss()
+	}
 	return l, nil
+}
+
+func (l *Lock) acquire(ctx context.Context, claim api.LocksAcquireParams,
+	options LockOptions) ([]api.LocksHeldLock, error) {
+	if !l.hasPermits {
+		granted, err := l.locks.Acquire(ctx, claim)
+		return granted.Locks, err
+	}
+	granted, err := l.locks.AcquirePermits(ctx, api.LocksAcquirePermitsParams{Path: l.Path,
+		Permits: &options.Permits, Count: orDefault(options.Count, 1), Owner: claim.Owner,
+		Data: claim.Data, WaitMs: claim.WaitMs})
+	return granted.Locks, err
 }
 
 // WithLock holds a lock while work runs. The context of work ends with ctx, or when the lock is
@@ -163,7 +182,12 @@ func (l *Lock) Release() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
 		// `released: false` proves no loss, because a member repeats a call to a new leader.
-		_, err := l.locks.Release(ctx, api.LocksReleaseParams{Path: l.Path, Token: l.Token})
+		var err error
+		if l.hasPermits {
+			_, err = l.locks.ReleasePermits(ctx, api.LocksReleasePermitsParams{Path: l.Path, Token: l.Token})
+		} else {
+			_, err = l.locks.Release(ctx, api.LocksReleaseParams{Path: l.Path, Token: l.Token})
+		}
 		if wasLost || isAny(err, errNotHeld, ErrSessionExpired) {
 			l.outcome = newError(ErrLockLost, "the lock %s with token %d was lost before its "+
 				"release; another client may have held it meanwhile", l.Path, l.Token)

@@ -44,6 +44,8 @@ type Watch struct {
 	stream  *bufio.Reader      // nil between two connections.
 	hangUp  context.CancelFunc // Closes the stream.
 	login   string             // The Authorization header of the stream.
+
+	isSilent bool // The last message was a keepalive.
 }
 
 // String omits the credentials, which fmt would otherwise print.
@@ -89,6 +91,13 @@ func (w *Watch) Next() (Event, error) {
 // Close ends the watch, and makes Next return context.Canceled. Any goroutine may call it.
 func (w *Watch) Close() { w.cancel() }
 
+// nextTransaction serves a mirror, in place of Next. It may return no events.
+func (w *Watch) nextTransaction() ([]Event, error) {
+	w.events = nil
+	err := w.client.retry(w.ctx, w.subject, w.receive)
+	return w.events, err
+}
+
 func (w *Watch) ended() error {
 	if w.client.ctx.Err() != nil {
 		return ErrClosed
@@ -120,6 +129,9 @@ func (w *Watch) receive() (err error) {
 		}
 		w.stream, w.login = bufio.NewReader(answer.stream), answer.login
 	}
+	if w.isSilent = w.after != nil && readKeepalive(w.stream); w.isSilent {
+		return nil
+	}
 	events, zxid, err := readTransaction(w.stream)
 	if err == nil {
 		w.events, w.after = events, &zxid
@@ -127,6 +139,18 @@ func (w *Watch) receive() (err error) {
 		return newError(ErrUnavailable, "the token file has a new token")
 	}
 	return err
+}
+
+// readKeepalive consumes the next message if it is a comment. The next read repeats an error.
+func readKeepalive(stream *bufio.Reader) bool {
+	if next, err := stream.Peek(1); err != nil || next[0] != ':' {
+		return false
+	}
+	_, _ = stream.ReadString('\n')
+	if next, err := stream.Peek(1); err == nil && next[0] == '\n' {
+		_, _ = stream.Discard(1)
+	}
+	return true
 }
 
 // readTransaction reads server-sent events up to the next one with an id. It returns only whole

@@ -140,6 +140,13 @@ class Manual(PythonCase):
             self.client.set("/orders", "18")
             wait_until(lambda: "data_changed: 18" in output(), "the change")
 
+    def check_mirror(self):
+        self.client.put("/flags/search", "off", parents=True)
+        with self.running("mirror", error="context canceled") as output:
+            wait_until(lambda: "search is off" in output(), "the first read")
+            self.client.set("/flags/search", "on")
+            wait_until(lambda: "data_changed /flags/search: on" in output(), "the change")
+
     def check_serve(self):
         service = self.client.service("web")
         with self.running("serve"):

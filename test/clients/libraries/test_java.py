@@ -14,7 +14,7 @@ from driver import BUILD_DEADLINE_S, DEADLINE_S, DRIVERS, Driver, installed
 from support import servers
 from support.access import closed_server
 from support.case import Worker, main
-from support.python_package import CuttingProxy, PythonCase
+from support.python_package import CuttingProxy, PythonCase, wait_for_claims
 from support.secure import environment, run_troupe
 
 CASES = pathlib.Path(__file__).resolve().parent / "java" / "Cases.java"
@@ -74,11 +74,12 @@ class Java(PythonCase):
                         *(f"{name}.java" for name in EXAMPLES)],
                        cwd=cls.folder, check=True, timeout=BUILD_DEADLINE_S)
 
-    def start(self, name):
+    def start(self, name, stderr=None):
         self.compile()
         process = self.enterContext(subprocess.Popen(
             ["java", *servers.JVM_FLAGS, "-cp", self.classpath, name], cwd=self.folder,
-            env=environment({}), stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8"))
+            env=environment({}), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr,
+            encoding="utf-8"))
         self.addCleanup(process.kill)
         return process
 
@@ -98,7 +99,7 @@ class Java(PythonCase):
         self.assertIsNone(self.client.leader("backup"))
 
     def test_primary(self):
-        program = self.start("Primary")
+        program = self.start("Primary", stderr=subprocess.PIPE)
 
         def next_token():
             while (line := self.line(program)) == "working":
@@ -109,6 +110,22 @@ class Java(PythonCase):
         self.assertEqual(self.client.leader("primary"), b"db-1:5432")
         self.client.recipe("locks").revoke(path="/troupe/locks/primary", token=token, force=True)
         self.assertGreater(next_token(), token)
+
+        standby = self.start("Primary", stderr=subprocess.PIPE)
+        wait_for_claims(self.client, "/troupe/locks/primary", 2)
+        for process, claims in ((standby, 1), (program, 0)):
+            process.terminate()
+            self.assertEqual(process.wait(DEADLINE_S), 128 + signal.SIGTERM)
+            listed = self.client.recipe("locks").claims(path="/troupe/locks/primary")["claims"]
+            self.assertEqual(len(listed), claims)
+        self.assertEqual(standby.stderr.read(), "")
+        # The only message is the two-line warning about the revoked term.
+        self.assertRegex(program.stderr.read(), rf"\A.*\n.* with token {token} is lost\n\Z")
+
+    def test_flags(self):
+        program = self.start("Flags")
+        self.assertEqual(self.line(program), "search is on")
+        self.assertEqual(program.wait(DEADLINE_S), 0)
 
     def test_mailer(self):
         queue = self.client.queue("mail")

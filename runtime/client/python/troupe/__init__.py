@@ -9,7 +9,10 @@
 
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
+from ._core.mirror import Mirror
 from ._core.services import Balancer
+from ._core.subtree import MirroredZnode
+from ._core.terms import Term
 from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, LockLost, LockTimeout,
                       MaxOutageExceeded, NoAuth, NodeExists, NoNode, OutcomeUnknown, Quarantined,
                       SessionExpired, Stopped, TlsError, Unavailable)
@@ -32,9 +35,9 @@ __all__ = [
     "CleartextTokenWarning", "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
     "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group",
     "GroupStats", "HeldLock", "Instance", "Latch", "Lock", "LockLost", "LockTimeout",
-    "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed", "NoAuth",
-    "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Quarantined", "Queue", "QueueStats",
-    "RateLimit", "Recipe", "Record", "Revision", "Service", "Session", "SessionExpired", "Stat",
-    "Stopped", "Sync", "Task", "TlsError", "Topic", "TopicStats", "Trigger", "Triggers",
-    "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
+    "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed", "Mirror",
+    "MirroredZnode", "NoAuth", "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Quarantined",
+    "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision", "Service", "Session",
+    "SessionExpired", "Stat", "Stopped", "Sync", "Task", "Term", "TlsError", "Topic", "TopicStats",
+    "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
 ]

@@ -3,11 +3,13 @@
 import functools
 import os
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Literal
 
 from ._config import Config
 from ._core import client, locks, watch
+from ._core.mirror import Mirror, OnChange
+from ._core.terms import Term
 from ._groups import Group
 from ._locks import Lock
 from ._queues import Queue
@@ -111,6 +113,14 @@ class Client:
         return Watch(run(watch.Watch(self._core._transport, self._sessions.core, path, recursive,
                                      after)._start()))
 
+    def mirror(self, path: str, *, on_change: OnChange | None = None) -> Mirror:
+        """Reads a subtree into memory, and keeps the copy current in the background.
+
+        `on_change` gets the differences as a list of events: those of the first read, of each
+        transaction, and of each new read. The copy has them by then, and waits for the function.
+        """
+        return run(Mirror(self._core._transport, self._sessions.core, path, on_change)._start())
+
     def lock(self, name: str, *, timeout: float | None = None,
              kind: Literal["exclusive", "read", "write"] = "exclusive", data: bytes | str = b"",
              on_lost: Callable[[], object] | None = None) -> Lock:
@@ -128,6 +138,13 @@ class Client:
                             on_lost)
         return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
 
+    def semaphore(self, name: str, permits: int, *, count: int = 1, timeout: float | None = None,
+                  data: bytes | str = b"", on_lost: Callable[[], object] | None = None) -> Lock:
+        """Holds `count` of a semaphore's `permits` during a `with` block, as `lock` does."""
+        claim = locks.Claim(*run(self._core._find_lock(name)), "", to_bytes(data), timeout,
+                            on_lost, permits, count)
+        return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
+
     def election(self, name: str, value: bytes | str = b"", *, timeout: float | None = None,
                  on_lost: Callable[[], object] | None = None,
                  stop: threading.Event | None = None) -> Lock:
@@ -139,6 +156,15 @@ class Client:
         claim = locks.Claim(*run(self._core._find_lock(name)), "leader", to_bytes(value), timeout,
                             on_lost)
         return Lock(functools.partial(locks.lead, self._sessions.core, claim, stop))
+
+    def observe(self, name: str) -> Iterator[Term]:
+        """Yields an election's current term, and each new term or value, until `close`."""
+        terms = self._core.observe(name)
+        try:
+            while True:
+                yield run(terms.__anext__())
+        except StopAsyncIteration:
+            return
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str = "tasks", secrets_dir: str | os.PathLike[str] | None = None,

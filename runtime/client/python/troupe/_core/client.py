@@ -14,6 +14,7 @@ from .queues import Queue, Unclaimed
 from .registrations import Registrations
 from .services import Service
 from .session import Sessions
+from .terms import Terms
 from .transport import JSON_CONTENT, Request, Response, Transport
 
 
@@ -142,6 +143,10 @@ class Client:
         claims = (await self._call(component, "claims", {"path": path}))["claims"]
         return next((bytes_in(claim, "data") for claim in claims
                      if claim["holds"] and not claim["ghost"]), None)
+
+    def observe(self, name: str) -> Terms:
+        """Returns an iterator over an election's current term, and each new term or value."""
+        return Terms(self._sessions, self._find_lock, name)
 
     async def _find_lock(self, name: str) -> tuple[str, str]:
         """Returns the component and the whole path of a lock."""

@@ -1,4 +1,4 @@
-"""Locks and elections of the lock recipe."""
+"""Locks, semaphores and elections of the lock recipe."""
 
 import contextlib
 import dataclasses
@@ -23,7 +23,7 @@ LOSS_POLL_S = 0.1
 
 @dataclasses.dataclass(frozen=True)
 class Claim:
-    """The arguments of `Client.lock` or `Client.election`."""
+    """The arguments of `Client.lock`, `Client.semaphore` or `Client.election`."""
 
     component: str
     path: str
@@ -31,6 +31,8 @@ class Claim:
     data: bytes
     timeout: float | None
     on_lost: Callable[[], object] | None
+    permits: int | None = None  # The size of a semaphore; None for a lock.
+    count: int = 1
 
 
 class HeldLock:
@@ -48,6 +50,7 @@ class HeldLock:
         self._port = session._port
         self._component = claim.component
         self._claim = {"path": claim.path, "token": str(token)}
+        self._has_permits = claim.permits is not None
         self._runner = runner  # Only a leader has one.
         self._block_thread = threading.current_thread()
         self._mutex = PerProcess(threading.Lock)
@@ -92,13 +95,20 @@ class HeldLock:
 
     def _start_watching(self, on_lost: Callable[[], object] | None) -> None:
         self._notify = None if on_lost is None else self._port.notifier(on_lost)
-        self._port.spawn(self._await_loss(), "troupe-lock")
+        watch = self._await_session_end if self._has_permits else self._await_loss
+        self._port.spawn(watch(), "troupe-lock")
         self._port.spawn(self._await_deadline(), "troupe-lock")
 
     async def _await_deadline(self) -> None:
         """Reports the loss on time while `_await_loss` connects, which nothing can abort."""
         while not self._is_gone():
             await self._port.wait(self._ended, self._session.remaining)
+        await self._report_loss()
+
+    async def _await_session_end(self) -> None:
+        """Permits cannot be revoked, so they last as long as their session."""
+        while not self._is_gone():
+            await self._session.wait_lost(LOSS_POLL_S)
         await self._report_loss()
 
     async def _await_loss(self) -> None:
@@ -134,7 +144,8 @@ class HeldLock:
             return False
         try:
             # `released: false` proves no loss, because a member repeats a call to a new leader.
-            await self._session.call(self._component, "release", self._claim)
+            method = "release_permits" if self._has_permits else "release"
+            await self._session.call(self._component, method, self._claim)
         except BaseException as error:
             if isinstance(error, Error) and error.code in ("not_held", "session_expired"):
                 return False
@@ -150,13 +161,16 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> int
     """Returns the token. After an exception, the session neither holds the lock nor waits."""
     deadline = time.monotonic() + (math.inf if timeout is None else timeout)
     # An owner of its own makes each block exclude the session's other blocks.
-    request = {"locks": [{"path": claim.path, "kind": claim.kind}], "owner": uuid.uuid4().hex,
-               "data": claim.data}
+    request: Json = {"owner": uuid.uuid4().hex, "data": claim.data}
+    if claim.permits is None:
+        method, request["locks"] = "acquire", [{"path": claim.path, "kind": claim.kind}]
+    else:
+        method = "acquire_permits"
+        request |= {"path": claim.path, "permits": claim.permits, "count": claim.count}
     while True:
         wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_WAIT_MS))
         try:
-            granted = await session.call(claim.component, "acquire",
-                                         {**request, "wait_ms": wait_ms})
+            granted = await session.call(claim.component, method, {**request, "wait_ms": wait_ms})
             return int(granted.json()["locks"][0]["token"])
         except BaseException as error:
             if isinstance(error, OutcomeUnknown) or not isinstance(error, Error):

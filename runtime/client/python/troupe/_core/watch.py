@@ -25,14 +25,17 @@ class _Stream:
         self._events: list[Event] = []  # These and `_skipped` belong to the next transaction.
         self._skipped: list[str] = []
 
-    async def read_transaction(self) -> tuple[int, list[Event]]:
-        """Returns only whole transactions, because the server repeats an interrupted one."""
+    async def read_transaction(self) -> tuple[int | None, list[Event]]:
+        """Returns only whole transactions, because the server repeats an interrupted one. A
+        keepalive has no zxid."""
         while True:
             message = await self._read_message()
+            if not message and not self._events and not self._skipped:
+                return None, []
             kind = message.get(b"event")
             if kind == b"error":
                 raise error_from(json.loads(message[b"data"]))
-            if kind is None:
+            if kind is None and message:
                 self._events.append(event_from(json.loads(message[b"data"])))
             elif kind == b"skipped":
                 self._skipped.append(json.loads(message[b"data"])["path"])
@@ -44,12 +47,13 @@ class _Stream:
                 return zxid, events
 
     async def _read_message(self) -> dict[bytes, bytes]:
+        """A keepalive has no fields."""
         assert self.connection is not None
         while (line := await self.connection.readline()).endswith(b"\n"):
             name, colon, value = line.rstrip(b"\r\n").partition(b":")
             if name:
                 self._fields[name] = value.strip()
-            elif not colon and self._fields:
+            elif not colon:
                 message, self._fields = self._fields, {}
                 return message
         raise ConnectionError("the member closed the stream")
@@ -68,6 +72,7 @@ class Watch:
         self._closed = transport.port.event()
         self._reading = transport.port.mutex()
         self._is_receiving = False  # The reader uses the stream, so only it may free that.
+        self._is_silent = False  # The last message was a keepalive.
         self._stream: _Stream | None = None
         self._runner = Runner(sessions, f"the watch of {path}", self._closed.is_set, drains=False)
 
@@ -117,6 +122,13 @@ class Watch:
         self.close()
         raise StopAsyncIteration
 
+    async def _next_transaction(self) -> list[Event]:
+        """Serves a mirror, in place of the iteration. The list may be empty."""
+        await self._runner.retry(self._receive)
+        events = list(self._events)
+        self._events.clear()
+        return events
+
     async def _receive(self) -> None:
         """Waits for one transaction. After an exception, the next call resumes the watch."""
         def new_attempts() -> Attempts:
@@ -132,7 +144,9 @@ class Watch:
                 if stream.connection is None:
                     attempts = attempts or new_attempts()
                     stream.connection, _ = await stream.exchange.begin(attempts.timeout())
-                self._after, events = await stream.read_transaction()
+                zxid, events = await stream.read_transaction()
+                self._is_silent = zxid is None
+                self._after = self._after if zxid is None else zxid
                 self._events.extend(events)
                 stream.connection.set_timeout(MAX_SILENCE_S + transport.timeout)
                 return

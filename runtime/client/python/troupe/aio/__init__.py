@@ -8,6 +8,7 @@ Its exceptions and values, such as `troupe.NoNode` and `troupe.Stat`, are those 
 """
 
 from .._core.locks import HeldLock
+from .._core.mirror import Mirror
 from .._core.queues import Message, Queue
 from .._core.services import Service
 from .._core.session import Session
@@ -15,5 +16,5 @@ from .._core.watch import Watch
 from .._core.worker import Task, Worker
 from ._client import Client, Recipe, connect
 
-__all__ = ["Client", "HeldLock", "Message", "Queue", "Recipe", "Service", "Session", "Task",
-           "Watch", "Worker", "connect"]
+__all__ = ["Client", "HeldLock", "Message", "Mirror", "Queue", "Recipe", "Service", "Session",
+           "Task", "Watch", "Worker", "connect"]

@@ -8,6 +8,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 from .._core import client, locks
 from .._core.locks import HeldLock
+from .._core.mirror import Mirror, OnChange
 from .._core.port import Work
 from .._core.session import RenewedSession, Session
 from .._core.transport import Transport
@@ -21,7 +22,7 @@ from ._port import AsyncioPort, settle
 
 MAX_SPARE_SESSIONS = 4
 
-Resource = TypeVar("Resource", "Client", Watch)
+Resource = TypeVar("Resource", "Client", Mirror, Watch)
 TaskFunction = Callable[[Task], Awaitable[Any]]
 
 
@@ -120,6 +121,14 @@ class Client(client.Client):
         """Opens an iterator over the changes from now on, or after the zxid `after`."""
         return Opening(Watch(self._transport, self._sessions, path, recursive, after)._start)
 
+    def mirror(self, path: str, *, on_change: OnChange | None = None) -> Opening[Mirror]:
+        """Reads a subtree into memory, and keeps the copy current in the background.
+
+        `on_change` gets the differences as a list of events: those of the first read, of each
+        transaction, and of each new read. The copy has them by then, and waits for the function.
+        """
+        return Opening(Mirror(self._transport, self._sessions, path, on_change)._start)
+
     @contextlib.asynccontextmanager
     async def lock(self, name: str, *, timeout: float | None = None,
                    kind: Literal["exclusive", "read", "write"] = "exclusive",
@@ -131,6 +140,21 @@ class Client(client.Client):
         release closes that session, which is certain to free this lock and affects nothing else.
         """
         claim = locks.Claim(*await self._find_lock(name), kind, to_bytes(data), timeout, on_lost)
+        async with self._hold(claim) as held:
+            yield held
+
+    @contextlib.asynccontextmanager
+    async def semaphore(self, name: str, permits: int, *, count: int = 1,
+                        timeout: float | None = None, data: bytes | str = b"",
+                        on_lost: Callable[[], object] | None = None) -> AsyncIterator[HeldLock]:
+        """Holds `count` of a semaphore's `permits` during one block, as `lock` does."""
+        claim = locks.Claim(*await self._find_lock(name), "", to_bytes(data), timeout, on_lost,
+                            permits, count)
+        async with self._hold(claim) as held:
+            yield held
+
+    @contextlib.asynccontextmanager
+    async def _hold(self, claim: locks.Claim) -> AsyncIterator[HeldLock]:
         own = self._spare_sessions.pop() if self._spare_sessions else RenewedSession(self._sessions)
         try:
             async with locks.hold(own, claim) as held:

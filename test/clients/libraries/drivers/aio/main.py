@@ -20,6 +20,7 @@ class Command:
         self.id = command_id
         self.held = None
         self.attempt = None
+        self.copy = None
         self.stopping = asyncio.Event()
         self.on_stop = self.stopping.set
         self.outcomes = asyncio.Queue()
@@ -66,6 +67,10 @@ class Command:
             commands[target].held.guard(),
             {"op": "create", "path": path, "data": data, "sequential": True})
 
+    async def snapshot(self, target):
+        return {path: znode.data.decode()
+                for path, znode in commands[target].copy.snapshot().items()}
+
     async def finish(self, target, data, fail):
         commands[target].outcomes.put_nowait((data, fail))
 
@@ -83,6 +88,18 @@ class Command:
                 self.emit("change", type=change.type, path=change.path, data=change.data.decode(),
                           zxid=str(change.zxid))
 
+    async def mirror(self, path):
+        async def report(events):
+            self.emit("changes", changes=[f"{event.type} {event.path} {event.data.decode()}"
+                                          for event in events])
+        async with self.client.mirror(path, on_change=report) as self.copy:
+            self.emit("ready")
+            await self.stopping.wait()
+
+    async def observe(self, path):
+        async for term in self.client.observe(path):
+            self.emit("term", token=str(term.token), data=term.value.decode())
+
     async def lock(self, path, kind="exclusive", data=""):
         await self._hold(self.client.lock(path, kind=kind, data=data,
                                           on_lost=lambda: self.emit("lost")))
@@ -98,13 +115,8 @@ class Command:
             await self.stopping.wait()
 
     async def permits(self, path, count, permits, data, wait_ms):
-        locks = self.client.recipe("locks")
-        granted = await locks.acquire_permits(path=path, count=count, permits=permits, owner=data,
-                                              data=data, wait_ms=wait_ms)
-        token = granted["locks"][0]["token"]
-        self.emit("held", token=token)
-        await self.stopping.wait()
-        await locks.release_permits(path=path, token=token)
+        await self._hold(self.client.semaphore(path, permits, count=count, timeout=wait_ms / 1000,
+                                               data=data, on_lost=lambda: self.emit("lost")))
 
     async def take(self, queue, visibility_ms, wait_ms):
         self.on_stop = self.task.cancel

@@ -37,6 +37,7 @@ type command struct {
 	target   *command
 	stop     context.CancelFunc
 	lock     atomic.Pointer[troupe.Lock]
+	copy     atomic.Pointer[troupe.Mirror]
 	task     atomic.Pointer[troupe.Task]
 	finishes atomic.Pointer[chan *command] // Of the newest handler.
 }
@@ -99,12 +100,26 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return nil, nil
 	case "watch":
 		return nil, c.watch(ctx, client)
+	case "mirror":
+		return nil, c.mirror(ctx, client)
+	case "snapshot":
+		znodes, err := c.target.copy.Load().Snapshot()
+		texts := fields{}
+		for path, znode := range znodes {
+			texts[path] = string(znode.Data)
+		}
+		return texts, err
+	case "observe":
+		return nil, client.Observe(ctx, c.Path, func(term troupe.Term) error {
+			c.emit("term", fields{"token": fmt.Sprint(term.Token), "data": string(term.Value)})
+			return nil
+		})
 	case "lock":
 		return nil, client.WithLock(ctx, c.Path, troupe.LockOptions{Kind: c.Kind, Data: data}, c.hold)
 	case "elect":
 		return nil, client.Lead(ctx, c.Path, data, c.hold)
 	case "permits":
-		return nil, c.holdPermits(ctx, api.NewLocks(client))
+		return nil, c.holdPermits(ctx, client)
 	case "take":
 		return nil, c.take(ctx, api.NewQueues(client))
 	case "add":
@@ -187,18 +202,44 @@ func (c *command) hold(ctx context.Context, lock *troupe.Lock) error {
 	return nil
 }
 
-func (c *command) holdPermits(ctx context.Context, locks api.Locks) error {
-	granted, err := locks.AcquirePermits(ctx, api.LocksAcquirePermitsParams{Path: c.Path,
-		Count: c.Count, Permits: &c.Permits, Owner: c.Data, Data: []byte(c.Data), WaitMs: c.WaitMs})
+func (c *command) mirror(ctx context.Context, client *troupe.Client) error {
+	mirror, err := client.Mirror(ctx, c.Path, func(events []troupe.Event) {
+		var changes []string
+		for _, event := range events {
+			changes = append(changes, fmt.Sprintf("%s %s %s", event.Type, event.Path, event.Data))
+		}
+		c.emit("changes", fields{"changes": changes})
+	})
 	if err != nil {
 		return err
 	}
-	token := granted.Locks[0].Token
-	c.emit("held", fields{"token": fmt.Sprint(token)})
+	c.copy.Store(mirror)
+	c.emit("ready", fields{})
 	<-ctx.Done()
-	_, err = locks.ReleasePermits(context.Background(),
-		api.LocksReleasePermitsParams{Path: c.Path, Token: token})
-	return err
+	return nil
+}
+
+func (c *command) holdPermits(ctx context.Context, client *troupe.Client) error {
+	wait, cancel := context.WithTimeout(ctx, time.Duration(c.WaitMs)*time.Millisecond)
+	defer cancel()
+	if c.WaitMs == 0 {
+		wait = ctx
+	}
+	lock, err := client.Lock(wait, c.Path, troupe.LockOptions{Permits: c.Permits, Count: c.Count,
+		Data: []byte(c.Data), NoWait: c.WaitMs == 0})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return &troupe.Error{Code: "timed_out"}
+	} else if err != nil {
+		return err
+	}
+	c.lock.Store(lock)
+	c.emit("held", fields{"token": fmt.Sprint(lock.Token)})
+	select {
+	case <-ctx.Done():
+	case <-lock.Context().Done():
+		c.emit("lost", fields{})
+	}
+	return lock.Release()
 }
 
 func (c *command) take(ctx context.Context, queues api.Queues) error {

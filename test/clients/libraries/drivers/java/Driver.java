@@ -19,6 +19,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import troupe.Client;
 import troupe.Lock;
 import troupe.Loop;
+import troupe.Mirror;
 import troupe.Options;
 import troupe.Task;
 import troupe.TroupeException;
@@ -39,6 +40,7 @@ public final class Driver {
   private final CompletableFuture<Void> stopping = new CompletableFuture<>();
   private volatile BlockingQueue<Driver> finishes = new LinkedBlockingQueue<>();
   private volatile Lock held;
+  private volatile Mirror copy;
   private volatile Task task;
 
   private Driver(JsonNode command) {
@@ -68,7 +70,7 @@ public final class Driver {
     }
   }
 
-  private String execute() throws InterruptedException {
+  private Object execute() throws InterruptedException {
     switch (text("op")) {
       case "create" -> {
         var options = new ArrayList<Client.Create>();
@@ -84,6 +86,11 @@ public final class Driver {
       }
       case "leader" -> {
         return client.leader(text("path")).orElse("");
+      }
+      case "snapshot" -> {
+        var texts = MAPPER.createObjectNode();
+        target().copy.snapshot().forEach((path, znode) -> texts.put(path, znode.text()));
+        return texts;
       }
       case "check" -> {
         return target().held.isLost() ? "lost" : "held";
@@ -102,7 +109,10 @@ public final class Driver {
       case "stop" -> target().stopping.complete(null);
       case "watch" -> watch();
       case "lock", "elect" -> claim();
-      case "permits" -> holdPermits();
+      case "mirror" -> mirror();
+      case "observe" -> observe();
+      case "permits" -> hold(client.semaphore(text("path"), (int) number("permits"),
+          (int) number("count"), data(), duration("wait_ms")));
       case "take" -> take();
       case "consume" -> loop(client.queue(text("queue"))
           .consumer(message -> handle("message", "data", message.text(), "deliveries",
@@ -155,14 +165,20 @@ public final class Driver {
     return client.lock(text("path"), kind, data(), null);
   }
 
-  private void holdPermits() {
-    var locks = new Locks(client);
-    long token = locks.acquirePermits(new Locks.AcquirePermitsParams().path(text("path"))
-        .count(number("count")).permits(number("permits")).owner(text("data")).data(data())
-        .waitMs(number("wait_ms"))).locks().get(0).token();
-    emit("held", "token", Long.toString(token));
-    stopping.join();
-    locks.releasePermits(new Locks.ReleasePermitsParams().path(text("path")).token(token));
+  private void mirror() {
+    try (var mirror = client.mirror(text("path"), events -> emit("changes", "changes", events
+        .stream().map(event -> event.type() + " " + event.path() + " " + event.text()).toList()))) {
+      copy = mirror;
+      emit("ready");
+      stopping.join();
+    }
+  }
+
+  private void observe() throws InterruptedException {
+    for (var terms = client.observe(text("path")); ; ) {
+      var term = terms.take();
+      emit("term", "token", Long.toString(term.token()), "data", term.value());
+    }
   }
 
   private void take() {

@@ -22,6 +22,7 @@ class Command:
         self.id = command_id
         self.held = None
         self.attempt = None
+        self.copy = None
         self.stopping = threading.Event()
         self.on_stop = self.stopping.set
         self.outcomes = queue.Queue()
@@ -65,6 +66,10 @@ class Command:
         self.client.transaction(commands[target].held.guard(),
                                 {"op": "create", "path": path, "data": data, "sequential": True})
 
+    def snapshot(self, target):
+        return {path: znode.data.decode()
+                for path, znode in commands[target].copy.snapshot().items()}
+
     def finish(self, target, data, fail):
         commands[target].outcomes.put((data, fail))
 
@@ -82,6 +87,18 @@ class Command:
                 self.emit("change", type=change.type, path=change.path, data=change.data.decode(),
                           zxid=str(change.zxid))
 
+    def mirror(self, path):
+        def report(events):
+            self.emit("changes", changes=[f"{event.type} {event.path} {event.data.decode()}"
+                                          for event in events])
+        with self.client.mirror(path, on_change=report) as self.copy:
+            self.emit("ready")
+            self.stopping.wait()
+
+    def observe(self, path):
+        for term in self.client.observe(path):
+            self.emit("term", token=str(term.token), data=term.value.decode())
+
     def lock(self, path, kind="exclusive", data=""):
         self._hold(self.client.lock(path, kind=kind, data=data, on_lost=lambda: self.emit("lost")))
 
@@ -94,12 +111,8 @@ class Command:
             self.stopping.wait()
 
     def permits(self, path, count, permits, data, wait_ms):
-        locks = self.client.recipe("locks")
-        token = locks.acquire_permits(path=path, count=count, permits=permits, owner=data,
-                                      data=data, wait_ms=wait_ms)["locks"][0]["token"]
-        self.emit("held", token=token)
-        self.stopping.wait()
-        locks.release_permits(path=path, token=token)
+        self._hold(self.client.semaphore(path, permits, count=count, timeout=wait_ms / 1000,
+                                         data=data, on_lost=lambda: self.emit("lost")))
 
     def take(self, queue, visibility_ms, wait_ms):
         if message := self.client.queue(queue).take(wait=wait_ms / 1000,

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import troupe.api.Call;
 import troupe.api.Caller;
 import troupe.api.Codec;
@@ -153,6 +154,19 @@ public final class Client implements Caller, AutoCloseable {
     return new Watch(transport, path, recursive, after);
   }
 
+  /** Reads a subtree into memory, and keeps the copy current in the background. */
+  public Mirror mirror(String path) {
+    return mirror(path, events -> {});
+  }
+
+  /**
+   * {@code onChange} gets the differences: those of the first read, of each transaction, and of
+   * each new read. The copy has them by then, and waits for the listener.
+   */
+  public Mirror mirror(String path, Consumer<List<Watch.Event>> onChange) {
+    return new Mirror(transport, path, onChange);
+  }
+
   /** Waits for an exclusive lock, also across outages. A relative name is below the mount. */
   public Lock lock(String name) throws InterruptedException {
     return lock(name, Locks.WantedLockKind.EXCLUSIVE, new byte[0], null);
@@ -174,19 +188,42 @@ public final class Client implements Caller, AutoCloseable {
    */
   public Lock lock(String name, Locks.WantedLockKind kind, byte[] data, Duration timeout)
       throws InterruptedException {
+    return claim(name, kind, null, data, timeout);
+  }
+
+  /** Waits for one permit of a semaphore that has {@code permits} in total. */
+  public Lock semaphore(String name, int permits) throws InterruptedException {
+    return semaphore(name, permits, 1, new byte[0], null);
+  }
+
+  /** Waits for {@code count} permits, as {@code lock} waits for a lock. */
+  public Lock semaphore(String name, int permits, int count, byte[] data, Duration timeout)
+      throws InterruptedException {
+    return claim(name, Locks.WantedLockKind.EXCLUSIVE, new Lock.Permits(permits, count), data,
+        timeout);
+  }
+
+  private Lock claim(String name, Locks.WantedLockKind kind, Lock.Permits permits, byte[] data,
+      Duration timeout) throws InterruptedException {
     try {
-      return timeout != null ? acquire(name, kind, data, timeout)
+      return timeout != null ? acquire(name, kind, permits, data, timeout)
           : new Outage("the claim on " + name)
-              .retry(() -> acquire(name, kind, data, Deadline.FOREVER));
+              .retry(() -> acquire(name, kind, permits, data, Deadline.FOREVER));
     } catch (TroupeException.Interrupted interrupted) {
       throw interrupted.clearingStatus();
     }
   }
 
-  private Lock acquire(String name, Locks.WantedLockKind kind, byte[] data, Duration timeout) {
+  private Lock acquire(String name, Locks.WantedLockKind kind, Lock.Permits permits, byte[] data,
+      Duration timeout) {
     Recipe recipe = lockMount(name);
     return Lock.acquire(sessions, recipe.component(),
-        new Locks.WantedLock().path(lockPath(recipe, name)).kind(kind), data, timeout);
+        new Locks.WantedLock().path(lockPath(recipe, name)).kind(kind), permits, data, timeout);
+  }
+
+  /** Returns a candidate for an election, which starts with {@link Candidate#run}. */
+  public Candidate candidate(String name, String value, Candidate.Handler handler) {
+    return new Candidate(this, sessions, name, value, handler);
   }
 
   /** Returns the value of an election's leader, if there is one. */
@@ -196,6 +233,14 @@ public final class Client implements Caller, AutoCloseable {
         .claims(new Locks.ClaimsParams().path(lockPath(recipe, name))).claims().stream()
         .filter(claim -> claim.holds() && !claim.ghost()).findFirst()
         .map(claim -> new String(claim.data(), UTF_8));
+  }
+
+  /** Follows the terms of an election. */
+  public Terms observe(String name) {
+    return new Terms(name, request -> {
+      Recipe recipe = lockMount(name);
+      return new Locks(this, recipe.component()).observe(request.path(lockPath(recipe, name)));
+    });
   }
 
   private static String lockPath(Recipe recipe, String name) {

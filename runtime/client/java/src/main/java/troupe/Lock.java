@@ -31,30 +31,34 @@ public final class Lock implements AutoCloseable {
   private final Signal lost = new Signal(); // Never set by a release.
   private volatile boolean isRevokeRequested;
 
+  /** A semaphore's size, and how many of its permits a claim takes. */
+  record Permits(long total, long count) {}
+
   private Lock(Session session, Locks locks, Executor threads, Locks.WantedLock wanted,
-      long token) {
+      long token, boolean hasPermits) {
     this.session = session;
     this.locks = locks;
     this.threads = threads;
     this.wanted = wanted;
     this.token = token;
-    threads.execute(this::watchForLoss);
+    threads.execute(hasPermits ? this::watchSession : this::watchForLoss);
   }
 
-  static Lock acquire(Sessions sessions, String component, Locks.WantedLock wanted, byte[] data,
-      Duration timeout) {
+  /** {@code permits} is null unless the lock is a semaphore. */
+  static Lock acquire(Sessions sessions, String component, Locks.WantedLock wanted, Permits permits,
+      byte[] data, Duration timeout) {
     var deadline = Deadline.after(timeout);
-    var request = new Locks.AcquireParams().locks(List.of(wanted)).owner("java").data(data);
     Session session = sessions.open();
     try {
       var locks = new Locks(session, component);
       do {
         try {
           long waitMs = Deadline.min(deadline.remaining(), MAX_WAIT).plusNanos(999_999).toMillis();
-          long token = locks.acquire(request.waitMs(waitMs)).locks().get(0).token();
+          long token = claim(locks, wanted, permits, data, waitMs).get(0).token();
           // The process may have been paused for a session timeout since the grant.
           if (session.isLost()) session.confirm();
-          return new Lock(session, locks, sessions.transport.threads, wanted, token);
+          return new Lock(session, locks, sessions.transport.threads, wanted, token,
+              permits != null);
         } catch (TroupeException error) {
           if (!NOT_GRANTED.contains(error.code())) throw error;
         }
@@ -65,6 +69,16 @@ public final class Lock implements AutoCloseable {
       session.close(); // Nothing else is certain to remove the claim.
       throw error;
     }
+  }
+
+  private static List<Locks.HeldLock> claim(Locks locks, Locks.WantedLock wanted, Permits permits,
+      byte[] data, long waitMs) {
+    if (permits == null) {
+      return locks.acquire(new Locks.AcquireParams().locks(List.of(wanted)).owner("java").data(data)
+          .waitMs(waitMs)).locks();
+    }
+    return locks.acquirePermits(new Locks.AcquirePermitsParams().path(wanted.path()).owner("java")
+        .permits(permits.total()).count(permits.count()).data(data).waitMs(waitMs)).locks();
   }
 
   /** Returns the lock's whole path. */
@@ -137,6 +151,12 @@ public final class Lock implements AutoCloseable {
     if (!state.compareAndSet(State.HELD, State.LOST)) return;
     lost.set();
     Transport.LOG.log(WARNING, this + " is lost");
+  }
+
+  /** Permits cannot be revoked, so they last as long as their session. */
+  private void watchSession() {
+    while (!isLost()) session.ended.await(Duration.ofMillis(100));
+    markLost();
   }
 
   private void watchForLoss() {

@@ -3,8 +3,8 @@ package troupe;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A consumer or a worker. It runs once, outlasts outages, and drains when it is stopped. */
-public abstract sealed class Loop implements AutoCloseable permits QueueConsumer, Worker {
+/** A consumer, a worker or a candidate. It runs once, outlasts outages, and drains on a stop. */
+public abstract sealed class Loop implements AutoCloseable permits Candidate, QueueConsumer, Worker {
   /** Whether the current thread runs a handler, for which a drain would wait. */
   final ThreadLocal<Boolean> isHandlerThread = ThreadLocal.withInitial(() -> false);
   private final AtomicBoolean hasStarted = new AtomicBoolean();
@@ -38,6 +38,7 @@ public abstract sealed class Loop implements AutoCloseable permits QueueConsumer
    */
   public final void stop() {
     isStopping = true;
+    wake();
   }
 
   /** Drains, and waits for that unless the caller is a handler or is interrupted. */
@@ -69,4 +70,7 @@ public abstract sealed class Loop implements AutoCloseable permits QueueConsumer
   }
 
   abstract void work();
+
+  /** Ends a wait that does not poll {@link #isStopping}. */
+  void wake() {}
 }

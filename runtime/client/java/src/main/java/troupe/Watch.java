@@ -37,6 +37,7 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
   private final Queue<Event> received = new ArrayDeque<>();
   private Long after; // The newest transaction whose events were all received.
   private Connection connection; // Null after a failure.
+  private boolean isSilent; // The last message was a keepalive.
 
   /**
    * A change. The type is created, data_changed, acl_changed, deleted, or skipped for a subtree
@@ -83,6 +84,22 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
     closed.set();
   }
 
+  /** Serves a mirror, in place of {@link #take}. The list may be empty. */
+  List<Event> nextTransaction() {
+    outage.retry(this::receive);
+    var events = List.copyOf(received);
+    received.clear();
+    return events;
+  }
+
+  long position() {
+    return after;
+  }
+
+  boolean isSilent() {
+    return isSilent;
+  }
+
   private Event next() {
     while (!closed.isSet()) {
       if (!received.isEmpty()) return received.remove();
@@ -91,7 +108,7 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
     throw new TroupeException.Closed("the watch is closed");
   }
 
-  /** Receives one transaction, and returns its zxid. After an exception, the next call resumes. */
+  /** Receives a transaction or a keepalive. After an exception, the next call resumes. */
   private long receive() {
     var request = Request.harmless("GET", target, null);
     Transport.Retries retries = null;
@@ -118,6 +135,9 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
     List<String> skipped = new ArrayList<>();
     while (true) {
       Map<String, String> message = connection.readMessage();
+      isSilent = message.isEmpty() && after != null && events.isEmpty() && skipped.isEmpty();
+      if (isSilent) return after;
+      if (message.isEmpty()) continue;
       byte[] data = message.getOrDefault("data", "").getBytes(UTF_8);
       switch (message.getOrDefault("event", "change")) {
         case "change" -> events.add(Codec.decode(data, Event.class));
@@ -149,13 +169,14 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
       exchange.response.whenComplete((response, error) -> lines.add(Optional.empty()));
     }
 
+    /** A keepalive has no fields. */
     Map<String, String> readMessage() throws IOException {
       Map<String, String> fields = new HashMap<>();
       while (true) {
         String line = readLine().strip();
         int colon = line.indexOf(':'); // A comment starts with it.
         if (colon > 0) fields.put(line.substring(0, colon), line.substring(colon + 1).strip());
-        if (line.isEmpty() && !fields.isEmpty()) return fields;
+        if (line.isEmpty()) return fields;
       }
     }
 
