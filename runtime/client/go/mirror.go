@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 	"sync"
@@ -145,7 +146,13 @@ func (m *Mirror) read() (subtreeUpdate, error) {
 		if err != nil {
 			return nil, err
 		}
-		isCurrent, err := m.catchUp(znodes, vanished)
+		newest, isKnown, err := m.newestChange(znodes, vanished)
+		if err != nil {
+			return nil, err
+		} else if !isKnown {
+			continue
+		}
+		isCurrent, err := m.catchUp(znodes, newest)
 		if err != nil && !errors.Is(err, ErrOverrun) {
 			return nil, err
 		} else if !isCurrent {
@@ -202,32 +209,57 @@ func (m *Mirror) readZnode(path string) (znode MirroredZnode, names []string, er
 	return znode, nil, err
 }
 
-// catchUp replays the changes since the start of a walk, up to the newest one that it has seen.
-func (m *Mirror) catchUp(znodes subtree, vanished map[string]bool) (isCurrent bool, _ error) {
-	var newest uint64
-	for _, znode := range znodes {
-		for _, text := range []string{znode.Stat.Mzxid, znode.Stat.Pzxid} {
+// newestChange returns a zxid that covers all that a walk has seen, unless it must start again.
+func (m *Mirror) newestChange(znodes subtree,
+	vanished map[string]bool) (newest uint64, isKnown bool, _ error) {
+	note := func(stat api.Stat) {
+		for _, text := range []string{stat.Mzxid, stat.Pzxid} {
 			if zxid, err := strconv.ParseUint(text, 10, 64); err == nil && zxid > newest {
 				newest = zxid
 			}
 		}
 	}
-	isBehind := func() bool { return *m.watch.after < newest || len(vanished) > 0 }
-	if isBehind() {
+	for _, znode := range znodes {
+		note(znode.Stat)
+	}
+	for len(vanished) > 0 { // The stream may hide a deletion, but the parent's pzxid covers it.
+		if vanished[m.root] {
+			return 0, false, nil
+		}
+		parents := map[string]bool{}
+		for child := range vanished {
+			parents[path.Dir(child)] = true
+		}
+		vanished = map[string]bool{}
+		for parent := range parents {
+			if stat, err := m.client.Stat(m.ctx, parent); err == nil {
+				note(stat)
+			} else if errors.Is(err, ErrNoNode) {
+				vanished[parent] = true
+			} else if errors.Is(err, ErrNoAuth) {
+				return 0, false, nil
+			} else {
+				return 0, false, err
+			}
+		}
+	}
+	return newest, true, nil
+}
+
+// catchUp replays the changes since the start of a walk, up to the newest one that it has seen.
+func (m *Mirror) catchUp(znodes subtree, newest uint64) (isCurrent bool, _ error) {
+	if *m.watch.after < newest {
 		if err := m.openWatch(m.watch.after); err != nil { // The old stream may hold stale keepalives.
 			return false, err
 		}
 	}
 	// A hidden znode's change never arrives. A silent stream has sent all the others.
-	for isBehind() && !m.watch.isSilent {
+	for *m.watch.after < newest && !m.watch.isSilent {
 		update, err := m.nextUpdate(znodes, false)
 		if update == nil {
 			return false, err
 		}
 		znodes.commit(update, 0)
-		for path := range update {
-			delete(vanished, path)
-		}
 	}
 	return true, nil
 }

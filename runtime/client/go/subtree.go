@@ -41,14 +41,14 @@ func (s subtree) stage(root string, events []Event, isExact bool) subtreeUpdate 
 			}
 		case "acl_changed":
 			// A stream omits the changes of a znode while the caller may not read it.
-			if known == nil || event.Stat.Aversion > known.Stat.Aversion+1 {
+			if known == nil || event.Stat.Aversion != known.Stat.Aversion+1 {
 				return nil
 			}
 			update[event.Path] = &MirroredZnode{known.Data, *event.Stat}
 		default:
 			fits := known != nil
 			if event.Type == "created" {
-				fits = event.Path == root || current(path.Dir(event.Path)) != nil
+				fits = known == nil && (event.Path == root || current(path.Dir(event.Path)) != nil)
 			}
 			if isExact && !fits {
 				return nil

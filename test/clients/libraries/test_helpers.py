@@ -93,10 +93,7 @@ class Helpers(PythonCase):
                                                  ("delete", "/m"))):
                 root = f"/{name}-{number}"
                 self.create(root, "/a", "/a/x", "/m", "/z")
-                marker = f"/tree{root}/m".encode()
-                driver.proxy.outages = {marker: 0}
-                mirror = driver.send("mirror", path=root)
-                wait_until(lambda: driver.proxy.outages[marker] < 0, "the read of ~/m")
+                mirror = self.stalled_mirror(driver, root, "/m")
                 self.client.transaction(
                     operation("set", f"{root}/z", data="1"),
                     operation(op, root + path, **({"data": "1"} if op == "set" else {})))
@@ -104,6 +101,40 @@ class Helpers(PythonCase):
                 self.assertIn(f"created {root}/z 1", self.first_changes(mirror))
                 self.expect_tree(mirror, root)
                 mirror.stop()
+        self.play(scenario)
+
+    def stalled_mirror(self, driver, root, target):
+        """Starts a mirror whose first read fails at `target` until the proxy's outages end."""
+        marker = f"/tree{root}{target}".encode()
+        driver.proxy.outages = {marker: 0}
+        mirror = driver.send("mirror", path=root)
+        wait_until(lambda: driver.proxy.outages[marker] < 0, f"the read of ~{target}")
+        return mirror
+
+    def test_the_first_read_omits_a_subtree_that_vanished(self):
+        def scenario(driver, name):
+            root = f"/{name}"
+            self.create(root, "/m", "/m/x")
+            mirror = self.stalled_mirror(driver, root, "/m")
+            self.client.set(f"{root}/m", "1")
+            self.client.transaction(operation("delete_tree", f"{root}/m"))
+            driver.proxy.outages = {}
+            self.assertEqual(self.first_changes(mirror), [f"created {root} 0"])
+            mirror.stop()
+        self.play(scenario)
+
+    def test_the_first_read_notices_a_hidden_change(self):
+        """The data changes behind a closed ACL, between the reads of the data and of the stat."""
+        def scenario(driver, name):
+            root = f"/{name}"
+            self.create(root, "/a")
+            mirror = self.stalled_mirror(driver, root, "/a?children")
+            self.client.set_acl(f"{root}/a", acl("cdwa"))
+            self.client.set(f"{root}/a", "1")
+            self.client.set_acl(f"{root}/a", acl("cdrwa"))
+            driver.proxy.outages = {}
+            self.assertIn(f"created {root}/a 1", self.first_changes(mirror))
+            mirror.stop()
         self.play(scenario)
 
     def test_a_mirror_reports_the_differences_after_an_overrun(self):

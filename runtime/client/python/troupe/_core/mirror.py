@@ -132,7 +132,8 @@ class Mirror:
             await self._open_watch(None)
             znodes, vanished = await self._walk()
             try:
-                if await self._catch_up(znodes, vanished):
+                newest = await self._newest_change(znodes, vanished)
+                if newest is not None and await self._catch_up(znodes, newest):
                     return {**dict.fromkeys(self._znodes), **znodes}
             except Error as error:
                 if error.code != "overrun":
@@ -162,21 +163,31 @@ class Mirror:
                 unread += (f"{path.rstrip('/')}/{name}" for name in names)
         return znodes, vanished - {self.path}
 
-    async def _catch_up(self, znodes: Znodes, vanished: set[str]) -> bool:
-        """Replays the changes since the start of a walk, up to the newest one that it has seen."""
-        def is_behind() -> bool:
-            return self._position() < newest or bool(vanished)
+    async def _newest_change(self, znodes: Znodes, vanished: set[str]) -> int | None:
+        """Returns a zxid that covers all that a walk has seen, or None if it must start again."""
+        stats = [znode.stat for znode in znodes.values()]
+        while vanished:  # The stream may hide a deletion, but the parent's pzxid covers it.
+            if self.path in vanished:
+                return None
+            parents, vanished = {path.rpartition("/")[0] or "/" for path in vanished}, set()
+            for parent in parents:
+                try:
+                    stats.append(stat_from((await self._get(parent, stat=True)).json()))
+                except NoNode:
+                    vanished.add(parent)
+                except NoAuth:
+                    return None
+        return max((max(stat.mzxid, stat.pzxid) for stat in stats), default=0)
 
-        newest = max((max(znode.stat.mzxid, znode.stat.pzxid) for znode in znodes.values()),
-                     default=0)
-        if is_behind():
+    async def _catch_up(self, znodes: Znodes, newest: int) -> bool:
+        """Replays the changes since the start of a walk, up to the newest one that it has seen."""
+        if self._position() < newest:
             await self._open_watch(self._position())  # The old stream may hold stale keepalives.
         # A hidden znode's change never arrives. A silent stream has sent all the others.
-        while is_behind() and self._watch is not None and not self._watch._is_silent:
+        while self._position() < newest and self._watch is not None and not self._watch._is_silent:
             if (update := await self._next_update(znodes, is_exact=False)) is None:
                 return False
             commit(znodes, update, 0)
-            vanished.difference_update(update)
         return True
 
     async def _get(self, path: str, **query: str | int | None) -> Response:

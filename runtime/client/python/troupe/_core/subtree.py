@@ -35,13 +35,13 @@ def stage(znodes: Znodes, root: str, events: Iterable[Event], *, is_exact: bool)
         elif event.type == "acl_changed":
             assert event.stat is not None
             # A stream omits the changes of a znode while the caller may not read it.
-            if known is None or event.stat.aversion > known.stat.aversion + 1:
+            if known is None or event.stat.aversion != known.stat.aversion + 1:
                 return None
             update[event.path] = MirroredZnode(known.data, event.stat)
         else:
             parent = event.path.rpartition("/")[0] or "/"
             fits = known is not None if event.type != "created" else (
-                event.path == root or current(parent) is not None)
+                known is None and (event.path == root or current(parent) is not None))
             if is_exact and not fits:
                 return None
             update[event.path] = MirroredZnode(event.data, event.stat) if event.stat else None

@@ -16,7 +16,10 @@ public final class Candidate extends Loop {
   /** Runs in the thread that called {@code run}. */
   @FunctionalInterface
   public interface Handler {
-    /** Works until the term is lost. A return resigns, and the candidate stands again. */
+    /**
+     * Works until the term is lost. A return resigns, and the candidate stands again. An exception
+     * resigns too, and ends {@code run}.
+     */
     void lead(Lock term) throws InterruptedException;
   }
 

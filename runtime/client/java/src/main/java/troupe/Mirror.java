@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -129,11 +130,13 @@ public final class Mirror implements AutoCloseable {
   /** Returns the update that leads to the subtree's state at the watch's position. */
   private SortedMap<String, Znode> read() {
     while (true) {
+      check(); // Else a closed mirror would retry until the end of an outage.
       openWatch(null);
       var vanished = new HashSet<String>();
       Subtree walked = walk(vanished);
       try {
-        if (catchUp(walked, vanished)) return contents.stage(walked);
+        OptionalLong newest = newestChange(walked, vanished);
+        if (newest.isPresent() && catchUp(walked, newest.getAsLong())) return contents.stage(walked);
       } catch (TroupeException error) {
         if (!error.code().equals("overrun")) throw error;
       }
@@ -168,19 +171,39 @@ public final class Mirror implements AutoCloseable {
     return walked;
   }
 
-  /** Replays the changes since the start of a walk, up to the newest one that it has seen. */
-  private boolean catchUp(Subtree walked, Set<String> vanished) {
-    long newest = walked.znodes.values().stream().map(Znode::stat)
+  /** Returns a zxid that covers all that a walk has seen, or none if it must start again. */
+  private OptionalLong newestChange(Subtree walked, Set<String> vanished) {
+    var stats = new ArrayList<>(walked.znodes.values().stream().map(Znode::stat).toList());
+    // The stream may hide a deletion, but the parent's pzxid covers it.
+    while (!vanished.isEmpty()) {
+      if (vanished.contains(root)) return OptionalLong.empty();
+      List<String> parents = vanished.stream().map(Subtree::parentOf).distinct().toList();
+      vanished.clear();
+      for (String parent : parents) {
+        try {
+          byte[] body = transport.get(Request.znode("tree", parent) + "?stat").body();
+          stats.add(Codec.decode(body, Server.Stat.class));
+        } catch (TroupeException.NoNode missing) {
+          vanished.add(parent);
+        } catch (TroupeException.NoAuth hidden) {
+          return OptionalLong.empty();
+        }
+      }
+    }
+    return OptionalLong.of(stats.stream()
         .mapToLong(stat -> Math.max(Long.parseLong(stat.mzxid()), Long.parseLong(stat.pzxid())))
-        .max().orElse(0);
-    if (watch.position() >= newest && vanished.isEmpty()) return true;
+        .max().orElse(0));
+  }
+
+  /** Replays the changes since the start of a walk, up to the newest one that it has seen. */
+  private boolean catchUp(Subtree walked, long newest) {
+    if (watch.position() >= newest) return true;
     openWatch(watch.position()); // The old stream may hold stale keepalives.
     // A hidden znode's change never arrives. A silent stream has sent all the others.
-    while ((watch.position() < newest || !vanished.isEmpty()) && !watch.isSilent()) {
+    while (watch.position() < newest && !watch.isSilent()) {
       var update = nextUpdate(walked, false);
       if (update == null) return false;
       walked.commit(update, 0);
-      update.keySet().forEach(vanished::remove);
     }
     return true;
   }

@@ -20,6 +20,10 @@ final class Subtree {
     this.root = root;
   }
 
+  static String parentOf(String path) {
+    return path.substring(0, Math.max(path.lastIndexOf('/'), 1));
+  }
+
   /**
    * Returns the update of a transaction, or null if only a new read can tell it. Without
    * {@code isExact}, the contents may already have this transaction and later ones.
@@ -33,12 +37,13 @@ final class Subtree {
         if (known != null) return null; // The caller has lost access.
       } else if (event.type().equals("acl_changed")) {
         // A stream omits the changes of a znode while the caller may not read it.
-        if (known == null || event.stat().aversion() > known.stat().aversion() + 1) return null;
+        if (known == null || event.stat().aversion() != known.stat().aversion() + 1) return null;
         update.put(path, new Mirror.Znode(known.data(), event.stat()));
       } else {
-        String parent = path.substring(0, Math.max(path.lastIndexOf('/'), 1));
+        String parent = parentOf(path);
         boolean fits = !event.type().equals("created") ? known != null
-            : path.equals(root) || update.getOrDefault(parent, znodes.get(parent)) != null;
+            : known == null
+                && (path.equals(root) || update.getOrDefault(parent, znodes.get(parent)) != null);
         if (isExact && !fits) return null;
         update.put(path,
             event.type().equals("deleted") ? null : new Mirror.Znode(event.data(), event.stat()));
