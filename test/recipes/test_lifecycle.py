@@ -283,6 +283,10 @@ class Lifecycle(unittest.TestCase):
         self.finish(self.rows)
         self.serve("item-later", self.rows)
 
+    def labels_of_workers(self):
+        workers = self.client.recipe("tasks").list_workers()["workers"]
+        return {label for worker in workers for label in worker["labels"]}
+
     def outage(self):
         working, draining = ([running for running in self.rows if running.row.in_outage is kind]
                              for kind in (InOutage.WORKS, InOutage.DRAINS))
@@ -304,6 +308,10 @@ class Lifecycle(unittest.TestCase):
                 self.assertEqual(running.process.returncode, exit_code, running.output)
                 self.assertIn(last_words, running.output[known[running]:])
         self.ensemble.start_all()
+        # A new leader renews all sessions. Until they expire, an ended worker still gets tasks.
+        ended = {running.row.name for running in ending}
+        servers.wait_until(lambda: not self.labels_of_workers() & ended,
+                           "the expiry of the lost sessions", DEADLINE_S, POLL_S)
         self.expect_clean_exit(draining)
         # The leader has only lost its term, and its next wait may have had no failure.
         self.wait_for("a report of the new session", says("reconnected|is lost"),
