@@ -1,4 +1,4 @@
-/// What a job passes to its tasks, and the other keys that release 0.4.0 added to definitions.
+/// Checks and resolves a job's inputs, and the other keys that need feature level 4.
 #pragma once
 
 #include <string>

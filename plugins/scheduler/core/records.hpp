@@ -84,7 +84,7 @@ struct run_record {
 /// The numbers are stored. A rerun first resets its tasks to BLOCKED, and then releases them.
 enum class bulk_phase : std::uint8_t { cancel, reset, release, remove };
 
-/// What a repair does to one task of the definition, and to its items. The numbers are stored.
+/// A repair's action on one task of the definition and its items. The numbers are stored.
 enum class repair_step : std::uint8_t {
   keep,
   unsuccessful,   ///< Repeats those that have ended without success.
@@ -103,7 +103,7 @@ struct bulk_record {
   reason why = reason::cancel_requested;  ///< The reason that cancelled tasks get.
   std::uint32_t definition = 0;           ///< Earlier tasks of the job's definition are done.
   std::uint32_t position = 0;             ///< How many of that task and its items are done.
-  /// Of the phase `reset`, by task. Empty means `unsuccessful` for all; other plans need level 4.
+  /// Each task has a step for `reset`. Empty means `unsuccessful`; other plans need level 4.
   std::vector<repair_step> plan = {};
   bool operator==(const bulk_record&) const = default;
 };

@@ -1,4 +1,4 @@
-/// What the scheduler decides about `on_failure`. test/recipes/test_job_failures.py delivers it.
+/// Tests the decisions on `on_failure`. test/recipes/test_job_failures.py tests the delivery.
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-/// What the loss of a worker's session means for its tasks.
+/// Tests the effect of a worker's lost session on its tasks.
 #include <catch2/catch.hpp>
 
 #include "begun.hpp"

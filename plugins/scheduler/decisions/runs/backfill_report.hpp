@@ -1,4 +1,4 @@
-/// What a backfill finds in its range.
+/// Finds the fire times and the existing runs in a backfill's range.
 #pragma once
 
 #include <cstddef>

@@ -50,7 +50,7 @@ inline constexpr duration repair_window = 7 * duration{86'400'000};
 ///
 /// Unless `keep_failed` is 0, a failed run is retained for that long after its end, and the job's
 /// newest finished run until another one finishes. None is retained while the mount is nearly full.
-/// Of too many runs, the failed ones go last. Of a quarantined job, only a deletion goes on.
+/// Surplus runs move early, failed ones last. A quarantined job continues only a deletion.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {}, duration keep_failed = 0);
 

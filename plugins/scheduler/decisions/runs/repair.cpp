@@ -16,7 +16,7 @@
 namespace scheduler {
 namespace {
 
-/// What planning needs to know about one task of the job's definition and its items.
+/// The planner's input for one task of the job's definition and its items.
 struct task_survey {
   task_record record;
   std::string started;  ///< The task or an item, if it has left BLOCKED and has not ended.
