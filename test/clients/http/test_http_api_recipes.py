@@ -49,6 +49,22 @@ class Recipes(ApiCase):
         self.assertGreater(int(Api.finish(waiting).token), int(token))
         self.assertEqual(self.api.txn(guard).outcome, (409, "fenced"))
 
+    def test_unlimited_wait_keeps_its_place_across_connections(self):
+        holder, waiter = self.api.session(), self.api.session().with_key("k")
+        token = holder.acquire(self.lock).token
+        request = {"locks": [{"path": self.lock}], "owner": "first", "wait_ms": -1}
+        replaced = waiter.start("POST", "/recipes/locks/acquire", request)
+        wait_until(lambda: len(self.api.claims(self.lock)) == 2, "the first waiter's claim")
+        later = self.api.session().start("POST", "/recipes/locks/acquire",
+                                         {**request, "wait_ms": 3_600_000})
+        self.addCleanup(later.close)
+        renewed = waiter.start("POST", "/recipes/locks/acquire", request)
+        wait_until(lambda: self.fact("native", "recipe_calls") == "3", "three attempts")
+        replaced.close()
+        wait_until(lambda: self.fact("native", "recipe_calls") == "2", "the end of one attempt")
+        holder.call("locks", "release", path=self.lock, token=token).ok()
+        Api.finish(renewed).ok()
+
     def test_end_of_a_session_frees_its_lock_and_ends_its_wait(self):
         holder, _, waiter, waiting = self.queue_behind_a_holder()
         waiter.delete("/sessions").ok()
@@ -96,7 +112,9 @@ class Recipes(ApiCase):
                 (self.api.call("locks", "claims", pth="/"), (400, "unknown_field")),
                 (self.api.acquire(self.lock), (400, "session_required")),
                 (session.acquire("/elsewhere"), (400, "bad_path")),
-                (session.acquire(self.lock, wait_ms=300_001), (400, "invalid_value")),
+                (self.api.call("locks", "observe", path=self.lock, wait_ms=300_001),
+                 (400, "invalid_value")),
+                (session.call("queues", "take", queue="q", wait_ms=-1), (400, "invalid_value")),
                 (session.with_key("k" * 257).acquire(self.lock), (400, "bad_request"))):
             with self.subTest(outcome=outcome):
                 self.assertEqual(response.outcome, outcome)

@@ -1,6 +1,7 @@
 #include "actors/gateway/http/api/recipe_catalog.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <string_view>
 #include <utility>
 
@@ -38,6 +39,18 @@ api_error mapping_error(const sdk::json_error& cause) {
     error.code = "internal";
   }
   return error;
+}
+
+/// Returns how long the gateway lets a call wait.
+milliseconds checked_wait(std::int64_t wait_ms, bool may_be_unlimited) {
+  constexpr milliseconds unlimited = std::chrono::days{365};
+  const milliseconds wait{wait_ms};
+  if (may_be_unlimited) return wait_ms < 0 ? unlimited : std::min(wait, unlimited);
+  if (wait_ms >= 0 && wait <= api_limits::wait) return wait;
+  const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
+  const auto message = "wait_ms must be from 0 to " + std::to_string(limit) +
+                       " for this call; repeat the call to wait longer";
+  throw api_error{400, "invalid_value", message, {}, limit, 0, "wait_ms"};
 }
 
 }  // namespace
@@ -107,12 +120,10 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const auto params =
       schema.encode(method, request.body, request_id, has_key && request.headers.retry.has_value());
   if (!params) throw mapping_error(params.error());
-  if (params->wait_ms < 0 || params->wait_ms > api_limits::wait.count()) {
-    const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
-    throw api_error{400,      "invalid_value", "wait_ms must be from 0 to " + std::to_string(limit),
-                    {},       limit,           0,
-                    "wait_ms"};
-  }
+  // A session bounds the wait of a client that has vanished. The retry store keeps a result for
+  // the limited wait only, so a longer call could take effect twice.
+  const auto wait =
+      checked_wait(params->wait_ms, request.headers.session && !recipe.uses_retry_store);
   const auto scope = !has_key                  ? retry_scope::member
                      : request.headers.session ? retry_scope::session
                                                : retry_scope::caller;
@@ -131,7 +142,7 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                   return response;
                 },
                 {},
-                milliseconds{params->wait_ms}};
+                wait};
   plan.mount = recipe.mount;
   return plan;
 }
