@@ -2,7 +2,20 @@
 
 #include <troupe/roles/recipe.hpp>
 
+#include "runtime/compose/reload_steps.hpp"
+
 namespace troupe::compose {
+
+void failure_board::configure(const plan& running) {
+  configured_.clear();
+  for (const auto& component : running.components) {
+    const auto mount = mount_of(component);
+    const auto host = component.wires.find("host");
+    if (!mount.empty() && host != component.wires.end())
+      configured_.push_back({mount, component.name, component.type->name, host->second});
+  }
+  notify_subscribers();
+}
 
 void failure_board::failed(const planned_component& component, const std::string& reason,
                            bool was_ready) {
@@ -20,7 +33,7 @@ void failure_board::ready(const planned_component& component) {
 
 void failure_board::subscribe(const role::failures::subscribe& request) {
   subscribers_[request.component] = request.listener;
-  if (!recipes_.empty()) request.listener.send(current_list());
+  if (!recipes_.empty() || !configured_.empty()) request.listener.send(current_list());
 }
 
 std::string failure_board::reason_of(const planned_component& component) const {
@@ -29,7 +42,7 @@ std::string failure_board::reason_of(const planned_component& component) const {
 }
 
 role::failures::changed failure_board::current_list() const {
-  role::failures::changed list;
+  role::failures::changed list{{}, configured_};
   for (const auto& [name, recipe] : recipes_)
     list.recipes.push_back(recipe);
   return list;

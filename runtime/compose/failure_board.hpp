@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include <troupe/roles/failures.hpp>
 
@@ -12,9 +13,11 @@
 namespace troupe::compose {
 
 /// Keeps each component's last failure until the component is ready again, and notifies subscribers
-/// of the recipes that cannot start.
+/// of the configured recipes and of those that cannot start.
 class failure_board {
 public:
+  /// Call it with the first plan and after each reload.
+  void configure(const plan& running);
   /// @param was_ready The failed instance had started, so its restart is likely to succeed.
   void failed(const planned_component& component, const std::string& reason, bool was_ready);
   void ready(const planned_component& component);
@@ -32,6 +35,7 @@ private:
   std::map<std::string, std::string> reasons_;                     ///< By component name.
   std::map<std::string, role::failures::failed_recipe> recipes_;   ///< By component name.
   std::map<std::uint32_t, role::failures::listener> subscribers_;  ///< By component number.
+  std::vector<role::failures::configured_recipe> configured_;
 };
 
 }  // namespace troupe::compose

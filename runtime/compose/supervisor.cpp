@@ -43,7 +43,9 @@ supervisor::supervisor(caf::actor_config& config, sdk::reactor_unit& home, const
                        std::vector<place> places, const sdk::deployment_info& info,
                        component_archive& archive, observer owner)
     : sdk::pinned_actor(config, home, 0, {}), plan_(what), places_(std::move(places)), info_(info),
-      archive_(archive), owner_(std::move(owner)), started_(places_.front().ports->clock.now()) {}
+      archive_(archive), owner_(std::move(owner)), started_(places_.front().ports->clock.now()) {
+  failures_.configure(plan_);
+}
 
 caf::behavior supervisor::make_behavior() {
   set_down_handler([this](const caf::down_msg& message) { component_down(message); });
@@ -348,6 +350,7 @@ void supervisor::adopt(const reload_steps& steps) {
       options.set(option + sdk::file_contents_suffix, contents);
     receiver.send(sdk::reconfigure{std::move(options)});
   }
+  failures_.configure(plan_);
   for (const auto& component : steps.start)
     named(component).actor.send(component::start{});
   reports_.deployment_changed();

@@ -1,4 +1,4 @@
-/// The recipes of this server that cannot start.
+/// The recipes of this server that cannot start, and those that are configured.
 #pragma once
 
 #include <optional>
@@ -12,17 +12,25 @@
 
 namespace troupe::rpc {
 
-/// The gateway's copy of the supervisor's list.
+/// The gateway's copy of the supervisor's lists.
 class failed_recipes {
 public:
   using recipe = role::failures::failed_recipe;
 
-  void replace(std::vector<recipe> recipes) { recipes_ = std::move(recipes); }
+  /// @param host the name of this gateway.
+  void replace(role::failures::changed lists, std::string_view host) {
+    recipes_ = std::move(lists.recipes);
+    configured_ = std::move(lists.configured);
+    std::erase_if(configured_, [&](const auto& entry) { return entry.host != host; });
+  }
   /// The recipe has mounted itself; the supervisor's new list may arrive later.
   void started(std::string_view mount) {
     std::erase_if(recipes_, [&](const recipe& failed) { return failed.mount == mount; });
   }
-  [[nodiscard]] const std::vector<recipe>& all() const noexcept { return recipes_; }
+  /// The recipes that the deployment file assigns to this gateway, running or not.
+  [[nodiscard]] const std::vector<role::failures::configured_recipe>& configured() const noexcept {
+    return configured_;
+  }
 
   /// Returns the message for a client, if `path` is at or below the mount of a failed recipe.
   [[nodiscard]] std::optional<std::string> explain(std::string_view path) const {
@@ -36,6 +44,7 @@ public:
 
 private:
   std::vector<recipe> recipes_;
+  std::vector<role::failures::configured_recipe> configured_;
 };
 
 }  // namespace troupe::rpc

@@ -112,7 +112,7 @@ caf::behavior gateway_actor::make_behavior() {
       [](const role::tree::inspection&) { /* never asked for */ },
       [](const role::session::inspection&) { /* never asked for */ },
       [this](const role::recipe::mounted& m) { mounted(m); },
-      [this](role::failures::changed& m) { recipes_->failed().replace(std::move(m.recipes)); },
+      [this](role::failures::changed& m) { recipes_->failed().replace(std::move(m), component_); },
       [this](const role::recipe::show& m) { recipes_->show(m); },
       [this](const role::recipe::cancel& m) { local_calls_.on(m); },
       [this](const role::recipe::list_mounts& m) {

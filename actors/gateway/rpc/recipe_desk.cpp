@@ -281,7 +281,7 @@ std::vector<role::recipe::mounted> recipe_desk::mounts() const {
   for (const auto& [path, one] : mounts_)
     all.push_back({path, one.recipe, one.component, one.type, one.schema, one.interfaces,
                    one.console_page, one.uses_retry_store});
-  for (const auto& recipe : failed_.all())
+  for (const auto& recipe : failed_.configured())
     if (!is_mounted(recipe.mount)) all.push_back({recipe.mount, {}, recipe.component, recipe.type});
   return all;
 }

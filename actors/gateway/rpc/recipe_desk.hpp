@@ -63,7 +63,7 @@ public:
 
   // ------------------------------------------------------------ from clients
   [[nodiscard]] bool is_mounted(const std::string& mount) const { return mounts_.contains(mount); }
-  /// Includes the recipes that cannot start, without an actor: a call to them gets the reason.
+  /// Includes the configured recipes that are not running, without an actor.
   [[nodiscard]] std::vector<role::recipe::mounted> mounts() const;
   [[nodiscard]] failed_recipes& failed() noexcept { return failed_; }
   /// Makes a call, and gives its number. `made` needs no caller and no number.

@@ -74,7 +74,7 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
     });
   });
   for (const auto& recipe : mounts) {
-    // A recipe that has failed to start is listed without its schema.
+    // A recipe that is not running is listed without its schema.
     if (!recipe.recipe || components_.contains(recipe.component)) continue;
     components_[recipe.component] = std::make_shared<const entry>(
         entry{recipe.type, recipe.mount, sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
@@ -87,9 +87,10 @@ api_plan recipe_catalog::plan(const api_request& request, std::uint64_t random) 
   if (request.target.path.starts_with(call_prefix)) return plan_call(request, random);
   allow_methods(request, "GET, HEAD");
   return {role::api::list_mounts{}, [this, &request](const role::api::reply& reply) {
-            update(std::get<std::vector<role::recipe::mounted>>(reply.value));
+            const auto& mounts = std::get<std::vector<role::recipe::mounted>>(reply.value);
+            update(mounts);
             if (request.target.path.starts_with(console_pages_prefix)) return console_page(request);
-            return request.target.path == "/v1/recipes" ? listing() : openapi();
+            return request.target.path == "/v1/recipes" ? listing(mounts) : openapi();
           }};
 }
 
@@ -156,7 +157,7 @@ api_response recipe_catalog::console_page(const api_request& request) const {
                   "no running recipe has this page; /v1/recipes lists the running recipes"};
 }
 
-api_response recipe_catalog::listing() const {
+api_response recipe_catalog::listing(const std::vector<role::recipe::mounted>& mounts) const {
   auto recipes = json::array();
   for (const auto& [component, recipe] : components_) {
     recipes.push_back(
@@ -167,7 +168,11 @@ api_response recipe_catalog::listing() const {
          {"methods", json::parse(recipe->schema ? recipe->schema->methods_json() : "[]")}});
     if (recipe->console_page.size() > 0) recipes.back()["page"] = console_page_path(component);
   }
-  return json_response({{"recipes", std::move(recipes)}});
+  auto configured = json::array();
+  for (const auto& recipe : mounts)
+    configured.push_back(
+        {{"component", recipe.component}, {"type", recipe.type}, {"mount", recipe.mount}});
+  return json_response({{"recipes", std::move(recipes)}, {"configured", std::move(configured)}});
 }
 
 api_response recipe_catalog::openapi() const {

@@ -38,7 +38,7 @@ private:
 
   [[nodiscard]] api_plan plan_call(const api_request& request, std::uint64_t random) const;
   [[nodiscard]] api_response console_page(const api_request& request) const;
-  [[nodiscard]] api_response listing() const;
+  [[nodiscard]] api_response listing(const std::vector<role::recipe::mounted>& mounts) const;
   [[nodiscard]] api_response openapi() const;
 
   /// An open call shares the entry of its recipe.

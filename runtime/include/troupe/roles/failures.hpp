@@ -17,13 +17,22 @@ struct failed_recipe {
   std::string reason;
 };
 
-/// All such recipes; it replaces the previous list.
+/// A recipe of the deployment file, whether or not it is running.
+struct configured_recipe {
+  std::string mount;
+  std::string component;
+  std::string type;
+  std::string host;  ///< The name of the gateway that hosts it.
+};
+
+/// Replaces the previous lists.
 struct changed {
   std::vector<failed_recipe> recipes;
+  std::vector<configured_recipe> configured = {};
 };
 using listener = handle<changed>;
 
-/// Asks for the list, unless it is empty, and for each change of it.
+/// Asks for the lists, unless they are empty, and for each change of them.
 struct subscribe {
   std::uint32_t component = 0;  ///< The sender's number. A restarted component subscribes again.
   failures::listener listener;
