@@ -252,6 +252,7 @@ struct StreamWish {
     after @3 :UInt64;
   }
   withoutData @4 :Bool;
+  reportsClosed @5 :Bool;      # A znode that an ACL closes to the client arrives as `skipped`.
 }
 
 struct StreamOpening {

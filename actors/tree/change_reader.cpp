@@ -68,10 +68,20 @@ std::function<bool(const identities&)> reader_check(std::vector<acl_pointer> bar
   };
 }
 
+tree_change closed_znode(std::string_view path, zxid created) {
+  tree_change report;
+  report.what = tree_change::kind::skipped;
+  report.path = path;
+  report.stat.czxid = created;
+  return report;
+}
+
 /// Adds what somebody asked for of a transaction. Returns what its paths and data come to.
 /// `anyone` is the filter of an anonymous reader, or null unless the request is `for_others`.
+/// Unless it is null, `closed` gets the znodes whose new ACL the reader does not see.
 std::size_t pick(const kept_txn& from, const std::vector<wanted_subtree>& wanted,
-                 stream_filter& filter, stream_filter* anyone, std::vector<tree_change>& into) {
+                 stream_filter& filter, stream_filter* anyone, std::vector<tree_change>& into,
+                 std::vector<tree_change>* closed) {
   std::size_t bytes = 0;
   const auto before = into.size();
   for (const auto& one : from.changes) {
@@ -79,7 +89,15 @@ std::size_t pick(const kept_txn& from, const std::vector<wanted_subtree>& wanted
       return from.zxid > subtree.second && is_at_or_below(one.path, subtree.first);
     };
     const auto subtree = std::ranges::find_if(wanted, contains);
-    if (subtree == wanted.end() || !filter.shows(one, from.zxid, subtree->first)) continue;
+    if (subtree == wanted.end()) continue;
+    if (!filter.shows(one, from.zxid, subtree->first)) {
+      if (closed != nullptr && one.what == kept_change::kind::acl_changed &&
+          filter.reaches(one, from.zxid, subtree->first)) {
+        closed->push_back(closed_znode(one.path, one.stat.czxid));
+        bytes += one.path.size();
+      }
+      continue;
+    }
     auto& told = into.emplace_back();
     told.what = static_cast<tree_change::kind>(one.what);
     told.path = one.path;
@@ -134,7 +152,8 @@ static_assert(static_cast<int>(tree_change::kind::created) ==
 
 }  // namespace
 
-role::tree::changes read_contents(const state& from, const role::tree::read_changes& asked) {
+role::tree::changes read_contents(const state& from, const role::tree::read_changes& asked,
+                                  closed_znodes closed) {
   role::tree::changes answer;
   answer.token = asked.token;
   answer.through = from.applied();
@@ -169,11 +188,14 @@ role::tree::changes read_contents(const state& from, const role::tree::read_chan
   }
   if (!answer.changes.empty()) answer.changes.back().last = true;
   report_skipped(filter, answer);
+  // Without this entry, a closed top without children would look like a missing one.
+  if (closed == closed_znodes::reported && top != nullptr && answer.changes.empty())
+    answer.changes.push_back(closed_znode(asked.prefix, top->czxid));
   return answer;
 }
 
 role::tree::changes read_changes(const state& current, const change_feed& all,
-                                 const role::tree::read_changes& asked) {
+                                 const role::tree::read_changes& asked, closed_znodes closed) {
   role::tree::changes answer;
   answer.token = asked.token;
   answer.through = asked.after;
@@ -196,14 +218,17 @@ role::tree::changes read_changes(const state& current, const change_feed& all,
   stream_filter filter{current, asked.who, {windows, asked.after, all.last_acl_change()}};
   const identities anonymous;
   stream_filter anyone{current, anonymous, {windows, asked.after, all.last_acl_change()}};
+  std::vector<tree_change> closings;
   std::size_t bytes = 0;
   for (std::size_t looked_at = 0; rest.next(one); ++looked_at) {
     answer.more = looked_at >= most_changes_looked_at || bytes >= asked.most_bytes;
     if (answer.more) break;
-    bytes += pick(one, wanted, filter, asked.for_others ? &anyone : nullptr, answer.changes);
+    bytes += pick(one, wanted, filter, asked.for_others ? &anyone : nullptr, answer.changes,
+                  closed == closed_znodes::reported ? &closings : nullptr);
     answer.through = one.zxid;
   }
   if (!answer.more) answer.through = std::max(answer.through, all.last());
+  std::ranges::move(closings, std::back_inserter(answer.changes));
   report_skipped(filter, answer);
   return answer;
 }

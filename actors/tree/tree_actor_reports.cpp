@@ -20,10 +20,14 @@ void tree_actor::tell_changes(const role::tree::read_changes& asked) {
     for (const auto& prefix : asked.more_prefixes)
       tree_.changes().follow(prefix, position);
   }
-  if (asked.from == start::contents) return asked.to.send(read_contents(tree_.committed(), asked));
+  // The gateway passes these entries on only to the streams that keep a copy.
+  const bool is_stream = asked.follows && !asked.for_others && !asked.children_only;
+  const auto closed = is_stream ? closed_znodes::reported : closed_znodes::omitted;
+  if (asked.from == start::contents)
+    return asked.to.send(read_contents(tree_.committed(), asked, closed));
   auto question = asked;
   if (asked.from == start::now) question.after = tree_.committed().applied();
-  asked.to.send(read_changes(tree_.committed(), tree_.changes(), question));
+  asked.to.send(read_changes(tree_.committed(), tree_.changes(), question, closed));
 }
 
 /// Runs before the lanes learn of the state, so that a new leader's recipes obey it from the start.

@@ -23,7 +23,7 @@ void mirror::follow() {
   };
   told.on_end = [this](const stream_end& how) { ended(how); };
   stream_ = std::make_unique<stream>(
-      of_, stream_wish{path_, stream_wish::beginning::contents, {}, true}, std::move(told));
+      of_, stream_wish{path_, stream_wish::beginning::contents, {}, true, true}, std::move(told));
 }
 
 void mirror::take(change_batch&& batch) {
@@ -63,6 +63,8 @@ void mirror::apply(change&& one) {
     break;
   case change_kind::skipped:
     has_skipped_ = true;
+    if (nodes.contains(one.path))  // The session has lost access.
+      again_ = kj::evalLater([this] { follow(); }).eagerlyEvaluate(nullptr);
     return;
   case change_kind::unknown:
     return;

@@ -47,7 +47,11 @@ class Watch:
         assert self._answer.status == 200, self._answer.read()
         assert self._answer.headers["Content-Type"] == "text/event-stream"
         self.last_id = None
-        assert self.event()["event"] == "progress"
+        self.contents = []
+        while (event := self.event())["data"].get("type") == "present":
+            assert self.last_id is None, "a client could resume within the contents"
+            self.contents.append(event["data"])
+        assert event["event"] == "progress"
 
     def event(self):
         """The next event's fields, with `data` parsed."""

@@ -63,6 +63,7 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
         self.dropped = []  # The status of each dropped response.
         self.requests = None  # If it is a list, it gets every chunk that a client sends.
         self.outages = {}  # By some bytes of a request's head: how many pass before all get 503.
+        self.rewrites = {}  # By some bytes of a request: the bytes that the server gets instead.
         self.answering = threading.Event()  # While it is clear, responses wait in the proxy.
         self.answering.set()
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
@@ -111,6 +112,8 @@ class _Forwarder(socketserver.BaseRequestHandler):
                         if outages[marker] < 0:
                             is_refused = True
                             self.request.sendall(UNAVAILABLE)
+                for old, new in self.server.rewrites.items():
+                    chunk = chunk.replace(old, new)
                 if not is_refused:
                     upstream.sendall(chunk)
             upstream.shutdown(socket.SHUT_RDWR)

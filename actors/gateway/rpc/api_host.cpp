@@ -148,10 +148,12 @@ private:
 /// The desk forbids releasing a member inside these calls, so only `cancel` ends a watch.
 class api_host::on_changes final : public stream_sink {
 public:
-  on_changes(api_host& host, request_key key) : host_(host), key_(key) {}
+  on_changes(api_host& host, request_key key, bool starts_with_contents)
+      : host_(host), key_(key), starts_with_contents_(starts_with_contents) {}
   void opened(std::uint64_t number, zxid at) override {
     if (auto* request = host_.find(key_)) request->stream = number;
-    happened({}, at, 0);
+    // A client that learned the position first could resume there without the contents.
+    if (!starts_with_contents_) happened({}, at, 0);
   }
   void refused(problem&& error) override { host_.send(key_, error_reply(std::move(error))); }
   void happened(const std::vector<role::tree::tree_change>& changes, zxid through,
@@ -169,6 +171,7 @@ public:
 private:
   api_host& host_;
   const request_key key_;
+  const bool starts_with_contents_;
 };
 
 class api_host::on_answer final : public recipe_sink {
@@ -345,9 +348,20 @@ void api_host::completed(request_key key, outcome&& result) {
 
 void api_host::start_watch(pending& request, const role::api::watch& watch) {
   request.member = desk_.join(api_link, request.caller, {});
-  const auto from = watch.after ? stream_wish::start::after : stream_wish::start::now;
-  desk_.follow(request.member, {watch.path, from, watch.after.value_or(zxid{}), true},
-               std::make_unique<on_changes>(*this, request.request.key));
+  const bool starts_with_contents = watch.contents && !watch.after;
+  stream_wish wish;
+  wish.path = watch.path;
+  wish.reports_closed = watch.contents;
+  if (watch.after) {
+    wish.from = stream_wish::start::after;
+    wish.after = *watch.after;
+  } else if (starts_with_contents) {
+    wish.from = stream_wish::start::contents;
+    wish.linearizable = true;
+    wish.max_link_bytes = limits_.held_bytes / 4;
+  }
+  desk_.follow(request.member, std::move(wish),
+               std::make_unique<on_changes>(*this, request.request.key, starts_with_contents));
 }
 
 void api_host::start_call(pending& request, const role::api::call& call, session_id session) {

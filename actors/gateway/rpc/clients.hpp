@@ -68,6 +68,10 @@ struct stream_wish {
   start from = start::now;
   zxid after;
   bool data = true;
+  bool reports_closed = false;  ///< A znode that an ACL closes to the client arrives as `skipped`.
+  bool linearizable = false;    ///< The contents include every write that has been acknowledged.
+  /// The contents are refused while the streams of the same link hold so much. Zero is no limit.
+  std::size_t max_link_bytes = 0;
 };
 
 /// Why a stream tells no more: with its session, or, without a `session`, because what follows

@@ -34,6 +34,8 @@ void desk::follow(std::uint64_t session, stream_wish wish, std::unique_ptr<strea
   // What the client was told elsewhere may still be on its way to this server.
   if (wish.from == stream_wish::start::after)
     look.front().how_new = {freshness::kind::at_least, wish.after, {}};
+  else if (wish.linearizable)
+    look.front().how_new = {freshness::kind::max_lag, {}, {}};
   submit(session, std::move(look),
          std::make_unique<before_stream>(*this, session, std::move(wish), std::move(sink)));
 }
@@ -42,8 +44,7 @@ void desk::begin_stream(std::uint64_t session, stream_wish&& wish,
                         std::unique_ptr<stream_sink> sink) {
   const auto* const by = find(session);
   if (!by || by->ended) return sink->refused(ended_as(by ? *by->ended : session_end::expired));
-  streams_.open(core_.next_number(), session, by->link, by->who, std::move(wish),
-                std::move(sink));
+  streams_.open(core_.next_number(), session, by->link, by->who, std::move(wish), std::move(sink));
   work();
 }
 

@@ -56,8 +56,17 @@ problem too_large(std::size_t limit) {
   why.limit = limit;
   why.text = "the contents exceed max_reply_bytes (each znode counts as its path and data plus "
              "512 bytes); list them page by page, and follow the changes after the first page's "
-             "zxid";
+             "zxid, or raise that option";
   return why;
+}
+
+problem too_many_contents(std::size_t limit) {
+  problem error;
+  error.error = error_code::throttled;
+  error.limit = limit;
+  error.text = "the unsent contents of other watches exceed a quarter of max_held_bytes of "
+               "gateway.rpc; retry later";
+  return error;
 }
 
 }  // namespace
@@ -253,6 +262,9 @@ void streams::take_answer(role::tree::changes& message) {
     denied.text = std::move(message.denial);
     return fail(message.token, std::move(denied));
   }
+  if (const auto limit = one.wish.max_link_bytes;
+      !one.opened && limit != 0 && held(one.link) >= limit)
+    return fail(message.token, too_many_contents(limit));
   drop_known_skips(one, message.changes);
   if (!one.opened) return begin(one, message);
   one.behind = one.behind || message.more;
@@ -265,7 +277,10 @@ void streams::drop_known_skips(stream& one, std::vector<tree_change>& changes) {
   constexpr std::size_t max_remembered = 256;
   std::erase_if(changes, [&](const tree_change& change) {
     if (change.what != tree_change::kind::skipped) return false;
-    const auto hash = std::hash<std::string>{}(change.path);
+    // Only the entry of a closed znode has a czxid, which tells it from an earlier znode there.
+    const auto created = change.stat.czxid.value;
+    if (created != 0 && !one.wish.reports_closed) return true;
+    const std::size_t hash = std::hash<std::string>{}(change.path) + created;
     if (std::ranges::count(one.skipped, hash) != 0) return true;
     if (one.skipped.size() == max_remembered) one.skipped.erase(one.skipped.begin());
     one.skipped.push_back(hash);

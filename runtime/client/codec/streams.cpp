@@ -78,6 +78,7 @@ kj::Promise<stream_opening> open_stream(capnp::Capability::Client session, const
   auto wish = request.initWish();
   wish.setPath(what.path.c_str());
   wish.setWithoutData(!what.data);
+  wish.setReportsClosed(what.reports_closed);
   switch (what.from) {
   case stream_wish::beginning::now:
     wish.getBegin().setNow();

@@ -54,6 +54,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 	own, owner := c.newRenewedSession(true), randomID()
 	l := &Lock{revoked: make(chan struct{}), hasPermits: options.Permits != 0}
 	var last error
+	var znodes []string
 	acquire := func() (err error) {
 		defer func() { last = err }()
 		if l.locks.Component, l.Path, err = c.findLock(ctx, name); err != nil {
@@ -74,7 +75,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		if err != nil {
 			return err
 		}
-		l.Token = granted[0].Token
+		l.Token, znodes = granted[0].Token, granted[0].Nodes
 		return l.session.Err()
 	}
 	var err error
@@ -93,7 +94,9 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		return nil, err
 	}
 	l.ctx, l.cancel = join(detached{ctx}, l.session.Context())
-	if !l.hasPermits { // Permits cannot be revoked, so they last as long as their session.
+	if l.hasPermits {
+		go l.awaitLossOfPermits(c, znodes)
+	} else {
 		go l.awaitLoss()
 	}
 	return l, nil
@@ -199,6 +202,16 @@ func (l *Lock) Release() error {
 		}
 	})
 	return l.outcome
+}
+
+// Permits cannot be revoked, but an operator can delete their znodes.
+func (l *Lock) awaitLossOfPermits(c *Client, znodes []string) {
+	defer l.cancel()
+	for c.awaitDeletion(l.ctx, znodes) != nil {
+		if !sleep(l.ctx, time.Second) {
+			return
+		}
+	}
 }
 
 func (l *Lock) awaitLoss() {

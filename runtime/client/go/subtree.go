@@ -20,9 +20,8 @@ type subtree map[string]MirroredZnode
 // subtreeUpdate has the new states by path, and nil for a deleted znode.
 type subtreeUpdate map[string]*MirroredZnode
 
-// stage returns the effect of a transaction, or nil if only a new read can tell it. Without isExact,
-// s may already have this transaction and later ones.
-func (s subtree) stage(root string, events []Event, isExact bool) subtreeUpdate {
+// stage returns the effect of a transaction, or nil if only a new read can tell it.
+func (s subtree) stage(root string, events []Event) subtreeUpdate {
 	update := subtreeUpdate{}
 	current := func(path string) *MirroredZnode {
 		if staged, ok := update[path]; ok {
@@ -50,7 +49,7 @@ func (s subtree) stage(root string, events []Event, isExact bool) subtreeUpdate 
 			if event.Type == "created" {
 				fits = known == nil && (event.Path == root || current(path.Dir(event.Path)) != nil)
 			}
-			if isExact && !fits {
+			if !fits {
 				return nil
 			}
 			if update[event.Path] = nil; event.Stat != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -44,8 +45,6 @@ type Watch struct {
 	stream  *bufio.Reader      // nil between two connections.
 	hangUp  context.CancelFunc // Closes the stream.
 	login   string             // The Authorization header of the stream.
-
-	isSilent bool // The last message was a keepalive.
 }
 
 // String omits the credentials, which fmt would otherwise print.
@@ -53,14 +52,17 @@ func (w *Watch) String() string { return w.subject }
 
 // Watch returns when the watch is set. The watch lasts until ctx ends or Close is called.
 func (c *Client) Watch(ctx context.Context, path string, options WatchOptions) (*Watch, error) {
+	return c.watch(ctx, path, fmt.Sprintf("?recursive=%t", options.Recursive), options.After)
+}
+
+func (c *Client) watch(ctx context.Context, path, query string, after *uint64) (*Watch, error) {
 	target, err := znodeTarget("/v1/watch", path)
 	if err != nil {
 		return nil, err
 	}
-	w := &Watch{client: c, subject: "the watch of " + path,
-		target: fmt.Sprintf("%s?recursive=%t", target, options.Recursive)}
-	if options.After != nil {
-		w.after = api.Ptr(*options.After)
+	w := &Watch{client: c, subject: "the watch of " + path, target: target + query}
+	if after != nil {
+		w.after = api.Ptr(*after)
 	}
 	w.ctx, w.cancel = join(ctx, c.ctx)
 	limit, cancel := context.WithTimeout(w.ctx, c.transport.timeout)
@@ -129,9 +131,6 @@ func (w *Watch) receive() (err error) {
 		}
 		w.stream, w.login = bufio.NewReader(answer.stream), answer.login
 	}
-	if w.isSilent = w.after != nil && readKeepalive(w.stream); w.isSilent {
-		return nil
-	}
 	events, zxid, err := readTransaction(w.stream)
 	if err == nil {
 		w.events, w.after = events, &zxid
@@ -141,16 +140,31 @@ func (w *Watch) receive() (err error) {
 	return err
 }
 
-// readKeepalive consumes the next message if it is a comment. The next read repeats an error.
-func readKeepalive(stream *bufio.Reader) bool {
-	if next, err := stream.Peek(1); err != nil || next[0] != ':' {
-		return false
+// awaitDeletion returns nil once one of these siblings is gone.
+func (c *Client) awaitDeletion(ctx context.Context, paths []string) error {
+	top, hasSeveral := paths[0], len(paths) > 1
+	if hasSeveral {
+		top = path.Dir(top)
 	}
-	_, _ = stream.ReadString('\n')
-	if next, err := stream.Peek(1); err == nil && next[0] == '\n' {
-		_, _ = stream.Discard(1)
+	watch, err := c.Watch(ctx, top, WatchOptions{Recursive: hasSeveral})
+	if err != nil {
+		return err
 	}
-	return true
+	defer watch.Close()
+	isWanted := map[string]bool{}
+	for _, znode := range paths {
+		isWanted[znode] = true
+		if _, err := c.Stat(ctx, znode); errors.Is(err, ErrNoNode) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	for {
+		if event, err := watch.Next(); err != nil || event.Type == "deleted" && isWanted[event.Path] {
+			return err
+		}
+	}
 }
 
 // readTransaction reads server-sent events up to the next one with an id. It returns only whole

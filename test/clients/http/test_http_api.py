@@ -213,6 +213,25 @@ class Tree(ApiCase):
         self.doCleanups()
         self.wait_until_idle()
 
+    def test_watch_starts_with_contents(self):
+        self.api.put(self.tree + "/a?parents", b"one").ok()
+        target = self.root + "?recursive&contents"
+        watch = self.watch(target)
+        self.assertEqual([(one["type"], one["path"], one["data"]) for one in watch.contents],
+                         [("present", self.root, ""), ("present", self.root + "/a", "one")])
+        resumed = self.watch(target, None, {"Last-Event-ID": watch.last_id})
+        plain = self.watch(self.root + "?recursive")
+        self.assertEqual(resumed.contents, [])
+        self.api.as_user("ann:secret").txn(
+            {"op": "set_acl", "path": self.root + "/a", "acl": OWNER_ONLY}).ok()
+        for copy in (watch, resumed):
+            self.assertEqual(copy.change(), {"path": self.root + "/a"})
+        self.api.put(self.tree, b"two").ok()
+        self.assertEqual(plain.change()["data"], "two")
+        self.assertEqual(self.api.get(f"/watch{self.root}?contents").outcome, (400, "bad_request"))
+        self.doCleanups()
+        self.wait_until_idle()
+
     def test_watch_returns_any_bytes_unchanged(self):
         rng = random.Random(1)
         pieces = [b"a", b"\n", b"\0", b"\x80", b"\xc0", b"\xc3\xa9", b"\xe0\x9f", b"\xed\xa0\x80",

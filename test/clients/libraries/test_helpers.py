@@ -40,7 +40,7 @@ class Helpers(PythonCase):
                    for driver in self.drivers}
         for driver, worker in workers.items():
             worker.join()
-            driver.proxy.outages = {}
+            driver.proxy.outages, driver.proxy.rewrites = {}, {}
             if worker.error is not None:
                 worker.error.add_note(f"The driver's log ends with:\n{driver.log_tail()}")
             with self.subTest(driver.language):
@@ -85,56 +85,43 @@ class Helpers(PythonCase):
             mirror.send("snapshot").next("error")
         self.play(scenario)
 
-    def test_the_first_read_has_no_part_of_a_transaction(self):
-        """The library reads ~/z, and then fails to read ~/m until the transaction has committed.
-        Only the second operation can reveal that ~/z is out of date."""
-        def scenario(driver, name):
-            for number, (op, path) in enumerate((("set", "/a"), ("delete", "/a/x"),
-                                                 ("delete", "/m"))):
-                root = f"/{name}-{number}"
-                self.create(root, "/a", "/a/x", "/m", "/z")
-                mirror = self.stalled_mirror(driver, root, "/m")
-                self.client.transaction(
-                    operation("set", f"{root}/z", data="1"),
-                    operation(op, root + path, **({"data": "1"} if op == "set" else {})))
-                driver.proxy.outages = {}
-                self.assertIn(f"created {root}/z 1", self.first_changes(mirror))
-                self.expect_tree(mirror, root)
-                mirror.stop()
-        self.play(scenario)
-
-    def stalled_mirror(self, driver, root, target):
-        """Starts a mirror whose first read fails at `target` until the proxy's outages end."""
-        marker = f"/tree{root}{target}".encode()
-        driver.proxy.outages = {marker: 0}
-        mirror = driver.send("mirror", path=root)
-        wait_until(lambda: driver.proxy.outages[marker] < 0, f"the read of ~{target}")
-        return mirror
-
-    def test_the_first_read_omits_a_subtree_that_vanished(self):
+    def test_an_interrupted_first_read_starts_again(self):
+        """The library has received ~/a when the stream breaks, and then a transaction commits."""
         def scenario(driver, name):
             root = f"/{name}"
-            self.create(root, "/m", "/m/x")
-            mirror = self.stalled_mirror(driver, root, "/m")
-            self.client.set(f"{root}/m", "1")
-            self.client.transaction(operation("delete_tree", f"{root}/m"))
+            self.create(root, "/a", "/m", "/z")
+            driver.proxy.outages = {b"/watch/": 1}
+            driver.proxy.cut_before = b"event: progress"
+            mirror = driver.send("mirror", path=root)
+            wait_until(lambda: driver.proxy.outages[b"/watch/"] < 0, "the watch to reconnect")
+            self.client.transaction(operation("delete", f"{root}/a"),
+                                    operation("set", f"{root}/z", data="1"))
             driver.proxy.outages = {}
-            self.assertEqual(self.first_changes(mirror), [f"created {root} 0"])
+            self.assertEqual(self.first_changes(mirror),
+                             [f"created {root} 0", f"created {root}/m 0", f"created {root}/z 1"])
             mirror.stop()
         self.play(scenario)
 
-    def test_the_first_read_notices_a_hidden_change(self):
-        """The data changes behind a closed ACL, between the reads of the data and of the stat."""
+    def test_the_first_read_needs_no_request_for_each_znode(self):
+        """The contents also exceed what a watch may have unacknowledged."""
         def scenario(driver, name):
             root = f"/{name}"
-            self.create(root, "/a")
-            mirror = self.stalled_mirror(driver, root, "/a?children")
-            self.client.set_acl(f"{root}/a", acl("cdwa"))
-            self.client.set(f"{root}/a", "1")
-            self.client.set_acl(f"{root}/a", acl("cdrwa"))
-            driver.proxy.outages = {}
-            self.assertIn(f"created {root}/a 1", self.first_changes(mirror))
+            self.create(root)
+            for number in range(12):
+                self.client.create(f"{root}/{number}", "x" * 100_000)
+            driver.proxy.outages = {b"/tree/": 0}
+            mirror = driver.send("mirror", path=root)
+            self.assertEqual(len(self.first_changes(mirror)), 13)
+            self.assertEqual(driver.proxy.outages, {b"/tree/": 0})
             mirror.stop()
+        self.play(scenario)
+
+    def test_a_mirror_asks_to_upgrade_a_server_without_contents(self):
+        """A repeated parameter gets the same error as one that release 0.3.0 does not know."""
+        def scenario(driver, name):
+            driver.proxy.rewrites = {b"&contents": b"&contents&contents"}
+            self.assertIn("upgrade every member",
+                          str(driver.send("mirror", path=f"/{name}").next("error")))
         self.play(scenario)
 
     def test_a_mirror_reports_the_differences_after_an_overrun(self):
@@ -174,9 +161,42 @@ class Helpers(PythonCase):
             self.client.set_acl(f"{root}/a", acl("cdrwa"))
             self.expect_changes(mirror, root, "created ~/a 0", "created ~/a/x 0")
             self.client.set_acl(f"{root}/a", acl("cdwa"))
-            self.client.set(f"{root}/a/x", "1")
             self.expect_changes(mirror, root, "deleted ~/a/x ", "deleted ~/a ")
             mirror.stop()
+        self.play(scenario)
+
+    def test_a_mirror_drops_each_znode_that_an_acl_closes(self):
+        """The stream has already reported an earlier znode at the same path as closed."""
+        def scenario(driver, name):
+            root = f"/{name}"
+            self.create(root)
+            mirror = driver.send("mirror", path=root)
+            self.first_changes(mirror)
+            self.client.transaction(operation("create", f"{root}/a", acl=acl("cdwa")))
+            self.client.set_acl(f"{root}/a", acl("wa"))
+            self.client.delete(f"{root}/a")
+            self.create(f"{root}/a")
+            self.expect_changes(mirror, root, "created ~/a 0")
+            self.client.set_acl(f"{root}/a", acl("cdwa"))
+            self.expect_changes(mirror, root, "deleted ~/a ")
+            mirror.stop()
+            self.assertEqual(driver.send("mirror", path=f"{root}/a").error(), "no_auth")
+        self.play(scenario)
+
+    def test_permits_are_lost_with_any_of_their_znodes(self):
+        def scenario(driver, name):
+            for count in (1, 2):
+                held = driver.send("permits", path=name, count=count, permits=2, data="",
+                                   wait_ms=DEADLINE_S * 1000)
+                held.next("held")
+                leases = f"/troupe/locks/{name}"
+                if "leases" in self.client.children(leases):  # Curator's layout
+                    leases += "/leases"
+                self.client.delete(f"{leases}/{self.client.children(leases)[-1]}")
+                held.next("lost")
+                held.send("stop")
+            with self.client.semaphore(name, 2, count=2, timeout=DEADLINE_S):
+                pass  # The permit that was left has been released.
         self.play(scenario)
 
     def test_permits_end_with_their_block_or_their_session(self):

@@ -189,9 +189,11 @@ TEST_CASE("client mirror: it has what is opened to its session") {
   CHECK(copy.find("/m/hers")->data == blob{"x"});
   // And what was done to it while it was closed again.
   run(set_acl_op{"/m/hers", {{permission_all, {"auth", ""}}}});
+  REQUIRE(world.sim.run_until([&] { return copy.find("/m/hers") == nullptr; }, 60s));
   run(set_data_op{"/m/hers", blob{"y"}});
   run(set_acl_op{"/m/hers", {{permission_all, {"world", "anyone"}}}});
-  REQUIRE(world.sim.run_until([&] { return copy.find("/m/hers")->stat.version == 1; }, 60s));
+  REQUIRE(world.sim.run_until([&] { return copy.find("/m/hers") != nullptr; }, 60s));
+  CHECK(copy.find("/m/hers")->stat.version == 1);
   CHECK(copy.find("/m/hers")->data == blob{"y"});
   CHECK(world.session->seen() >= copy.find("/m/hers")->stat.mzxid);
 }

@@ -38,7 +38,7 @@ constexpr const char* openapi_paths = R"({
     "get": {
       "operationId": "watch",
       "summary": "Streams changes with their data as server-sent events.",
-      "parameters": ["path", "recursive", "after", "Last-Event-ID"],
+      "parameters": ["path", "recursive", "contents", "after", "Last-Event-ID"],
       "responses": {"200": null}}},
   "/v1/sessions": {
     "get": {
@@ -254,6 +254,8 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"ephemeral", "query", "boolean", "Creates a znode that is deleted when the session ends."},
     {"sequential", "query", "boolean", "Creates a znode whose name ends with a counter."},
     {"recursive", "query", "boolean", "Includes the znode's descendants."},
+    {"contents", "query", "boolean",
+     "Starts a recursive watch with the subtree's znodes, unless the watch resumes."},
     {"czxid", "query", "string", "The czxid (creation zxid) that the znode must have."},
     {"If-Match", "header", "string",
      "The ETag that the znode must have for a write or a GET of data, or *."},

@@ -42,9 +42,13 @@ std::optional<std::string> znode_below(const api_request& request, std::string_v
 
 api_plan plan_watch(const api_request& request, const std::string& path) {
   allow_methods(request, "GET, HEAD");
-  allow_parameters(request, {"recursive", "after"});
+  allow_parameters(request, {"recursive", "after", "contents"});
   if (!is_valid_path(path)) throw error_of(error_code::bad_arguments, path);
-  role::api::watch watch{path, {}};
+  const bool recursive = flag_parameter(request, "recursive");
+  role::api::watch watch{path, {}, flag_parameter(request, "contents")};
+  if (watch.contents && !recursive)
+    throw bad_request("`contents` needs `recursive`; to follow one znode, read it and pass the "
+                      "header Troupe-Zxid as `after`");
   // A browser that reconnects repeats the URL, so the header is newer than the parameter.
   const auto after =
       request.headers.last_event_id ? request.headers.last_event_id : parameter(request, "after");
@@ -56,7 +60,7 @@ api_plan plan_watch(const api_request& request, const std::string& path) {
           "`after` and Last-Event-ID must each be a zxid, in decimal or in hexadecimal with 0x");
     watch.after = zxid{*value};
   }
-  return {std::move(watch), nullptr, path, {}, flag_parameter(request, "recursive")};
+  return {std::move(watch), nullptr, path, {}, recursive};
 }
 
 api_plan plan_open_session(const api_request& request) {

@@ -12,8 +12,9 @@ using change_kind = role::tree::tree_change::kind;
 const char* name_of(change_kind kind) {
   switch (kind) {
   case change_kind::created:
-  case change_kind::present:
     return "created";
+  case change_kind::present:
+    return "present";
   case change_kind::deleted:
     return "deleted";
   case change_kind::data_changed:
@@ -66,18 +67,21 @@ std::vector<shared_payload> change_events(const role::api::changes& changes, con
           payload{"event: skipped\ndata: " + dump(json{{"path", change.path}}) + "\n\n"}));
     }
   }
-  if (shown.empty()) {
-    const auto id = std::to_string(changes.through.value);
-    events.push_back(std::make_shared<payload>(
-        payload{"event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n"}));
-  }
-  events.reserve(shown.size());
+  events.reserve(events.size() + shown.size() + 1);
+  bool has_id = false;
   for (std::size_t i = 0; i < shown.size(); ++i) {
     const auto& change = *shown[i];
     // Only a transaction's last event has an id, so a resumed watch skips no part of it.
-    const bool with_id = i + 1 == shown.size() || shown[i + 1]->zxid != change.zxid;
-    events.push_back(cache.get(event_context(change, with_id), change.data,
-                               [&] { return event_text(change, with_id); }));
+    has_id = change.what != change_kind::present &&
+             (i + 1 == shown.size() || shown[i + 1]->zxid != change.zxid);
+    events.push_back(cache.get(event_context(change, has_id), change.data,
+                               [&] { return event_text(change, has_id); }));
+  }
+  const bool contents_continue = changes.through == zxid{} && !events.empty();
+  if (!has_id && !contents_continue) {
+    const auto id = std::to_string(changes.through.value);
+    events.push_back(std::make_shared<payload>(
+        payload{"event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n"}));
   }
   return events;
 }

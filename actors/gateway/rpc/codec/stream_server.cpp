@@ -154,6 +154,7 @@ stream_wish wish_of(api::StreamWish::Reader from) {
   stream_wish wish;
   wish.path = text_of(from.getPath());
   wish.data = !from.getWithoutData();
+  wish.reports_closed = from.getReportsClosed();
   const auto begin = from.getBegin();
   switch (begin.which()) {
   case api::StreamWish::Begin::NOW:

@@ -62,7 +62,8 @@ std::vector<acl_pointer> stream_filter::deleted_barriers(std::string_view path, 
   return barriers;
 }
 
-bool stream_filter::shows(const kept_change& change, zxid at, std::string_view top) {
+auto stream_filter::locate(const kept_change& change, zxid at, std::string_view top)
+    -> std::optional<location> {
   const auto& nodes = state_.nodes();
   const auto path = change.path;
   const bool is_deletion = change.what == kept_change::kind::deleted;
@@ -76,7 +77,7 @@ bool stream_filter::shows(const kept_change& change, zxid at, std::string_view t
       if ((current != nullptr && !may_read(*current)) ||
           (is_newer && was_deleted_closed(ancestor, at))) {
         skip(ancestor);
-        return false;
+        return std::nullopt;
       }
     }
     const auto start = length == 1 ? length : length + 1;
@@ -84,13 +85,24 @@ bool stream_filter::shows(const kept_change& change, zxid at, std::string_view t
     if (current != nullptr) current = nodes.child(*current, path.substr(start, length - start));
     if (current != nullptr) deepest = current;
   }
+  return location{current, deepest};
+}
+
+bool stream_filter::reaches(const kept_change& change, zxid at, std::string_view top) {
+  return locate(change, at, top).has_value();
+}
+
+bool stream_filter::shows(const kept_change& change, zxid at, std::string_view top) {
+  const auto found = locate(change, at, top);
+  if (!found) return false;
+  const auto [current, deepest] = *found;
   if (change.readers && !may_read(*change.readers)) return false;
-  if (is_deletion) return true;
+  if (change.what == kept_change::kind::deleted) return true;
   if (current != nullptr && !may_read(*current)) return false;
   if (current != nullptr && current->czxid == change.stat.czxid) return true;
   // The znode is gone. Even a stream that starts at or below its parent must not show its data if
   // the znode, or the nearest ancestor that is left, has been closed since.
-  return at > past_.last_acl_change || (may_read(*deepest) && !was_deleted_closed(path, at));
+  return at > past_.last_acl_change || (may_read(*deepest) && !was_deleted_closed(change.path, at));
 }
 
 }  // namespace troupe::tree

@@ -38,6 +38,9 @@ public:
   /// `top` is the path of `change`, or one of its ancestors.
   [[nodiscard]] bool shows(const kept_change& change, zxid at, std::string_view top);
 
+  /// Whether the reader may list the ancestors of the changed znode, up to `top`.
+  [[nodiscard]] bool reaches(const kept_change& change, zxid at, std::string_view top);
+
   /// The ACLs that keep the reader from listing those ancestors of `path` that have been deleted at
   /// or after `at`, up to `top`.
   [[nodiscard]] std::vector<acl_pointer> deleted_barriers(std::string_view path, zxid at,
@@ -48,6 +51,14 @@ public:
   [[nodiscard]] const std::set<std::string, std::less<>>& skipped() const { return skipped_; }
 
 private:
+  struct location {
+    const node* current;  ///< The znode at the change's path, or null.
+    const node* deepest;  ///< That znode, or its nearest ancestor that exists.
+  };
+
+  /// Returns nothing, and skips the ancestor, if the reader may not list one.
+  [[nodiscard]] std::optional<location> locate(const kept_change& change, zxid at,
+                                               std::string_view top);
   [[nodiscard]] bool may_read(const acl& list);
   struct closed_deletion {
     zxid at;

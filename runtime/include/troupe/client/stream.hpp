@@ -54,6 +54,8 @@ struct stream_wish {
   beginning from = beginning::now;
   troupe::zxid zxid = {};
   bool data = true;
+  /// A znode that an ACL closes to the session arrives as `skipped`. Release 0.3.0 ignores this.
+  bool reports_closed = false;
 };
 
 /// Why nothing more comes.
@@ -129,7 +131,7 @@ private:
   const std::string path_;
   const std::function<void(const std::string&)> changed_;
   std::map<std::string, node> nodes_, coming_;
-  bool gathers_ = false;  ///< the contents come, into `coming_`
+  bool gathers_ = false;      ///< the contents come, into `coming_`
   bool has_skipped_ = false;  ///< The stream has left out a subtree, which an ACL change may open.
   zxid through_;
   problem why_ended_;

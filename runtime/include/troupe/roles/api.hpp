@@ -60,6 +60,9 @@ struct list {
 struct watch {
   std::string path;
   std::optional<zxid> after;
+  /// The client keeps a copy. Without `after`, the watch starts with the subtree's znodes. It also
+  /// reports each znode that an ACL closes to the caller, as `skipped`.
+  bool contents = false;
 };
 /// Calls a recipe and gives its results as a `blob`. The host never releases the capabilities in
 /// the results.
@@ -142,7 +145,7 @@ struct reply {
       value = {};
 };
 /// Whole transactions of a watch. The first message has no changes and tells where the watch
-/// begins.
+/// begins. Contents come in its place, and only their last message has a `through`.
 struct changes {
   std::uint64_t number = 0;
   std::vector<tree::tree_change> items;

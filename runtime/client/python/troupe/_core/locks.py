@@ -16,9 +16,11 @@ from .._values import Json, to_bytes
 from .port import Event
 from .runner import Runner, is_set
 from .session import MAX_WAIT_MS, RenewedSession, Session, Sessions
+from .watch import await_deletion
 
 # After a request to release, `await_revoke` returns at once, so the holder polls for the loss.
 LOSS_POLL_S = 0.1
+REWATCH_S = 1  # The pause after the watch of permits has failed.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,8 +43,9 @@ class HeldLock:
     `token` is the fencing token, and `revoke_requested` says that another client asks for the lock.
     """
 
-    def __init__(self, session: Session, claim: Claim, token: int,
+    def __init__(self, session: Session, claim: Claim, grant: Json,
                  runner: Runner | None = None) -> None:
+        token = int(grant["token"])
         self.path = claim.path
         self.token = token  #: The fencing token. It grows from holder to holder.
         self.revoke_requested = False  #: Another client has asked for the lock.
@@ -51,6 +54,7 @@ class HeldLock:
         self._component = claim.component
         self._claim = {"path": claim.path, "token": str(token)}
         self._has_permits = claim.permits is not None
+        self._znodes: list[str] = grant["nodes"]
         self._runner = runner  # Only a leader has one.
         self._block_thread = threading.current_thread()
         self._mutex = PerProcess(threading.Lock)
@@ -91,11 +95,13 @@ class HeldLock:
         with self._mutex():
             is_first = not self._ended.is_set()
             self._ended.set()
-            return is_first
+        if self._has_permits:
+            self._session._transport.connections.cancel(self._ended)  # Ends their watch.
+        return is_first
 
     def _start_watching(self, on_lost: Callable[[], object] | None) -> None:
         self._notify = None if on_lost is None else self._port.notifier(on_lost)
-        watch = self._await_session_end if self._has_permits else self._await_loss
+        watch = self._await_deletion if self._has_permits else self._await_loss
         self._port.spawn(watch(), "troupe-lock")
         self._port.spawn(self._await_deadline(), "troupe-lock")
 
@@ -105,10 +111,15 @@ class HeldLock:
             await self._port.wait(self._ended, self._session.remaining)
         await self._report_loss()
 
-    async def _await_session_end(self) -> None:
-        """Permits cannot be revoked, so they last as long as their session."""
+    async def _await_deletion(self) -> None:
+        """Permits cannot be revoked, but an operator can delete their znodes."""
         while not self._is_gone():
-            await self._session.wait_lost(LOSS_POLL_S)
+            try:
+                await await_deletion(self._session._transport, self._znodes, self._ended)
+                break
+            except Error as error:
+                log.debug("cannot watch the permits of %s: %s", self.path, error)
+            await self._port.wait(self._ended, REWATCH_S)
         await self._report_loss()
 
     async def _await_loss(self) -> None:
@@ -140,7 +151,10 @@ class HeldLock:
 
     async def _release(self) -> bool:
         """Returns false if the lock is known to have been lost."""
-        if self._session.lost or not self._end():
+        if self._session.lost:
+            return False
+        was_held = self._end()
+        if not was_held and not self._has_permits:  # A lost claim may have permits left.
             return False
         try:
             # `released: false` proves no loss, because a member repeats a call to a new leader.
@@ -154,11 +168,11 @@ class HeldLock:
             await self._session.close()
             if not isinstance(error, Error):
                 raise
-        return True
+        return was_held
 
 
-async def _acquire(session: Session, claim: Claim, timeout: float | None) -> int:
-    """Returns the token. After an exception, the session neither holds the lock nor waits."""
+async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Json:
+    """Returns the grant. After an exception, the session neither holds the lock nor waits."""
     deadline = time.monotonic() + (math.inf if timeout is None else timeout)
     # An owner of its own makes each block exclude the session's other blocks.
     request: Json = {"owner": uuid.uuid4().hex, "data": claim.data}
@@ -171,7 +185,7 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> int
         wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_WAIT_MS))
         try:
             granted = await session.call(claim.component, method, {**request, "wait_ms": wait_ms})
-            return int(granted.json()["locks"][0]["token"])
+            return dict(granted.json()["locks"][0])
         except BaseException as error:
             if isinstance(error, OutcomeUnknown) or not isinstance(error, Error):
                 await session.close()  # Nothing else is certain to remove the claim.
@@ -206,13 +220,13 @@ async def _campaign(runner: Runner, own: RenewedSession, claim: Claim) -> HeldLo
     async def wait() -> HeldLock:
         session = await (runner.retry(own) if claim.timeout is None else own())
         try:
-            token = await runner.interruptible(lambda: _acquire(session, claim, claim.timeout),
+            grant = await runner.interruptible(lambda: _acquire(session, claim, claim.timeout),
                                                session.close)
         except SessionExpired:
             if runner.is_stopping:
                 raise stopped from None
             raise
-        return HeldLock(session, claim, token, runner)
+        return HeldLock(session, claim, grant, runner)
 
     stopped = Stopped(f"{runner.subject} was stopped before it became the leader")
     if runner.should_stop():

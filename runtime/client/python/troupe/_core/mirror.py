@@ -3,14 +3,14 @@
 import threading
 from collections.abc import Callable
 
-from .._errors import Closed, Error, NoAuth, NoNode, Stopped
+from .._errors import Closed, Error, NoAuth, Stopped
 from .._fork import Origin, PerProcess
 from .._log import log
-from .._values import Event, stat_from, znode_target
+from .._values import Event
 from .runner import Runner
 from .session import Sessions
 from .subtree import MirroredZnode, Update, Znodes, commit, stage
-from .transport import Request, Response, Transport
+from .transport import Transport
 from .watch import Watch
 
 OnChange = Callable[[list[Event]], object]
@@ -86,7 +86,7 @@ class Mirror:
             while not self._closed.is_set():
                 if events:
                     await self._notify(events)
-                update = await self._next_update(self._znodes, is_exact=True)
+                update = await self._next_update()
                 if update is None:
                     log.info("%s reads the subtree again", self._runner.subject)
                     update = await self._runner.retry(self._read)
@@ -115,91 +115,39 @@ class Mirror:
         assert self._watch is not None and self._watch._after is not None
         return self._watch._after
 
-    async def _next_update(self, znodes: Znodes, *, is_exact: bool) -> Update | None:
+    async def _next_update(self) -> Update | None:
         """Waits for a transaction. Returns None if the subtree must be read again."""
         assert self._watch is not None
         try:
-            return stage(znodes, self.path, await self._watch._next_transaction(),
-                         is_exact=is_exact)
+            return stage(self._znodes, self.path, await self._watch._next_transaction())
         except Error as error:
             if error.code != "overrun":
-                raise
+                raise self._explained(error) from None
             return None
 
     async def _read(self) -> Update:
-        """Returns the update that leads to the subtree's state at the watch's position."""
-        while True:
-            await self._open_watch(None)
-            znodes, vanished = await self._walk()
-            try:
-                newest = await self._newest_change(znodes, vanished)
-                if newest is not None and await self._catch_up(znodes, newest):
-                    return {**dict.fromkeys(self._znodes), **znodes}
-            except Error as error:
-                if error.code != "overrun":
-                    raise
-
-    async def _walk(self) -> tuple[Znodes, set[str]]:
-        """Reads one znode after another. Also returns those that were deleted meanwhile."""
-        znodes: Znodes = {}
-        vanished, unread = set(), [self.path]
-        while unread:
-            path = unread.pop()
-            try:
-                # The stat comes last, so that it reveals any change of the data or the children.
-                data, names, has_more = (await self._get(path)).body, list[str](), True
-                while has_more:
-                    after = names[-1] if names else None
-                    page = (await self._get(path, children=True, after=after)).json()
-                    names += page["children"]
-                    has_more = page["more"]
-            except NoNode:
-                vanished.add(path)
-            except NoAuth:
-                if path == self.path:
-                    raise
-            else:
-                znodes[path] = MirroredZnode(data, stat_from(page["stat"]))
-                unread += (f"{path.rstrip('/')}/{name}" for name in names)
-        return znodes, vanished - {self.path}
-
-    async def _newest_change(self, znodes: Znodes, vanished: set[str]) -> int | None:
-        """Returns a zxid that covers all that a walk has seen, or None if it must start again."""
-        stats = [znode.stat for znode in znodes.values()]
-        while vanished:  # The stream may hide a deletion, but the parent's pzxid covers it.
-            if self.path in vanished:
-                return None
-            parents, vanished = {path.rpartition("/")[0] or "/" for path in vanished}, set()
-            for parent in parents:
-                try:
-                    stats.append(stat_from((await self._get(parent, stat=True)).json()))
-                except NoNode:
-                    vanished.add(parent)
-                except NoAuth:
-                    return None
-        return max((max(stat.mzxid, stat.pzxid) for stat in stats), default=0)
-
-    async def _catch_up(self, znodes: Znodes, newest: int) -> bool:
-        """Replays the changes since the start of a walk, up to the newest one that it has seen."""
-        if self._position() < newest:
-            await self._open_watch(self._position())  # The old stream may hold stale keepalives.
-        # A hidden znode's change never arrives. A silent stream has sent all the others.
-        while self._position() < newest and self._watch is not None and not self._watch._is_silent:
-            if (update := await self._next_update(znodes, is_exact=False)) is None:
-                return False
-            commit(znodes, update, 0)
-        return True
-
-    async def _get(self, path: str, **query: str | int | None) -> Response:
-        return await self._transport.send(
-            Request("GET", znode_target("tree", path, **query), is_write=False), self._closed)
-
-    async def _open_watch(self, after: int | None) -> None:
-        # The server keeps a subtree's changes while it has a watch, so the old one ends last.
-        watch = await Watch(self._transport, self._sessions, self.path, True, after)._start()
+        """Starts a new watch, and returns the update that leads to its contents."""
         self._drop_watch()
-        self._watch = watch
+        self._watch = watch = Watch(self._transport, self._sessions, self.path, True, None,
+                                    contents=True)
         self._check()
+        try:
+            await watch._start()
+        except Error as error:
+            raise self._explained(error) from None
+        update: Update = dict.fromkeys(self._znodes)
+        for event in watch._take_events():
+            if event.stat is not None:
+                update[event.path] = MirroredZnode(event.data, event.stat)
+            elif event.path == self.path:
+                raise NoAuth(f"no_auth: the ACL of {self.path} does not let this client read it")
+        return update
+
+    def _explained(self, error: Error) -> Error:
+        if error.code != "bad_request" or "'contents' is unknown" not in str(error):
+            return error
+        return Error(f"{self._runner.subject} needs a server newer than release 0.3.0; upgrade "
+                     "every member", error.problem)
 
     def _drop_watch(self) -> None:
         if self._watch is not None:

@@ -18,11 +18,8 @@ Znodes = dict[str, MirroredZnode]
 Update = dict[str, MirroredZnode | None]  # The new state by path; None for a deleted znode.
 
 
-def stage(znodes: Znodes, root: str, events: Iterable[Event], *, is_exact: bool) -> Update | None:
-    """Returns the effect of a transaction, or None if only a new read can tell it.
-
-    Without `is_exact`, `znodes` may already have this transaction and later ones.
-    """
+def stage(znodes: Znodes, root: str, events: Iterable[Event]) -> Update | None:
+    """Returns the effect of a transaction, or None if only a new read can tell it."""
     def current(path: str) -> MirroredZnode | None:
         return update[path] if path in update else znodes.get(path)
 
@@ -42,7 +39,7 @@ def stage(znodes: Znodes, root: str, events: Iterable[Event], *, is_exact: bool)
             parent = event.path.rpartition("/")[0] or "/"
             fits = known is not None if event.type != "created" else (
                 known is None and (event.path == root or current(parent) is not None))
-            if is_exact and not fits:
+            if not fits:
                 return None
             update[event.path] = MirroredZnode(event.data, event.stat) if event.stat else None
     return update

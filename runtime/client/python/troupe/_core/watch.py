@@ -5,9 +5,10 @@ import collections
 import json
 import time
 
-from .._errors import Closed, Stopped, error_from
+from .._errors import Closed, NoNode, Stopped, error_from
 from .._values import Event, event_from, znode_target
 from .port import Connection
+from .port import Event as Flag
 from .runner import Runner
 from .session import Sessions
 from .transport import FAILURES, Attempts, Exchange, Request, Transport
@@ -59,25 +60,92 @@ class _Stream:
         raise ConnectionError("the member closed the stream")
 
 
-class Watch:
-    """Yields every change once and in order. The iteration ends when the watch is closed."""
+class _Receiver:
+    """Receives the transactions of a watch from any member, until `closed` is cancelled."""
 
-    def __init__(self, transport: Transport, sessions: Sessions, path: str, recursive: bool,
-                 after: int | None) -> None:
+    def __init__(self, transport: Transport, path: str, recursive: bool, after: int | None,
+                 closed: Flag, contents: bool = False) -> None:
         self._transport = transport
         self._path = path
         self._recursive = recursive
+        self._contents = contents  # The first transaction has a `present` event for each znode.
         self._after = after  # The newest transaction whose events were all received.
         self._events: collections.deque[Event] = collections.deque()  # Received, not yet yielded.
-        self._closed = transport.port.event()
-        self._reading = transport.port.mutex()
-        self._is_receiving = False  # The reader uses the stream, so only it may free that.
-        self._is_silent = False  # The last message was a keepalive.
+        self._closed = closed
         self._stream: _Stream | None = None
-        self._runner = Runner(sessions, f"the watch of {path}", self._closed.is_set, drains=False)
 
     def __del__(self) -> None:
         self._drop_stream()
+
+    def _take_events(self) -> list[Event]:
+        events = list(self._events)
+        self._events.clear()
+        return events
+
+    async def _receive(self) -> None:
+        """Waits for one transaction. After an exception, the next call resumes the watch."""
+        def new_attempts() -> Attempts:
+            return Attempts(transport, request, transport.timeout, self._closed, time.monotonic())
+
+        transport, attempts = self._transport, None
+        request = Request("GET", znode_target("watch", self._path, recursive=self._recursive,
+                                              contents=self._contents, after=self._after),
+                          is_write=False)
+        while True:
+            stream = self._stream or _Stream(Exchange(transport, request, self._closed))
+            self._stream = stream
+            try:
+                if stream.connection is None:
+                    attempts = attempts or new_attempts()
+                    stream.connection, _ = await stream.exchange.begin(attempts.timeout())
+                zxid, events = await stream.read_transaction()
+                self._after = self._after if zxid is None else zxid
+                self._events.extend(events)
+                stream.connection.set_timeout(MAX_SILENCE_S + transport.timeout)
+                if self._after is not None:  # A keepalive may interrupt the contents.
+                    return
+            except BaseException as error:
+                if stream.connection is None or not isinstance(error, asyncio.CancelledError):
+                    self._drop_stream()
+                if not isinstance(error, FAILURES):
+                    raise
+                attempts = attempts or new_attempts()
+                await attempts.failed(stream.exchange, error)
+
+    def _drop_stream(self) -> None:
+        stream, self._stream = self._stream, None
+        if stream is not None:
+            stream.exchange.close()
+
+
+async def await_deletion(transport: Transport, paths: list[str], cancel: Flag) -> None:
+    """Returns once one of these siblings is gone. Raises in an outage, and after `cancel`."""
+    has_several = len(paths) > 1
+    top = paths[0].rpartition("/")[0] if has_several else paths[0]
+    watch = _Receiver(transport, top, has_several, None, cancel)
+    try:
+        await watch._receive()
+        for path in paths:
+            await transport.send(
+                Request("GET", znode_target("tree", path, stat=True), is_write=False), cancel)
+        while not any(event.type == "deleted" and event.path in paths
+                      for event in watch._take_events()):
+            await watch._receive()
+    except NoNode:
+        pass
+    finally:
+        watch._drop_stream()
+
+
+class Watch(_Receiver):
+    """Yields every change once and in order. The iteration ends when the watch is closed."""
+
+    def __init__(self, transport: Transport, sessions: Sessions, path: str, recursive: bool,
+                 after: int | None, *, contents: bool = False) -> None:
+        super().__init__(transport, path, recursive, after, transport.port.event(), contents)
+        self._reading = transport.port.mutex()
+        self._is_receiving = False  # The reader uses the stream, so only it may free that.
+        self._runner = Runner(sessions, f"the watch of {path}", self._closed.is_set, drains=False)
 
     def __aiter__(self) -> "Watch":
         return self
@@ -125,40 +193,4 @@ class Watch:
     async def _next_transaction(self) -> list[Event]:
         """Serves a mirror, in place of the iteration. The list may be empty."""
         await self._runner.retry(self._receive)
-        events = list(self._events)
-        self._events.clear()
-        return events
-
-    async def _receive(self) -> None:
-        """Waits for one transaction. After an exception, the next call resumes the watch."""
-        def new_attempts() -> Attempts:
-            return Attempts(transport, request, transport.timeout, self._closed, time.monotonic())
-
-        transport, attempts = self._transport, None
-        request = Request("GET", znode_target("watch", self._path, recursive=self._recursive,
-                                              after=self._after), is_write=False)
-        while True:
-            stream = self._stream or _Stream(Exchange(transport, request, self._closed))
-            self._stream = stream
-            try:
-                if stream.connection is None:
-                    attempts = attempts or new_attempts()
-                    stream.connection, _ = await stream.exchange.begin(attempts.timeout())
-                zxid, events = await stream.read_transaction()
-                self._is_silent = zxid is None
-                self._after = self._after if zxid is None else zxid
-                self._events.extend(events)
-                stream.connection.set_timeout(MAX_SILENCE_S + transport.timeout)
-                return
-            except BaseException as error:
-                if stream.connection is None or not isinstance(error, asyncio.CancelledError):
-                    self._drop_stream()
-                if not isinstance(error, FAILURES):
-                    raise
-                attempts = attempts or new_attempts()
-                await attempts.failed(stream.exchange, error)
-
-    def _drop_stream(self) -> None:
-        stream, self._stream = self._stream, None
-        if stream is not None:
-            stream.exchange.close()
+        return self._take_events()

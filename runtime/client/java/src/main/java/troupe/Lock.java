@@ -34,14 +34,14 @@ public final class Lock implements AutoCloseable {
   /** A semaphore's size, and how many of its permits a claim takes. */
   record Permits(long total, long count) {}
 
-  private Lock(Session session, Locks locks, Executor threads, Locks.WantedLock wanted,
-      long token, boolean hasPermits) {
+  private Lock(Session session, Locks locks, Transport transport, Locks.WantedLock wanted,
+      Locks.HeldLock held, boolean hasPermits) {
     this.session = session;
     this.locks = locks;
-    this.threads = threads;
+    this.threads = transport.threads;
     this.wanted = wanted;
-    this.token = token;
-    threads.execute(hasPermits ? this::watchSession : this::watchForLoss);
+    this.token = held.token();
+    threads.execute(hasPermits ? () -> watchPermits(transport, held.nodes()) : this::watchForLoss);
   }
 
   /** {@code permits} is null unless the lock is a semaphore. */
@@ -54,11 +54,10 @@ public final class Lock implements AutoCloseable {
       do {
         try {
           long waitMs = Deadline.min(deadline.remaining(), MAX_WAIT).plusNanos(999_999).toMillis();
-          long token = claim(locks, wanted, permits, data, waitMs).get(0).token();
+          Locks.HeldLock held = claim(locks, wanted, permits, data, waitMs).get(0);
           // The process may have been paused for a session timeout since the grant.
           if (session.isLost()) session.confirm();
-          return new Lock(session, locks, sessions.transport.threads, wanted, token,
-              permits != null);
+          return new Lock(session, locks, sessions.transport, wanted, held, permits != null);
         } catch (TroupeException error) {
           if (!NOT_GRANTED.contains(error.code())) throw error;
         }
@@ -153,9 +152,18 @@ public final class Lock implements AutoCloseable {
     Transport.LOG.log(WARNING, this + " is lost");
   }
 
-  /** Permits cannot be revoked, so they last as long as their session. */
-  private void watchSession() {
-    while (!isLost()) session.ended.await(Duration.ofMillis(100));
+  /** Permits cannot be revoked, but an operator can delete their znodes. */
+  private void watchPermits(Transport transport, List<String> znodes) {
+    while (!isLost()) {
+      try {
+        Watch.awaitDeletion(transport, znodes, session.ended);
+        markLost();
+        session.startClosing();
+      } catch (TroupeException error) {
+        Transport.LOG.log(DEBUG, () -> "the watch of " + this + " has ended: " + error);
+        session.ended.await(Duration.ofSeconds(1));
+      }
+    }
     markLost();
   }
 

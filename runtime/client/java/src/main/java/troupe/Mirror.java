@@ -3,18 +3,12 @@ package troupe;
 import static java.lang.System.Logger.Level.ERROR;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import troupe.api.Codec;
 import troupe.api.Server;
 
 /**
@@ -36,8 +30,6 @@ public final class Mirror implements AutoCloseable {
       return new String(data, UTF_8);
     }
   }
-
-  private record Page(List<String> children, boolean more, String next, Server.Stat stat) {}
 
   Mirror(Transport transport, String root, Consumer<List<Watch.Event>> onChange) {
     this.transport = transport;
@@ -91,7 +83,7 @@ public final class Mirror implements AutoCloseable {
     try {
       for (List<Watch.Event> events = first; end.get() == null; ) {
         if (!events.isEmpty()) report(events);
-        var update = nextUpdate(contents, true);
+        var update = nextUpdate();
         events = publish(update != null ? update : outage.retry(this::read));
       }
     } catch (TroupeException error) {
@@ -118,101 +110,41 @@ public final class Mirror implements AutoCloseable {
   }
 
   /** Waits for a transaction. Returns null if the subtree must be read again. */
-  private SortedMap<String, Znode> nextUpdate(Subtree subtree, boolean isExact) {
+  private SortedMap<String, Znode> nextUpdate() {
     try {
-      return subtree.stage(watch.nextTransaction(), isExact);
+      return contents.stage(watch.nextTransaction());
     } catch (TroupeException error) {
-      if (!error.code().equals("overrun")) throw error;
+      if (!error.code().equals("overrun")) throw explained(error);
       return null;
     }
   }
 
-  /** Returns the update that leads to the subtree's state at the watch's position. */
+  /** Starts a new watch, and returns the update that leads to its contents. */
   private SortedMap<String, Znode> read() {
-    while (true) {
-      check(); // Else a closed mirror would retry until the end of an outage.
-      openWatch(null);
-      var vanished = new HashSet<String>();
-      Subtree walked = walk(vanished);
-      try {
-        OptionalLong newest = newestChange(walked, vanished);
-        if (newest.isPresent() && catchUp(walked, newest.getAsLong())) return contents.stage(walked);
-      } catch (TroupeException error) {
-        if (!error.code().equals("overrun")) throw error;
-      }
+    check(); // Else a closed mirror would retry until the end of an outage.
+    if (watch != null) watch.close();
+    try {
+      watch = Watch.withContents(transport, root);
+    } catch (TroupeException error) {
+      throw explained(error);
     }
-  }
-
-  /** Reads one znode after another, and notes those that were deleted meanwhile. */
-  private Subtree walk(Set<String> vanished) {
-    var walked = new Subtree(root);
-    for (var unread = new ArrayDeque<>(List.of(root)); !unread.isEmpty(); ) {
-      check();
-      String path = unread.pop();
-      String target = Request.znode("tree", path);
-      try {
-        // The stat comes last, so that it reveals any change of the data or the children.
-        byte[] data = transport.get(target).body();
-        var names = new ArrayList<String>();
-        Page page = null;
-        do {
-          String after = page == null ? "" : "&after=" + Request.escape(page.next());
-          page = Codec.decode(transport.get(target + "?children" + after).body(), Page.class);
-          names.addAll(page.children());
-        } while (page.more());
-        walked.znodes.put(path, new Znode(data, page.stat()));
-        names.forEach(name -> unread.push((path.equals("/") ? "" : path) + "/" + name));
-      } catch (TroupeException.NoNode missing) {
-        if (!path.equals(root)) vanished.add(path);
-      } catch (TroupeException.NoAuth hidden) {
-        if (path.equals(root)) throw hidden;
-      }
-    }
-    return walked;
-  }
-
-  /** Returns a zxid that covers all that a walk has seen, or none if it must start again. */
-  private OptionalLong newestChange(Subtree walked, Set<String> vanished) {
-    var stats = new ArrayList<>(walked.znodes.values().stream().map(Znode::stat).toList());
-    // The stream may hide a deletion, but the parent's pzxid covers it.
-    while (!vanished.isEmpty()) {
-      if (vanished.contains(root)) return OptionalLong.empty();
-      List<String> parents = vanished.stream().map(Subtree::parentOf).distinct().toList();
-      vanished.clear();
-      for (String parent : parents) {
-        try {
-          byte[] body = transport.get(Request.znode("tree", parent) + "?stat").body();
-          stats.add(Codec.decode(body, Server.Stat.class));
-        } catch (TroupeException.NoNode missing) {
-          vanished.add(parent);
-        } catch (TroupeException.NoAuth hidden) {
-          return OptionalLong.empty();
-        }
-      }
-    }
-    return OptionalLong.of(stats.stream()
-        .mapToLong(stat -> Math.max(Long.parseLong(stat.mzxid()), Long.parseLong(stat.pzxid())))
-        .max().orElse(0));
-  }
-
-  /** Replays the changes since the start of a walk, up to the newest one that it has seen. */
-  private boolean catchUp(Subtree walked, long newest) {
-    if (watch.position() >= newest) return true;
-    openWatch(watch.position()); // The old stream may hold stale keepalives.
-    // A hidden znode's change never arrives. A silent stream has sent all the others.
-    while (watch.position() < newest && !watch.isSilent()) {
-      var update = nextUpdate(walked, false);
-      if (update == null) return false;
-      walked.commit(update, 0);
-    }
-    return true;
-  }
-
-  /** Ends the old watch last, because the server keeps the changes of a watched subtree. */
-  private void openWatch(Long after) {
-    Watch old = watch;
-    watch = new Watch(transport, root, true, after);
-    if (old != null) old.close();
     check();
+    var update = new TreeMap<String, Znode>();
+    contents.znodes.keySet().forEach(path -> update.put(path, null));
+    for (Watch.Event event : watch.takeReceived()) {
+      if (event.stat() != null) {
+        update.put(event.path(), new Znode(event.data(), event.stat()));
+      } else if (event.path().equals(root)) {
+        throw new TroupeException.NoAuth(
+            "no_auth", "the ACL of " + root + " does not let this client read it");
+      }
+    }
+    return update;
+  }
+
+  private TroupeException explained(TroupeException error) {
+    if (error.status() != 400 || !error.getMessage().contains("'contents' is unknown")) return error;
+    return new TroupeException(
+        error.code(), this + " needs a server newer than release 0.3.0; upgrade every member");
   }
 }

@@ -24,11 +24,8 @@ final class Subtree {
     return path.substring(0, Math.max(path.lastIndexOf('/'), 1));
   }
 
-  /**
-   * Returns the update of a transaction, or null if only a new read can tell it. Without
-   * {@code isExact}, the contents may already have this transaction and later ones.
-   */
-  SortedMap<String, Mirror.Znode> stage(List<Watch.Event> events, boolean isExact) {
+  /** Returns the update of a transaction, or null if only a new read can tell it. */
+  SortedMap<String, Mirror.Znode> stage(List<Watch.Event> events) {
     var update = new TreeMap<String, Mirror.Znode>();
     for (Watch.Event event : events) {
       String path = event.path();
@@ -44,18 +41,11 @@ final class Subtree {
         boolean fits = !event.type().equals("created") ? known != null
             : known == null
                 && (path.equals(root) || update.getOrDefault(parent, znodes.get(parent)) != null);
-        if (isExact && !fits) return null;
+        if (!fits) return null;
         update.put(path,
             event.type().equals("deleted") ? null : new Mirror.Znode(event.data(), event.stat()));
       }
     }
-    return update;
-  }
-
-  /** Returns the update that leads to other contents. */
-  SortedMap<String, Mirror.Znode> stage(Subtree other) {
-    var update = new TreeMap<>(other.znodes);
-    znodes.keySet().forEach(path -> update.putIfAbsent(path, null));
     return update;
   }
 

@@ -33,11 +33,10 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
   private final Transport transport;
   private final String target;
   private final Outage outage;
-  private final Signal closed = new Signal();
+  private final Signal closed;
   private final Queue<Event> received = new ArrayDeque<>();
   private Long after; // The newest transaction whose events were all received.
   private Connection connection; // Null after a failure.
-  private boolean isSilent; // The last message was a keepalive.
 
   /**
    * A change. The type is created, data_changed, acl_changed, deleted, or skipped for a subtree
@@ -51,11 +50,39 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
   }
 
   Watch(Transport transport, String path, boolean recursive, Long after) {
+    this(transport, path, recursive ? "?recursive" : "", after, new Signal());
+  }
+
+  private Watch(Transport transport, String path, String query, Long after, Signal closed) {
     this.transport = transport;
     this.after = after;
-    target = Request.znode("watch", path) + (recursive ? "?recursive" : "");
+    this.closed = closed;
+    target = Request.znode("watch", path) + query;
     outage = new Outage("the watch of " + path);
     receive(); // The first message confirms that the watch is set.
+  }
+
+  /** The first transaction has a {@code present} event for each znode. */
+  static Watch withContents(Transport transport, String path) {
+    return new Watch(transport, path, "?recursive&contents", null, new Signal());
+  }
+
+  /** Returns once one of these siblings is gone. Throws Closed after {@code cancel}. */
+  static void awaitDeletion(Transport transport, List<String> paths, Signal cancel) {
+    boolean hasSeveral = paths.size() > 1;
+    String top = hasSeveral ? Subtree.parentOf(paths.get(0)) : paths.get(0);
+    var watch = new Watch(transport, top, hasSeveral ? "?recursive" : "", null, cancel);
+    try {
+      paths.forEach(path -> transport.get(Request.znode("tree", path) + "?stat"));
+      Event event;
+      do {
+        event = watch.next();
+      } while (!event.type().equals("deleted") || !paths.contains(event.path()));
+    } catch (TroupeException.NoNode gone) {
+      // It was deleted before the watch was set.
+    } finally {
+      if (watch.connection != null) watch.connection.exchange.abort();
+    }
   }
 
   /** Waits for the next change. Throws Closed once the watch or the client is closed. */
@@ -87,6 +114,10 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
   /** Serves a mirror, in place of {@link #take}. The list may be empty. */
   List<Event> nextTransaction() {
     outage.retry(this::receive);
+    return takeReceived();
+  }
+
+  List<Event> takeReceived() {
     var events = List.copyOf(received);
     received.clear();
     return events;
@@ -94,10 +125,6 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
 
   long position() {
     return after;
-  }
-
-  boolean isSilent() {
-    return isSilent;
   }
 
   private Event next() {
@@ -135,8 +162,7 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
     List<String> skipped = new ArrayList<>();
     while (true) {
       Map<String, String> message = connection.readMessage();
-      isSilent = message.isEmpty() && after != null && events.isEmpty() && skipped.isEmpty();
-      if (isSilent) return after;
+      if (message.isEmpty() && after != null && events.isEmpty() && skipped.isEmpty()) return after;
       if (message.isEmpty()) continue;
       byte[] data = message.getOrDefault("data", "").getBytes(UTF_8);
       switch (message.getOrDefault("event", "change")) {
