@@ -92,7 +92,7 @@ native_world::native_world()
   desk_.on(serving);
   auto pipe = kj::newTwoWayPipe();
   client_ = kj::mv(pipe.ends[0]);
-  auto recipes = std::make_shared<rpc::recipe_desk>(rpc::recipe_desk::actor{});
+  auto recipes = std::make_shared<rpc::call_router>(rpc::call_router::ports{});
   link_ = rpc::new_link(ports_, kj::mv(pipe.ends[1]), {number, "10.0.0.7:5", "10.0.0.7"}, desk_,
                         std::move(recipes), limits_, static_cast<rpc::link_owner&>(*this));
   reading_ = listen().eagerlyEvaluate([](kj::Exception&&) { /* the link is gone */ });

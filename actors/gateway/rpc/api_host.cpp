@@ -8,10 +8,8 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
-#include <troupe/base/identity_set.hpp>
 
-#include "actors/gateway/rpc/recipe_audit.hpp"
-#include "actors/gateway/sessions/logins.hpp"
+#include "actors/gateway/rpc/http_calls.hpp"
 
 namespace troupe::rpc {
 namespace {
@@ -83,11 +81,6 @@ bool wants_temporary_session(const role::api::request& request) {
   return call && call->temporary_session && !request.session;
 }
 
-bool closes_own_session(const role::api::action& action) {
-  const auto* write = std::get_if<role::api::write>(&action);
-  return write && write->in_session && std::holds_alternative<close_session_op>(write->op);
-}
-
 bool may_change_state(const role::api::action& action) {
   if (const auto* ask = std::get_if<role::api::ask_leader>(&action))
     return ask->request.what != member_request::kind::list;
@@ -98,29 +91,19 @@ bool may_change_state(const role::api::action& action) {
          std::holds_alternative<role::api::call>(action);
 }
 
-/// Returns the error that ends a watch or a call after `loss`, or nothing if it may go on.
-std::optional<reply> error_after(gateways::access_loss loss, const role::api::action& action,
+/// Returns the error that ends a watch after `loss`, or nothing if the watch may go on.
+std::optional<reply> error_after(gateways::access_loss loss, const role::api::watch& watch,
                                  const identities& caller, const access_policy& policy) {
-  const auto* watch = std::get_if<role::api::watch>(&action);
-  if (loss == gateways::access_loss::login) {
-    if (watch) return error_reply(error_code::auth_failed, gateways::to_string(loss));
-    return error_reply(error_code::operation_timeout,
-                       std::string{"the call may have taken effect before it was ended: "} +
-                           gateways::to_string(loss));
-  }
-  // Only a recipe knows which path a call needs, so it checks its waiting calls itself.
-  if (!watch || policy.grants(caller, permission_read, watch->path)) return std::nullopt;
-  return error_reply(error_code::no_auth, policy.denial(caller, permission_read, watch->path));
+  if (loss == gateways::access_loss::none) return std::nullopt;
+  if (loss == gateways::access_loss::login)
+    return error_reply(error_code::auth_failed, gateways::to_string(loss));
+  if (policy.grants(caller, permission_read, watch.path)) return std::nullopt;
+  return error_reply(error_code::no_auth, policy.denial(caller, permission_read, watch.path));
 }
-
-class ignored_batch final : public pending_batch {
-public:
-  void done(std::unique_ptr<pending_batch>) override {}
-};
 
 }  // namespace
 
-// The desks call these back. Each names its request by key, because the request may have ended.
+// The desk calls these back. Each names its request by key, because the request may have ended.
 
 class api_host::on_session final : public opening_sink {
 public:
@@ -174,18 +157,6 @@ private:
   const bool starts_with_contents_;
 };
 
-class api_host::on_answer final : public recipe_sink {
-public:
-  on_answer(api_host& host, request_key key) : host_(host), key_(key) {}
-  void answered(role::recipe::answered&& answer, std::uint64_t) override {
-    host_.answered(key_, std::move(answer));
-  }
-
-private:
-  api_host& host_;
-  const request_key key_;
-};
-
 api_host::pending* api_host::find(request_key key) {
   const auto found = requests_.find(key);
   return found == requests_.end() ? nullptr : &found->second;
@@ -197,61 +168,30 @@ void api_host::on(role::api::request& message) {
     message.from.send(std::move(error));
   };
   if (!desk_.serving()) return refuse(unavailable_reply());
-  if (requests_.size() >= limits_.outstanding_operations) {
-    return refuse(
-        error_reply(error_code::throttled,
-                    "too many requests are in progress (max_outstanding_operations); retry later",
-                    {{}, limits_.outstanding_operations, requests_.size() + 1}));
-  }
-  if (bytes_ + message.bytes > limits_.held_bytes / 2) {
-    return refuse(error_reply(error_code::throttled,
-                              "this request and those in progress exceed half of max_held_bytes of "
-                              "gateway.rpc; retry later, or send less",
-                              {{}, limits_.held_bytes / 2, bytes_ + message.bytes}));
-  }
-  const auto known = gateways::http_caller(message.address, message.verified, message.digest,
-                                           desk_.access(), limits_.logins, limits_.super_digest);
-  if (!known)
-    return refuse(
-        error_reply(error_code::auth_failed, "the user name is too long; send a shorter one"));
-  const auto& caller = *known;
-  if (desk_.access().is_revoked(caller.current()))
-    return refuse(
-        error_reply(error_code::auth_failed, gateways::to_string(gateways::access_loss::login)));
-  // The HTTP gateway lists the mounts for itself. The native port shows them to any client too.
-  const bool is_public = std::holds_alternative<role::api::list_mounts>(message.action);
-  const bool is_admitted = limits_.logins.admits(caller);
-  // A session's password is enough to close it.
-  const bool needs_login = !is_public && !closes_own_session(message.action);
-  if (needs_login && !is_admitted) {
-    if (limits_.audit) limits_.audit->login_missing(audit_protocol::http, caller.current(), {});
-    return refuse(error_reply(error_code::auth_failed, authentication_required));
-  }
-  if (message.session &&
-      !(is_admitted && gateways::may_continue_session(caller.current(), desk_.access()))) {
-    if (needs_login) {
-      return refuse(error_reply(error_code::auth_failed,
-                                gateways::session_denial(caller.current(), desk_.access())));
-    }
-    if (is_public) message.session.reset();  // Resuming would renew it.
-  }
-
+  auto admitted = admission_.admit(message, desk_.access());
+  if (auto* const error = std::get_if<reply>(&admitted)) return refuse(std::move(*error));
+  auto& ticket = std::get<api_admission::ticket>(admitted);
   unavailable_since_.reset();
-  const auto [entry, is_new] = requests_.try_emplace(message.key);
+
+  const bool needs_session = message.session || wants_temporary_session(message) ||
+                             std::holds_alternative<role::api::open_session>(message.action);
+  if (!needs_session && std::holds_alternative<role::api::call>(message.action))
+    return start_http_call(recipes_, message, std::move(ticket), {}, nullptr);
+  const auto key = message.key;
+  const auto [entry, is_new] =
+      requests_.try_emplace(key, pending{std::move(message), std::move(ticket)});
   TROUPE_CHECK(is_new, "a client never reuses the number of a request");
-  auto& request = entry->second;
-  bytes_ += message.bytes;
-  request.caller = caller.current();
-  request.request = std::move(message);
-  if (request.request.session || wants_temporary_session(request.request) ||
-      std::holds_alternative<role::api::open_session>(request.request.action))
-    acquire_session(request);
+  if (needs_session)
+    acquire_session(entry->second);
   else
-    execute(request, {});
+    execute(entry->second, {});
 }
 
 /// Opens or resumes the request's session.
 void api_host::acquire_session(pending& request) {
+  TROUPE_CHECK(request.state == stage::admitted || request.state == stage::running,
+               "a request has one handshake at a time, and a watch has none");
+  request.state = stage::needs_session;
   session_wish wish;
   wish.link = api_link;
   wish.timeout = temporary_session_timeout;
@@ -271,13 +211,16 @@ void api_host::granted(request_key key, granted_session&& session) {
   desk_.release(session.number);
   auto* const request = find(key);
   if (!request) return;
-  admin_.note_http_client(session.session, session.timeout, request->caller,
+  TROUPE_CHECK(request->state == stage::needs_session, "a handshake is answered once");
+  admin_.note_http_client(session.session, session.timeout, request->ticket.caller(),
                           request->request.client_name);
   const auto& action = request->request.action;
   const bool opens = std::holds_alternative<role::api::open_session>(action);
   const bool cancelled = !request->request.from;
+  std::unique_ptr<temporary_session> temporary;
   if (wants_temporary_session(request->request) || (opens && cancelled))
-    request->member = desk_.join(api_link, request->caller, session.session);
+    temporary =
+        std::make_unique<temporary_session>(desk_, request->ticket.caller(), session.session);
   // A cancelled close goes on, because its resume has renewed the session without a login.
   if ((cancelled && !closes_own_session(action)) || !desk_.serving())
     return finish(key, unavailable_reply());
@@ -285,12 +228,17 @@ void api_host::granted(request_key key, granted_session&& session) {
     return finish(key, value_reply(role::api::session_token{session.session, session.timeout,
                                                             std::move(session.password)}));
   }
-  execute(*request, session.session);
+  if (!std::holds_alternative<role::api::call>(action)) return execute(*request, session.session);
+  auto entry = requests_.extract(key);
+  start_http_call(recipes_, entry.mapped().request, std::move(entry.mapped().ticket),
+                  session.session, std::move(temporary));
 }
 
 /// The request may have ended when this returns.
 void api_host::execute(pending& request, session_id session) {
   auto& action = request.request.action;
+  TROUPE_CHECK(!std::holds_alternative<role::api::call>(action), "the router has the calls");
+  request.state = stage::running;
   if (auto* write = std::get_if<role::api::write>(&action)) {
     if (!write->in_session) return submit(request, {}, {std::move(write->op), {}, 0});
     // The operation is copied, because it is repeated if the session moves.
@@ -305,23 +253,21 @@ void api_host::execute(pending& request, session_id session) {
   }
   if (const auto* watch = std::get_if<role::api::watch>(&action))
     return start_watch(request, *watch);
-  if (const auto* call = std::get_if<role::api::call>(&action))
-    return start_call(request, *call, session);
   if (const auto* ask = std::get_if<role::api::ask_leader>(&action))
     return submit(request, {}, {write_op{to_operation(ask->request)}, {}, 0});
   if (const auto* manage = std::get_if<role::api::manage_sessions>(&action)) {
-    return admin_.execute(*manage, request.caller, [this, key = request.request.key](reply&& made) {
-      finish(key, std::move(made));
-    });
+    return admin_.execute(
+        *manage, request.ticket.caller(),
+        [this, key = request.request.key](reply&& made) { finish(key, std::move(made)); });
   }
   if (std::holds_alternative<role::api::list_mounts>(action))
-    return finish(request.request.key, value_reply(recipes_.mounts()));
+    return finish(request.request.key, value_reply(recipes_.mounts().list()));
   finish(request.request.key, error_reply(error_code::session_expired));
 }
 
 /// Each request has its own member, so requests share neither identities nor an order.
 void api_host::submit(const pending& request, session_id session, operation&& op) {
-  const auto member = desk_.join(api_link, request.caller, session);
+  const auto member = desk_.join(api_link, request.ticket.caller(), session);
   std::vector<operation> batch;
   batch.push_back(std::move(op));
   desk_.submit(member, std::move(batch), std::make_unique<on_outcome>(*this, request.request.key));
@@ -331,6 +277,7 @@ void api_host::submit(const pending& request, session_id session, operation&& op
 void api_host::completed(request_key key, outcome&& result) {
   auto* const request = find(key);
   if (!request) return;
+  TROUPE_CHECK(request->state == stage::running, "an operation is answered once");
   if (session_has_moved(result) && request->request.from && request->resumes < max_resumes)
     return acquire_session(*request);
   reply made;
@@ -347,7 +294,8 @@ void api_host::completed(request_key key, outcome&& result) {
 }
 
 void api_host::start_watch(pending& request, const role::api::watch& watch) {
-  request.member = desk_.join(api_link, request.caller, {});
+  request.state = stage::watching;
+  request.member = desk_.join(api_link, request.ticket.caller(), {});
   const bool starts_with_contents = watch.contents && !watch.after;
   stream_wish wish;
   wish.path = watch.path;
@@ -364,69 +312,21 @@ void api_host::start_watch(pending& request, const role::api::watch& watch) {
                std::make_unique<on_changes>(*this, request.request.key, starts_with_contents));
 }
 
-void api_host::start_call(pending& request, const role::api::call& call, session_id session) {
-  const auto key = request.request.key;
-  if (call.params.size() > most_recipe_bytes) {
-    return finish(key, error_reply(error_code::limit_exceeded,
-                                   "the parameters exceed the limit for a recipe call; send less",
-                                   {call.mount, most_recipe_bytes, call.params.size()}));
-  }
-  request.call_session = session;
-  if (session) calls_by_session_.emplace(session, key);
-  role::recipe::call made{{},
-                          0,
-                          0,
-                          call.interface_id,
-                          call.method,
-                          call.params,
-                          session,
-                          request.caller,
-                          call.request_id,
-                          call.scope};
-  auto sink = audited(limits_.audit, audit_protocol::http, call.mount, made,
-                      std::make_unique<on_answer>(*this, key));
-  made.who = with_certificates(made.who, request.request.certificate_ids);
-  const auto number = recipes_.call(std::string{call.mount}, {}, std::move(made), std::move(sink));
-  if (auto* const unanswered = find(key)) unanswered->call = number;
-}
-
-void api_host::answered(request_key key, role::recipe::answered&& answer) {
-  if (auto* const request = find(key)) request->call = 0;
-  finish(key, {0, answer.error, std::move(answer.why), std::move(answer.about), false, answer.zxid,
-               std::move(answer.results)});
-}
-
 void api_host::on(const role::api::cancel& message) {
   auto* const request = find(message.key);
-  if (!request) return;
+  if (!request) return cancel_http_call(recipes_, message.key);
   request->request.from.reset();
   // Other requests count against the limits until the desk has answered them.
-  if (request->member != 0 || request->call != 0) finish(message.key, {});
+  if (request->state == stage::watching) finish(message.key, {});
 }
 
 void api_host::on(const role::api::changes_sent& message) {
   if (const auto* request = find(message.key)) desk_.stream_taken(request->stream, message.bytes);
 }
 
-void api_host::on(const role::tree::output& message) {
-  if (calls_by_session_.empty()) return;
-  for (const auto& item : message.items) {
-    const auto* ended = std::get_if<role::tree::session_ended>(&item);
-    if (!ended) continue;
-    auto next = calls_by_session_.lower_bound({ended->session, {}});
-    while (next != calls_by_session_.end() && next->first == ended->session)
-      finish((next++)->second,
-             error_reply(error_code::session_expired,
-                         "the session has ended during the call, which may have taken effect; open "
-                         "a new session"));
-  }
-}
-
 void api_host::tick(monotonic_time now) {
   if (desk_.serving()) {
     unavailable_since_.reset();
-    for (const auto& [key, request] : requests_)
-      if (wants_temporary_session(request.request)) desk_.touch(request.member);
   } else if (!unavailable_since_) {
     unavailable_since_ = now;
   } else if (now - *unavailable_since_ >= max_unavailable) {
@@ -435,13 +335,13 @@ void api_host::tick(monotonic_time now) {
 }
 
 void api_host::end_after(const gateways::access_change& change) {
+  end_http_calls(recipes_, change);
   std::vector<std::pair<request_key, reply>> ended;
   for (const auto& [key, request] : requests_) {
-    const auto& action = request.request.action;
-    if (request.call == 0 && !std::holds_alternative<role::api::watch>(action)) continue;
-    const auto loss = change.loss_of(request.caller);
-    if (loss == gateways::access_loss::none) continue;
-    if (auto error = error_after(loss, action, request.caller, desk_.access()))
+    const auto* watch = std::get_if<role::api::watch>(&request.request.action);
+    if (!watch) continue;
+    const auto& caller = request.ticket.caller();
+    if (auto error = error_after(change.loss_of(caller), *watch, caller, desk_.access()))
       ended.emplace_back(key, *std::move(error));
   }
   for (auto& [key, error] : ended)
@@ -449,25 +349,18 @@ void api_host::end_after(const gateways::access_change& change) {
 }
 
 void api_host::abort_all(const char* reason) {
+  const auto unknown = std::string{reason} + "; the request may or may not have taken effect; "
+                                             "check the result before you repeat it";
+  abort_http_calls(recipes_, unknown);
   while (!requests_.empty()) {
     const auto& [key, request] = *requests_.begin();
-    const bool may_change = may_change_state(request.request.action);
-    // A cancellation could reach the leader after the client's retry on another member.
-    if (request.call != 0) recipes_.forget(request.call);
-    const char* const advice =
-        may_change ? "; the request may or may not have taken effect; check the result before you "
-                     "repeat it"
-                   : "; retry, or use another member";
-    finish(key, error_reply(may_change ? error_code::operation_timeout : error_code::not_leader,
-                            std::string{reason} + advice));
+    finish(key, may_change_state(request.request.action)
+                    ? error_reply(error_code::operation_timeout, unknown)
+                    : error_reply(error_code::not_leader,
+                                  std::string{reason} + "; retry, or use another member"));
   }
+  TROUPE_CHECK(idle(), "every ticket belongs to a request or to a recipe call");
   desk_.release_link(api_link);
-}
-
-void api_host::close_session(std::uint64_t member) {
-  std::vector<operation> batch(1);
-  batch.front().what = write_op{close_session_op{close_cause::client}};
-  desk_.submit(member, std::move(batch), std::make_unique<ignored_batch>());
 }
 
 void api_host::send(request_key key, reply&& reply) {
@@ -478,20 +371,7 @@ void api_host::send(request_key key, reply&& reply) {
 void api_host::finish(request_key key, reply&& reply) {
   send(key, std::move(reply));
   const auto entry = requests_.extract(key);
-  if (entry.empty()) return;
-  const auto& request = entry.mapped();
-  bytes_ -= request.request.bytes;
-  calls_by_session_.erase({request.call_session, key});
-  if (request.call != 0) {
-    // The cancellation is sent once. The desk would repeat it at every later leader, where it could
-    // release a lock that the client has acquired again in the meantime.
-    recipes_.cancel(request.call, nullptr);
-    recipes_.forget(request.call);
-  }
-  if (request.member == 0) return;
-  if (!std::holds_alternative<role::api::watch>(request.request.action))
-    close_session(request.member);
-  desk_.release(request.member);
+  if (entry && entry.mapped().state == stage::watching) desk_.release(entry.mapped().member);
 }
 
 }  // namespace troupe::rpc

@@ -7,7 +7,6 @@
 
 #include <troupe/base/identity_set.hpp>
 
-#include "actors/gateway/rpc/api_host.hpp"
 #include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::rpc {

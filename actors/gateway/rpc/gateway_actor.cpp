@@ -10,6 +10,8 @@
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "actors/gateway/rpc/actor_calls.hpp"
+#include "actors/gateway/rpc/http_calls.hpp"
 #include "actors/gateway/sessions/held_bytes.hpp"
 
 namespace troupe::rpc {
@@ -99,7 +101,7 @@ caf::behavior gateway_actor::make_behavior() {
         start_ticking();
       },
       [this](role::recipe::answered& m) { recipes_->on(m); },
-      [this](role::recipe::invoke& m) { local_calls_.on(m); },
+      [this](role::recipe::invoke& m) { start_embedded_call(*recipes_, m); },
       [this](const role::peer::received& m) { received(m); },
       [this](role::tree::output& m) { m.policy ? take_policy(m) : take_output(m); },
       [this](const role::access::follow& m) { followers_.add(m); },
@@ -112,11 +114,11 @@ caf::behavior gateway_actor::make_behavior() {
       [](const role::tree::inspection&) { /* never asked for */ },
       [](const role::session::inspection&) { /* never asked for */ },
       [this](const role::recipe::mounted& m) { mounted(m); },
-      [this](role::failures::changed& m) { recipes_->failed().replace(std::move(m), component_); },
-      [this](const role::recipe::show& m) { recipes_->show(m); },
-      [this](const role::recipe::cancel& m) { local_calls_.on(m); },
+      [this](role::failures::changed& m) { recipes_->set_failed(std::move(m), component_); },
+      [this](const role::recipe::show& m) { request_page(*recipes_, m); },
+      [this](const role::recipe::cancel& m) { cancel_embedded_call(*recipes_, m); },
       [this](const role::recipe::list_mounts& m) {
-        m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts()});
+        m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts().list()});
       },
       [this](const role::broadcast::inspection& m) { inspected(m); },
       [](const role::peer::membership&) { /* the leader is known by its number */ },
@@ -218,7 +220,7 @@ void gateway_actor::take_options(const sdk::option_values& options) {
 
 void gateway_actor::take_output(role::tree::output& message) {
   if (audit_) audit_->on(message);
-  api_.on(message);
+  end_http_calls(*recipes_, message);
   take(message);
   recipes_->applied_is(desk_.applied());
 }
@@ -476,8 +478,8 @@ void gateway_actor::report_status(std::uint64_t token) {
        {"events", std::to_string(desk.events)},
        {"streams", std::to_string(desk_.following().size())},
        {"api_requests", std::to_string(api_.size())},
-       {"recipe_calls", std::to_string(recipes_->open_calls())},
-       {"recipe_calls_of_others", std::to_string(recipes_->guests())},
+       {"recipe_calls", std::to_string(recipes_->calls().own_calls())},
+       {"recipe_calls_of_others", std::to_string(recipes_->calls().hosted_calls())},
        {"bytes_received", std::to_string(counters_.bytes_received)},
        {"connections_refused", std::to_string(counters_.refused)},
        {"accepts_failed", std::to_string(counters_.accepts_failed)},

@@ -26,11 +26,10 @@
 
 #include "actors/gateway/rpc/api_host.hpp"
 #include "actors/gateway/rpc/backup_relay.hpp"
+#include "actors/gateway/rpc/call_router.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link.hpp"
-#include "actors/gateway/rpc/local_calls.hpp"
-#include "actors/gateway/rpc/recipe_desk.hpp"
 #include "actors/gateway/rpc/reload_relay.hpp"
 #include "actors/gateway/sessions/policy_followers.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
@@ -110,7 +109,7 @@ private:
   void request_members();
 
   // gateway_recipes.cpp
-  [[nodiscard]] recipe_desk::actor recipe_surroundings();
+  [[nodiscard]] call_router::ports router_ports();
   void attach_to_peers();
   void mounted(const role::recipe::mounted& message);
   void unmounted(const std::string& mount);
@@ -144,8 +143,7 @@ private:
   const std::shared_ptr<sdk::fault_board> faults_;
 
   desk desk_;
-  std::shared_ptr<recipe_desk> recipes_ = std::make_shared<recipe_desk>(recipe_surroundings());
-  local_calls local_calls_{*recipes_};
+  std::shared_ptr<call_router> recipes_ = std::make_shared<call_router>(router_ports(), audit_);
   session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); },
                                [this] { request_members(); }, faults_};
   reload_relay reloads_{session_admin_, limits_};

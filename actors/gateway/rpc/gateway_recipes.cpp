@@ -20,7 +20,7 @@ constexpr nanoseconds retry_delay = 50ms;
 
 }  // namespace
 
-recipe_desk::actor gateway_actor::recipe_surroundings() {
+call_router::ports gateway_actor::router_ports() {
   return {[this] { return self<role::recipe::caller>(); },
           [this](server_id to, std::uint64_t link, const recipe_message& message) {
             peers_.send(
@@ -39,18 +39,18 @@ void gateway_actor::attach_to_peers() {
 }
 
 void gateway_actor::mounted(const role::recipe::mounted& message) {
-  const auto era = recipes_->era();
+  const auto era = recipes_->mounts().era();
   if (audit_) audit_->on(message);
   recipes_->on(message);
-  if (recipes_->era() != era) all_links_changed();
+  if (recipes_->mounts().era() != era) all_links_changed();
   // Another gateway of this server may have come later, and has no recipes.
   attach_to_peers();
 }
 
 void gateway_actor::unmounted(const std::string& mount) {
-  const auto era = recipes_->era();
+  const auto era = recipes_->mounts().era();
   recipes_->unmount(mount);
-  if (recipes_->era() != era) all_links_changed();
+  if (recipes_->mounts().era() != era) all_links_changed();
 }
 
 void gateway_actor::all_links_changed() {
@@ -62,7 +62,7 @@ void gateway_actor::find_leader() {
   const auto& server = desk_.server();
   ++leader_question_;
   // A gateway without recipes may have started after the last mount, and taken the channel.
-  if (server.serving && !recipes_->mounts().empty()) attach_to_peers();
+  if (server.serving && !recipes_->mounts().list().empty()) attach_to_peers();
   recipes_->leader_is(std::nullopt, server.serving && server.leading);
   if (server.serving && peers_)
     broadcast_.send(role::broadcast::inspect{self<role::broadcast::asker>(), leader_question_});
@@ -70,15 +70,15 @@ void gateway_actor::find_leader() {
 
 void gateway_actor::leader_told(const role::broadcast::inspection& message) {
   if (message.token != leader_question_) return;
-  const auto era = recipes_->era();
+  const auto era = recipes_->mounts().era();
   recipes_->epoch_is(message.epoch);
-  if (recipes_->era() != era) all_links_changed();
+  if (recipes_->mounts().era() != era) all_links_changed();
   if (!desk_.server().leading) recipes_->leader_is(message.leader, false);
 }
 
 /// Whoever passes a call on has the recipe: so the deployments differ, or the recipe fails here.
 void gateway_actor::note_missing(server_id from, const std::string& mount) {
-  if (!desk_.server().leading || recipes_->is_mounted(mount)) return;
+  if (!desk_.server().leading || recipes_->mounts().contains(mount)) return;
   if (const auto left_out = missing_recipes_.take(ports_.clock.now())) {
     sdk::log::error(
         "recipe_missing",

@@ -13,10 +13,10 @@
 #include <troupe/sdk/byte_stream.hpp>
 #include <troupe/sdk/pacer.hpp>
 
+#include "actors/gateway/rpc/call_router.hpp"
 #include "actors/gateway/rpc/core/output_buffer.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
-#include "actors/gateway/rpc/recipe_desk.hpp"
 
 namespace troupe::rpc {
 
@@ -116,7 +116,7 @@ struct link_peer {
 
 /// `board`, `limits` and `owner` outlive the link.
 std::unique_ptr<link> new_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket,
-                               link_peer peer, desk& board, std::shared_ptr<recipe_desk> recipes,
+                               link_peer peer, desk& board, std::shared_ptr<call_router> recipes,
                                const link_limits& limits, link_owner& owner);
 
 }  // namespace troupe::rpc

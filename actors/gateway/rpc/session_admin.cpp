@@ -11,8 +11,6 @@
 
 #include <troupe/sdk/log.hpp>
 
-#include "actors/gateway/rpc/api_host.hpp"
-
 namespace troupe::rpc {
 namespace {
 
@@ -286,7 +284,7 @@ void session_admin::on(role::clients::listing& found) {
 }
 
 std::vector<client_info> session_admin::clients_in(session_range sessions) const {
-  auto clients = desk_.clients_in(sessions, api_link);
+  auto clients = desk_.clients_in(sessions);
   for (auto entry = http_clients_.lower_bound(sessions.first);
        entry != http_clients_.end() && sessions.contains(entry->first); ++entry) {
     const auto& [caller, name, last_request, timeout] = entry->second;

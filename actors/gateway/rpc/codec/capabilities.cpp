@@ -120,7 +120,7 @@ public:
     limits.setSessions(link_->limits->sessions);
     limits.setStreams(link_->limits->streams);
     limits.setStreamBytes(link_->limits->stream_bytes);
-    const auto mounted = link_->recipes->mounts();
+    const auto mounted = link_->recipes->mounts().list();
     auto mounts = facts.initMounts(static_cast<unsigned>(mounted.size()));
     for (unsigned i = 0; i < mounts.size(); ++i) {
       mounts[i].setPath(mounted[i].mount.c_str());

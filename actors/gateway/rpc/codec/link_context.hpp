@@ -14,10 +14,10 @@
 #include <troupe/base/fifo.hpp>
 #include <troupe/sdk/pacer.hpp>
 
+#include "actors/gateway/rpc/call_router.hpp"
 #include "actors/gateway/rpc/codec/releases.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
-#include "actors/gateway/rpc/recipe_desk.hpp"
 
 namespace troupe::rpc {
 class backup_service;
@@ -71,7 +71,7 @@ struct link_context : std::enable_shared_from_this<link_context> {
   std::uint64_t lease_era = 0;  ///< in which the oldest of the leases was given
   releases dropped;             ///< of the leases, and of calls that were given up
 
-  std::shared_ptr<recipe_desk> recipes;
+  std::shared_ptr<call_router> recipes;
   backup_service* backups = nullptr;  ///< May be null. Valid as long as `board` is.
   session_admin* administration = nullptr;  ///< May be null. Valid as long as `board` is.
   reload_relay* reloads = nullptr;          ///< May be null. Valid as long as `board` is.

@@ -12,7 +12,6 @@
 
 #include "actors/gateway/rpc/codec/detached_calls.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
-#include "actors/gateway/rpc/recipe_audit.hpp"
 
 namespace troupe::rpc::codec {
 
@@ -38,7 +37,7 @@ struct recipe_outcome {
   std::string mount;
   role::recipe::answered what;
   std::uint64_t generation = 0;
-  std::uint64_t era = link->recipes->era();
+  std::uint64_t era = link->recipes->mounts().era();
 };
 
 namespace {
@@ -56,10 +55,10 @@ public:
   void answered(role::recipe::answered&& with, std::uint64_t generation) override {
     to_->fulfill(recipe_outcome{link_, mount_, std::move(with), generation});
   }
-  /// Not if it goes on elsewhere: there its client makes the call again, and finds what it got.
-  [[nodiscard]] bool session_is_gone() const override {
+  /// A session that has moved goes on: its client repeats the call there, and finds what it got.
+  [[nodiscard]] bool keep_session() override {
     const auto end = link_->board ? link_->board->end_of(session_) : std::nullopt;
-    return end && *end != session_end::moved;
+    return !end || *end == session_end::moved;
   }
 
 private:
@@ -178,7 +177,8 @@ recipe_server::recipe_server(std::shared_ptr<link_context> link, std::uint64_t s
                              std::string mount, recipe_capability capability)
     : link_(std::move(link)), session_(session), mount_(std::move(mount)), capability_(capability) {
   link_->capability_bytes += capability_bytes;
-  if (capability_.number != 0 && link_->leases++ == 0) link_->lease_era = link_->recipes->era();
+  if (capability_.number != 0 && link_->leases++ == 0)
+    link_->lease_era = link_->recipes->mounts().era();
 }
 
 recipe_server::~recipe_server() noexcept {
@@ -228,7 +228,7 @@ kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
     return recipe_outcome{link_, mount_, std::move(what), 0};
   };
   if (method == detached_describe) {
-    for (const auto& one : link_->recipes->mounts())
+    for (const auto& one : link_->recipes->mounts().list())
       if (one.mount == mount_ && one.recipe)
         return outcome({0, error_code::ok, {}, description_of(one), {}});
     // The recipe has failed to start. The refusal of a call gives the reason.
@@ -262,7 +262,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
               : refused(error_code::session_expired, "the session has ended; open a new one"));
   }
   link_->live().touch(session_);
-  if (!link_->recipes->is_mounted(mount_))
+  if (!link_->recipes->mounts().contains(mount_))
     return never(refused(
         error_code::no_node,
         "no recipe is mounted at " + mount_ + "; `troupe recipe list` shows the mounts", {mount_}));
@@ -288,15 +288,14 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
                          "max_outstanding_bytes; retry later, or send less",
                          {mount_, most, link_->recipe_bytes + bytes}));
   auto promise = kj::newPromiseAndFulfiller<recipe_outcome>();
-  auto sink =
-      audited(link_->limits->audit, audit_protocol::native, mount_, made,
-              std::make_unique<call_sink>(link_, session_, mount_, kj::mv(promise.fulfiller)));
-  made.who = with_certificates(made.who, link_->certificate_ids);
-  const auto number = link_->recipes->call(mount_, capability_, std::move(made), std::move(sink));
+  auto sink = std::make_unique<call_sink>(link_, session_, mount_, kj::mv(promise.fulfiller));
+  const auto number = link_->recipes->start({caller_kind::native}, mount_, capability_,
+                                            std::move(made), std::move(sink),
+                                            link_->certificate_ids);
   return promise.promise.attach(kj::heap<open_call>(link_, number, bytes))
       .then([](recipe_outcome&& with) { return paced(kj::mv(with)); })
       .then([](recipe_outcome&& with) {
-        if (!with.what.capabilities.empty() && with.era != with.link->recipes->era()) {
+        if (!with.what.capabilities.empty() && with.era != with.link->recipes->mounts().era()) {
           with.what.error = error_code::operation_timeout;
           with.what.why = "a recipe has restarted or moved to a new leader; repeat the call with "
                           "the same request id";

@@ -38,7 +38,7 @@ kj::Exception failure(const std::string& why) {
 }  // namespace
 
 rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, link_peer peer,
-                   desk& board, std::shared_ptr<recipe_desk> recipes, const link_limits& limits,
+                   desk& board, std::shared_ptr<call_router> recipes, const link_limits& limits,
                    link_owner& owner)
     : peer_(std::move(peer)), limits_(limits), board_(board), sums_(board.sums_of(peer_.number)),
       owner_(owner), clock_(ports.clock), input_(limits.message_bytes),
@@ -350,7 +350,7 @@ void rpc_link::end_if_due() {
     end("the client does not read its events: they exceed max_unsent_event_bytes (" +
             std::to_string(limits_.unsent_event_bytes) + "); read faster, or raise that option",
         true);
-  } else if (context_->leases > 0 && context_->lease_era != context_->recipes->era()) {
+  } else if (context_->leases > 0 && context_->lease_era != context_->recipes->mounts().era()) {
     // The client comes back, and asks for its leases again by the calls that gave them.
     end("a recipe has restarted or moved to a new leader; the client must reconnect to renew its "
         "leases",
@@ -443,7 +443,7 @@ std::size_t rpc_link::held() const noexcept {
 namespace troupe::rpc {
 
 std::unique_ptr<link> new_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket,
-                               link_peer peer, desk& board, std::shared_ptr<recipe_desk> recipes,
+                               link_peer peer, desk& board, std::shared_ptr<call_router> recipes,
                                const link_limits& limits, link_owner& owner) {
   return std::make_unique<codec::rpc_link>(ports, kj::mv(socket), std::move(peer), board, recipes,
                                            limits, owner);

@@ -21,7 +21,7 @@ namespace troupe::rpc::codec {
 class rpc_link final : public link, private sdk::byte_stream_events, private capnp::MessageStream {
 public:
   rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, link_peer peer, desk& board,
-           std::shared_ptr<recipe_desk> recipes, const link_limits& limits, link_owner& owner);
+           std::shared_ptr<call_router> recipes, const link_limits& limits, link_owner& owner);
   ~rpc_link() noexcept override;
 
   [[nodiscard]] std::string_view sendable() const noexcept override;
@@ -85,7 +85,7 @@ private:
   const link_peer peer_;
   const link_limits& limits_;
   desk& board_;
-  const desk::link_sums& sums_;
+  const link_sums& sums_;
   link_owner& owner_;
   sdk::clock& clock_;
   const std::shared_ptr<link_context> context_ = std::make_shared<link_context>();

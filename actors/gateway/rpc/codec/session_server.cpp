@@ -163,14 +163,14 @@ kj::Promise<void> session_server::close(CloseContext context) {
 kj::Promise<void> session_server::recipe(RecipeContext context) {
   context.getResults().setZxid(link_->live().told().value);
   const auto mount = text_of(context.getParams().getMount());
-  if (link_->recipes->is_mounted(mount)) {
+  if (link_->recipes->mounts().contains(mount)) {
     capnp::Capability::Client made =
         kj::heap<recipe_server>(link_, number_, mount, recipe_capability{});
     context.getResults().setRecipe(kj::mv(made));
     return kj::READY_NOW;
   }
   auto why = as_problem(error_code::no_node);
-  why.text = link_->recipes->failed().explain(mount).value_or(
+  why.text = link_->recipes->mounts().failed().explain(mount).value_or(
       "no recipe is mounted at this path; `troupe recipe list` shows the mounts");
   put(context.getResults().initRefused(), why, mount);
   return kj::READY_NOW;
