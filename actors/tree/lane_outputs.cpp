@@ -41,9 +41,10 @@ void lane_outputs::add_one(effect::event& e) {
   // Watchers are sorted by lane, so each lane's connections are one run.
   for (auto it = e.watchers.begin(); it != e.watchers.end();) {
     const auto lane = it->lane;
-    role::tree::watch_event event{e.kind, e.path, e.zxid, {}};
+    role::tree::watch_event event{e.kind, {}, e.zxid, {}};
     for (; it != e.watchers.end() && it->lane == lane; ++it)
       event.connections.push_back(it->connection);
+    event.path = it == e.watchers.end() ? std::move(e.path) : e.path;
     put(lane, std::move(event));
   }
 }

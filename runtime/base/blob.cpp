@@ -8,12 +8,15 @@
 
 namespace troupe {
 
-blob::blob(std::string_view bytes) {
-  TROUPE_CHECK(bytes.size() <= std::numeric_limits<std::uint32_t>::max(),
+blob::block* blob::allocate(std::size_t size) {
+  TROUPE_CHECK(size <= std::numeric_limits<std::uint32_t>::max(),
                "a blob must be smaller than 4 GiB");
-  void* memory = ::operator new(sizeof(block) + bytes.size());
-  block_ = ::new (memory) block;
-  block_->size = static_cast<std::uint32_t>(bytes.size());
+  auto* const made = ::new (::operator new(sizeof(block) + size)) block;
+  made->size = static_cast<std::uint32_t>(size);
+  return made;
+}
+
+blob::blob(std::string_view bytes) : block_(allocate(bytes.size())) {
   if (!bytes.empty()) std::memcpy(block_->bytes(), bytes.data(), bytes.size());
 }
 

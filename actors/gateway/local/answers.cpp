@@ -33,6 +33,9 @@ void local_gateway::take_output(role::tree::output& message) {
   for (auto& item : message.items) {
     std::visit([this](auto& one) { take(one); }, item);
   }
+  for (const auto number : collecting_)
+    clients_.at(number).changes->flush();
+  collecting_.clear();
   if (stopping_ && all_answered()) finish();
 }
 
@@ -52,10 +55,21 @@ void local_gateway::tell(client& whom, answer what) {
 void local_gateway::hand_over(client& whom, answer& what) {
   std::visit(
       [&](auto& one) {
-        if constexpr (std::is_same_v<std::decay_t<decltype(one)>, decided>) {
+        using told = std::decay_t<decltype(one)>;
+        if constexpr (std::is_same_v<told, role::coordinator::event>) {
+          if (!whom.changes) return whom.handle.send(std::move(one));
+          if (whom.changes->empty()) collecting_.push_back(whom.number);
+          whom.changes->add(std::move(one));
+        } else if constexpr (std::is_same_v<told, decided>) {
+          const bool may_join = whom.changes && !whom.changes->empty() &&
+                                one.to.pointer() == whom.handle.pointer() &&
+                                !caf_requests_.awaits(whom.number, one.what.token);
+          if (may_join) return whom.changes->add(std::move(one.what));
+          if (whom.changes) whom.changes->flush();
           if (!caf_requests_.respond(whom.number, one.what)) one.to.send(std::move(one.what));
-        } else if (!caf_requests_.respond(whom.number, one)) {
-          whom.handle.send(std::move(one));
+        } else {
+          if (whom.changes) whom.changes->flush();
+          if (!caf_requests_.respond(whom.number, one)) whom.handle.send(std::move(one));
         }
       },
       what);
@@ -137,7 +151,8 @@ void local_gateway::take(role::tree::watch_event& event) {
   for (const auto number : event.connections) {
     if (auto* watching = find(number)) {
       watching->watches.fired(event.kind, event.path);
-      tell(*watching, role::coordinator::event{event.kind, event.path, event.zxid});
+      auto path = number == event.connections.back() ? std::move(event.path) : event.path;
+      tell(*watching, role::coordinator::event{event.kind, std::move(path), event.zxid});
     }
   }
 }

@@ -24,6 +24,10 @@ public:
     return replacement;
   }
 
+  [[nodiscard]] bool awaits(std::uint64_t client, std::uint64_t token) const {
+    return open_.contains({client, token});
+  }
+
   /// Returns false, and leaves `answer` unchanged, unless it belongs to a request.
   template <class Answer>
   bool respond(std::uint64_t client, Answer& answer) {

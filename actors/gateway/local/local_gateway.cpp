@@ -63,6 +63,7 @@ caf::behavior local_gateway::make_behavior() {
   return handlers<role::component::actor, role::coordinator::actor, role::tree::lane,
                   role::session::lane, role::broadcast::listener, role::broadcast::asker,
                   handle<end_of_turn>, role::coordinator::liveness>(
+      [this](role::tree::output& m) { take_output(m); },
       [this](role::coordinator::write& m) {
         if (accept_request(m)) write(m);
       },
@@ -74,7 +75,6 @@ caf::behavior local_gateway::make_behavior() {
       },
       [this](const end_of_turn&) { send_turn(); },
       [this](role::coordinator::guard_mount& m) { guard_mount(m); },
-      [this](role::tree::output& m) { take_output(m); },
       [this](const role::coordinator::attach& m) { attach(m); },
       [this](role::coordinator::open& m) {
         if (accept_request(m)) open(m);
@@ -91,6 +91,19 @@ caf::behavior local_gateway::make_behavior() {
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
       [this](const role::component::report_status& m) { report_status(m.token); });
+}
+
+local_gateway::resume_result local_gateway::resume(adapter::run_context* unit,
+                                                   std::size_t max_messages) {
+  is_running_ = true;
+  const auto result = pinned_actor::resume(unit, max_messages);
+  is_running_ = false;
+  if (!std::exchange(wants_turn_, false) || !core_.has_turn() || !alive()) return result;
+  if (result == resume_later)
+    turn_wanted();
+  else
+    send_turn();
+  return result;
 }
 
 void local_gateway::ignore_stray_messages() {
@@ -225,11 +238,11 @@ void local_gateway::attach(const role::coordinator::attach& message) {
 }
 
 void local_gateway::heartbeat(const role::coordinator::heartbeat& message) {
-  const auto* const sender = find(message.client);
-  if (!sender || !sender->held_sessions().contains(message.session)) return;
+  const auto* const holder = find(message.client);
+  if (!holder || !holder->held_sessions().contains(message.session)) return;
   if (!core_.server().serves_at(clock_.now())) return;
   core_.touch(message.session);
-  handle<role::coordinator::heartbeat_ack>{sender->handle.pointer()}.send(
+  handle<role::coordinator::heartbeat_ack>{holder->handle.pointer()}.send(
       role::coordinator::heartbeat_ack{message.sent});
 }
 
@@ -304,7 +317,12 @@ void local_gateway::refuse_waiting_decisions() {
   }
 }
 
-void local_gateway::turn_wanted() { self<handle<end_of_turn>>().send(end_of_turn{}); }
+void local_gateway::turn_wanted() {
+  if (is_running_)
+    wants_turn_ = true;
+  else
+    self<handle<end_of_turn>>().send(end_of_turn{});
+}
 
 void local_gateway::send_turn() {
   std::erase_if(ended_, [this](std::uint64_t number) {
@@ -332,6 +350,12 @@ void local_gateway::guard_mount(role::coordinator::guard_mount& message) {
   owner->policy_listener = std::move(message.policy_listener);
   if (owner->policy_listener)
     owner->policy_listener.send(role::coordinator::policy_changed{policy_});
+  // With another actor in between, the message could overtake the client's other answers.
+  if (message.txn_listener.pointer() == owner->handle.pointer()) {
+    owner->changes.emplace([to = std::move(message.txn_listener)](auto&& applied) {
+      to.send(std::forward<decltype(applied)>(applied));
+    });
+  }
   tree_.send(
       role::tree::guard_mount{std::move(message.mount), std::move(message.guard), message.limits});
 }
@@ -366,6 +390,7 @@ void local_gateway::client_down(const caf::down_msg& message) {
       close_session(one, session);
     one.handle.reset();
     one.policy_listener.reset();
+    one.changes.reset();
     one.later.clear();
     ended_.push_back(number);
     core_.want_turn();

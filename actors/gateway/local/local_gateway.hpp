@@ -20,13 +20,14 @@
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/gateway/local/caf_requests.hpp"
+#include "actors/gateway/local/change_collector.hpp"
 #include "actors/gateway/local/decision_turns.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 #include "actors/gateway/sessions/turn_sender.hpp"
 
 namespace troupe::local {
 
-/// The gateway sends this to itself, behind the requests that its mailbox already holds.
+/// The gateway sends this to itself if a timer has made a turn, or if its mailbox stays full.
 struct end_of_turn {};
 
 /// Passes operations of in-process clients to the tree and the broadcast, keeps their sessions
@@ -42,6 +43,8 @@ public:
                 sdk::component_context& context);
 
   caf::behavior make_behavior() override;
+  /// Sends the turn when the mailbox is empty, so that the requests that it held leave together.
+  resume_result resume(adapter::run_context* unit, std::size_t max_messages) override;
   void on_exit() override;
   /// Holds the clients until they are told of the end: CAF tells nobody whom nobody holds.
   void on_monitors_notified() override;
@@ -66,6 +69,7 @@ private:
     identities watches_as;  ///< who set the newest of them
     bool is_recipe = false;  ///< It has claimed a mount, so its decisions take turns.
     troupe::handle<role::coordinator::policy_changed> policy_listener = {};
+    std::optional<change_collector> changes;  ///< Set if the client understands `txn_applied`.
   };
   std::shared_ptr<const access_policy> policy_ = access_policy::none();
   enum class kind : std::uint8_t { open, write, transact, read };
@@ -166,6 +170,9 @@ private:
   gateways::turn_sender sender_;
   decision_turns turns_;
   zxid told_;  ///< all events up to here have been told, while this server served
+  std::vector<std::uint64_t> collecting_;  ///< The clients whose `changes` may hold events.
+  bool is_running_ = false;                ///< `resume` runs.
+  bool wants_turn_ = false;                ///< A message of this run has made a turn.
   bool stopping_ = false;
   gateways::quorum_probe quorum_probe_{timers_};
   sdk::timer timer_;

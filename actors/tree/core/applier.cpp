@@ -23,6 +23,11 @@ bool needs_results(const change::answered& told) {
   return told.remembered || !told.results.empty() || !told.retry || told.retry->reply.is_null();
 }
 
+/// Recipes watch as the server, which passes every grant and every ACL but that of the policy.
+bool watches_as_server(const identities& caller) {
+  return caller && caller->size() == 1 && caller->front().scheme == std::string_view{"super"};
+}
+
 }  // namespace
 
 std::string_view applier::apply(const txn& decided, std::vector<write_result>& results) {
@@ -187,6 +192,8 @@ std::vector<watcher_id> applier::take_data_watchers(std::string_view path) {
                                                   std::string_view top) {
     if (state_.access().mode() != access_mode::on && watches_.is_zookeeper_lane(watcher.lane))
       return true;
+    // The znodes below one of the policy's have its ACL themselves, so `fire` hides them.
+    if (watches_as_server(caller)) return true;
     if (!std::exchange(closed.searched, true)) {
       auto above = parent_path(closed.path);
       for (auto* parent = state_.find(above); parent; parent = state_.nodes().parent(*parent)) {
@@ -211,8 +218,9 @@ void applier::fire(event_kind kind, std::string_view path, std::vector<watcher_i
   if (!is_open || access.mode() != access_mode::off) {
     known_permissions known;
     std::erase_if(watchers, [&](watcher_id one) {
-      return !access.allows({watches_.identities_of(one), permission_read, path},
-                            is_open ? nullptr : &list, known);
+      const auto& caller = watches_.identities_of(one);
+      if (watches_as_server(caller)) return is_policy_acl(list);
+      return !access.allows({caller, permission_read, path}, is_open ? nullptr : &list, known);
     });
   }
   if (watchers.empty()) return;

@@ -8,6 +8,7 @@
 #include <troupe/sdk/call_record.hpp>
 
 #include "runtime/sdk/json/error_results.hpp"
+#include "runtime/sdk/leader/recipe_driver.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
@@ -16,8 +17,6 @@
 namespace troupe::sdk::typed {
 namespace {
 
-/// A longer timeout counts as none, so that no duration overflows.
-constexpr std::int64_t max_timeout_ms = std::int64_t{365} * 24 * 60 * 60 * 1000;
 constexpr std::size_t page_of_changes_bytes = std::size_t{32} << 10U;
 /// A page takes one commit, and the follower of the tree must keep up with all writers.
 constexpr std::size_t page_of_tree_bytes = std::size_t{2} << 20U;
@@ -61,10 +60,6 @@ void run_all(handler_kind kind, std::string_view name, const txn::actions& actio
     action();
 }
 
-auto has_number(std::uint64_t number) {
-  return [number](const call_attempt& attempt) { return attempt.call.number == number; };
-}
-
 }  // namespace
 
 typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
@@ -80,8 +75,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   inherit_acls();
   if (handlers_->bulk) hold_bulk_data();
   if (handlers_->hides_private_znode) hide_child(".sdk");
-  for (const auto& method : handlers_->methods)
-    serve(method.method, [this, &method](const recipe_call& call) { begin(method, call); });
+  for (std::size_t i = 0; i < handlers_->methods.size(); ++i)
+    serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
   if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
       handlers_->deletion_observer)
     guard(std::make_shared<mount_hooks>(handlers_, mount()));
@@ -89,7 +84,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
 
 caf::behavior typed_actor::make_behavior() {
   const caf::message_handler own{[this](role::tree::changes& page) { take_changes(page); }};
-  return own.or_else(caf::message_handler{recipe_actor::make_behavior().as_behavior_impl()});
+  // CAF tries the handlers in turn, and calls are more frequent.
+  return caf::message_handler{recipe_actor::make_behavior().as_behavior_impl()}.or_else(own);
 }
 
 void typed_actor::on_exit() {
@@ -99,41 +95,19 @@ void typed_actor::on_exit() {
 
 // ---------------------------------------------------------------- calls
 
-template <class Predicate>
-bool typed_actor::end_attempts(running_call& call, Predicate ends) {
-  running_.remove_attempts(call, ends);
-  if (!call.attempts.empty()) return true;
-  const auto wait = std::move(call.waits_for);
-  const bool was_parked = call.state == call_state::parked;
-  if (was_parked) waiting_.remove(wait->path, call.id);
-  running_.erase(call);
-  // The call had been woken. What it has left of the change may be enough for the next one.
-  if (wait && !was_parked && wait->how != wake::all) wake_calls(wait->path, wait->how);
-  return false;
+void typed_actor::begin(std::size_t method_index, const recipe_call& call) {
+  const auto& method = handlers_->methods[method_index];
+  const auto timeout_ms = method.options(call.params).timeout_ms;
+  runner_->begin(call.number, method_index, timeout_ms,
+                 runner_->needs_key(timeout_ms) ? key_of(method.method, call) : std::nullopt);
 }
 
-void typed_actor::begin(const recipe::served& method, const recipe_call& call) {
-  const auto options = method.options(call.params);
-  auto& running = running_.add(method, call, options.timeout_ms != 0);
-  if (options.timeout_ms > 0 && options.timeout_ms <= max_timeout_ms) {
-    running.attempts.back().deadline =
-        after(milliseconds{options.timeout_ms}, [this, number = call.number] { end_wait(number); });
-  }
-  if (running.id == call.number) return run(running);
-  if (running.state != call_state::parked) return;  // The attempt shares the next outcome.
-  // A new run checks the attempt's permissions. The call keeps its place among the waiters.
-  unpark(running);
-  run(running);
-}
-
-void typed_actor::run(running_call& running) {
-  const auto& attempt = running.preferred_attempt();
-  running.state = call_state::deciding;
-  running.runner = attempt.number;
+void typed_actor::decide_call(const leader::open_call& open) {
+  const auto* const method = &handlers_->methods[open.progress.handler];
   transact(
-      running.method->method.name,
-      [keep = handlers_, method = running.method, call = attempt, may_wait = running.may_wait,
-       has_effect = running.has_effect, note = running.note, top = mount(),
+      method->method.name,
+      [keep = handlers_, method, call = open.preferred_attempt(), may_wait = open.progress.may_wait,
+       kept_results = open.progress.keeps_results, note = open.progress.note, top = mount(),
        remembered = remembered_bytes_, gate = gate()](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
         in.set_previous_note(note);
@@ -149,7 +123,7 @@ void typed_actor::run(running_call& running) {
         result.runs_again = in.runs_again();
         result.note = in.next_note();
         result.changed = in.has_changes();
-        result.keeps_results = has_effect || result.changed || in.keeps_results();
+        result.keeps_results = kept_results || result.changed || in.keeps_results();
         result.after_commit = in.take_after_commit();
         result.grants = in.take_grants();
         if (result.keeps_results && !result.waits_for && !result.runs_again) {
@@ -158,149 +132,19 @@ void typed_actor::run(running_call& running) {
         }
         return result;
       },
-      [this, id = running.id, method = running.method](const decided<run_result>& outcome) {
-        ran(id, method->method.name, outcome);
+      [this, id = open.id, method](const decided<run_result>& outcome) {
+        if (outcome.value != nullptr)
+          run_all(handler_kind::call, method->method.name, outcome.value->after_commit);
+        runner_->finished(id, outcome);
       });
 }
 
-void typed_actor::ran(std::uint64_t id, std::string_view method,
-                      const decided<run_result>& outcome) {
-  woken_->finished(id);
-  if (outcome.value != nullptr) run_all(handler_kind::call, method, outcome.value->after_commit);
-  auto* const found = running_.find(id);
-  if (found == nullptr) return;
-  auto& call = *found;
-  TROUPE_CHECK(call.state == call_state::deciding, "a call has one decision at a time");
-  if (outcome.value == nullptr) return refused(call, outcome);
-  const auto& result = *outcome.value;
-  call.note = result.note;
-  call.has_effect = result.keeps_results;
-  if (result.changed)
-    for (const auto& attempt : call.attempts)
-      note_effect(attempt.call.number);
-  if (result.runs_again) return run(call);
-  call.results = results_.share(result.results);
-  call.grants = result.grants;
-  if (result.recalled) {
-    // Each attempt asks the retry store itself, which checks its grants.
-    answer(call.runner, call.results);
-    if (end_attempts(call, has_number(call.runner))) run(call);
-    return;
-  }
-  if (result.waits_for && call.may_wait) {
-    call.waits_for = result.waits_for;
-    return park(call);
-  }
-  // The time has ended during the run. Only a run that may not wait stores the results.
-  if (result.waits_for && call.has_effect) return run(call);
-  if (result.changed && call.waits_for && call.waits_for->how == wake::one_per_child)
-    call.waits_for.reset();  // The call has used the change that woke it.
-  finish_call(call);
-}
-
-void typed_actor::refused(running_call& call, const decided<run_result>& outcome) {
-  // Another attempt may have other credentials, or another temporary session.
-  const bool concerns_runner =
-      outcome.error == error_code::no_auth || outcome.error == error_code::session_expired;
-  const bool goes_on = end_attempts(call, [&](const call_attempt& attempt) {
-    const auto number = attempt.call.number;
-    if (concerns_runner && number != call.runner) return false;
-    audit_as(number, outcome.about.object);
-    if (outcome.about.results.size() == 0)
-      refuse(number, outcome.error, outcome.why);
-    else
-      answer(number, outcome.about.results);
-    return true;
-  });
-  if (goes_on) run(call);
-}
-
-void typed_actor::park(running_call& call) {
-  const bool goes_on = end_attempts(call, [&](const call_attempt& attempt) {
-    const auto number = attempt.call.number;
-    if (!call.grants.empty()) audit_as(number, call.grants.front().path);
-    if (attempt.cancelled) answer_attempt(call, number);
-    return attempt.cancelled || !require_grants(number, call.grants);
-  });
-  if (!goes_on) return;
-  call.state = call_state::parked;
-  waiting_.add(*call.waits_for, call.id);
-}
-
-void typed_actor::unpark(running_call& call) {
-  TROUPE_CHECK(call.state == call_state::parked, "only a parked call is woken");
-  waiting_.remove(call.waits_for->path, call.id);
-  call.state = call_state::woken;
-  for (const auto& attempt : call.attempts)
-    require_grants(attempt.call.number, {});  // The next run checks the permissions itself.
-}
-
-void typed_actor::end_wait(std::uint64_t attempt) {
-  auto* const call = running_.find_by_attempt(attempt);
-  if (call == nullptr) return;
-  call->may_wait = false;
-  if (call->state != call_state::parked) return;
-  if (!call->has_effect) return finish_call(*call);
-  // A last run stores the results, so that a delayed attempt does not repeat the effect.
-  unpark(*call);
-  woken_->add(call->waits_for->path, call->id, call->results);
-}
-
-void typed_actor::answer_attempt(const running_call& call, std::uint64_t attempt) {
-  if (!call.grants.empty()) audit_as(attempt, call.grants.front().path);
-  if (attempt == call.runner || require_grants(attempt, call.grants)) answer(attempt, call.results);
-}
-
-void typed_actor::finish_call(running_call& call) {
-  end_attempts(call, [&](const call_attempt& attempt) {
-    answer_attempt(call, attempt.call.number);
-    return true;
-  });
-}
-
-void typed_actor::on_cancel(std::uint64_t attempt) {
-  auto* const call = running_.find_by_attempt(attempt);
-  if (call == nullptr) return;
-  if (call->state == call_state::deciding) {
-    const auto found = std::ranges::find_if(call->attempts, has_number(attempt));
-    if (found != call->attempts.end()) found->cancelled = true;
-    return;
-  }
-  answer_attempt(*call, attempt);
-  end_attempts(*call, has_number(attempt));
-}
-
-void typed_actor::on_forget(std::uint64_t attempt) {
-  if (auto* const call = running_.find_by_attempt(attempt))
-    end_attempts(*call, has_number(attempt));
-}
-
-void typed_actor::wake_calls(std::string_view path, wake which) {
-  for (const auto id : waiting_.take(path, which)) {
-    auto* const call = running_.find(id);
-    TROUPE_CHECK(call != nullptr, "a parked call is running");
-    unpark(*call);
-    if (which == wake::all)
-      woken_->add(std::string{path}, id, call->results);
-    else
-      run_woken(id);
-  }
-}
-
-bool typed_actor::run_woken(std::uint64_t id) {
-  auto* const call = running_.find(id);
-  if (call == nullptr) return false;
-  go_on_with(call->preferred_attempt().number, [&] { run(*call); });
-  return true;
-}
+void typed_actor::on_cancel(std::uint64_t attempt) { runner_->cancel(attempt); }
 
 // ---------------------------------------------------------------- leadership and changes
 
 void typed_actor::on_leader(bool leading) {
-  running_.clear();
-  waiting_.clear();
-  woken_.reset();
-  results_.clear();
+  runner_.reset();
   timers_.reset();
   sessions_.reset();
   changes_.reset();
@@ -310,7 +154,10 @@ void typed_actor::on_leader(bool leading) {
   changes_token_ = whole_tree_token_ = 0;
   if (!leading) return;
   decider& actor = *this;
-  woken_.emplace(actor, [this](std::uint64_t number) { return run_woken(number); });
+  auto& driver = detail::recipe_driver::of(*this);
+  runner_.emplace(driver.calls(), driver.responder(), actor, [this](const leader::open_call& call) {
+    go_on_with(call.progress.runner, [&] { decide_call(call); });
+  });
   timers_.emplace(actor, handlers_, gate());
   sessions_.emplace(actor);
   if (handlers_->change_handler) {
@@ -346,7 +193,7 @@ void typed_actor::start_tasks() {
 void typed_actor::on_change(const recipe_change& change) {
   if (whole_tree_) whole_tree_->changed();
   if (!is_at_or_below(change.path, mount())) return;
-  if (!waiting_.empty()) wake_for(change);
+  runner_->changed(change);
   for (const auto& task : tasks_)
     task->changed(change);
   if (is_at_or_below(change.path, private_root_))
@@ -364,16 +211,6 @@ void typed_actor::add_facts(std::vector<std::pair<std::string, std::string>>& fa
 
 void typed_actor::on_quarantine_change() {
   if (timers_) timers_->reconsider_parked();
-}
-
-void typed_actor::wake_for(const recipe_change& change) {
-  const auto parent = parent_path(change.path);
-  for (const auto how : {wake::all, wake::one}) {
-    wake_calls(change.path, how);
-    wake_calls(parent, how);
-  }
-  if (change.kind == event_kind::node_created) wake_calls(parent, wake::one_per_child);
-  if (change.kind == event_kind::node_data_changed) wake_calls(change.path, wake::one_per_child);
 }
 
 void typed_actor::on_private_change(const recipe_change& change) {

@@ -10,19 +10,16 @@
 #include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "runtime/sdk/typed/call_runner.hpp"
 #include "runtime/sdk/typed/change_follower.hpp"
-#include "runtime/sdk/typed/running_calls.hpp"
 #include "runtime/sdk/typed/session_watcher.hpp"
-#include "runtime/sdk/typed/shared_results.hpp"
 #include "runtime/sdk/typed/timer_driver.hpp"
 #include "runtime/sdk/typed/tree_follower.hpp"
-#include "runtime/sdk/typed/wait_queues.hpp"
-#include "runtime/sdk/typed/woken_calls.hpp"
 
 namespace troupe::sdk::typed {
 
-/// Turns each call into decisions, and keeps the calls that wait. All its state is for one term as
-/// leader: callers repeat their calls at the next one.
+/// Runs a recipe's typed handlers as decisions. All its state is for one term as leader: callers
+/// repeat their calls at the next one.
 class typed_actor final : public recipe_actor, private decider {
 public:
   typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
@@ -34,38 +31,11 @@ public:
   const char* name() const override { return "recipe.typed"; }
 
 private:
-  struct run_result {
-    blob results;
-    std::optional<txn::wait> waits_for = {};
-    bool runs_again = false;
-    bool changed = false;
-    txn::actions after_commit = {};
-    std::vector<required_grant> grants = {};
-    std::string note = {};
-    bool keeps_results = false;
-    bool recalled = false;  ///< The results come from the retry store.
-  };
-
-  void begin(const recipe::served& method, const recipe_call& call);
-  void run(running_call& call);
-  void ran(std::uint64_t id, std::string_view method, const decided<run_result>& outcome);
-  void refused(running_call& call, const decided<run_result>& outcome);
-  void park(running_call& call);
-  void unpark(running_call& call);
-  void end_wait(std::uint64_t attempt);
-  /// Answers an attempt with the results of the call's last run.
-  void answer_attempt(const running_call& call, std::uint64_t attempt);
-  void finish_call(running_call& call);
-  /// Removes the attempts for which `ends` returns true, and the call with its last attempt.
-  /// Returns whether the call goes on.
-  template <class Predicate>
-  bool end_attempts(running_call& call, Predicate ends);
-  void wake_calls(std::string_view path, wake which);
-  /// Runs a woken call again. Returns false if the call has ended.
-  bool run_woken(std::uint64_t id);
+  void begin(std::size_t method_index, const recipe_call& call);
+  /// Submits one run of the call's handler.
+  void decide_call(const leader::open_call& open);
   /// Tasks run plugin code outside decisions too, so they start only when the quarantine allows it.
   void start_tasks();
-  void wake_for(const recipe_change& change);
   void on_private_change(const recipe_change& change);
   /// Returns the token of the answer.
   std::uint64_t read_changes(const std::set<std::string>& subtrees, std::optional<zxid> after);
@@ -76,7 +46,6 @@ private:
   void on_quarantine_change() override;
   void add_facts(std::vector<std::pair<std::string, std::string>>& facts) override;
   void on_cancel(std::uint64_t attempt) override;
-  void on_forget(std::uint64_t attempt) override;
   void decide(std::string name, work what, completion then) override;
   timer start_timer(nanoseconds delay, std::function<void()> callback) override;
   sdk::ports& ports() override { return context().ports; }
@@ -87,10 +56,7 @@ private:
   const role::tree::actor tree_;
   const std::uint64_t remembered_bytes_;
   const std::string private_root_;
-  running_calls running_;
-  wait_queues waiting_;
-  std::optional<woken_calls> woken_;
-  shared_results results_{*this};
+  std::optional<call_runner> runner_;
   std::optional<timer_driver> timers_;
   std::optional<session_watcher> sessions_;
   std::optional<change_follower> changes_;

@@ -1,7 +1,6 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include <algorithm>
-#include <cstring>
 #include <stdexcept>
 
 #include "runtime/sdk/typed/legacy_calls.hpp"
@@ -15,14 +14,14 @@ namespace {
 
 constexpr std::uint64_t call_options_id = 0xf47c283ccc8e8c4b;
 
-/// A reader that owns its words.
+/// A reader that keeps its bytes alive.
 class owned_message final : public capnp::FlatArrayMessageReader {
 public:
-  owned_message(kj::Array<capnp::word> words, capnp::ReaderOptions limits)
-      : FlatArrayMessageReader(words, limits), words_(kj::mv(words)) {}
+  owned_message(const blob& bytes, capnp::ReaderOptions limits)
+      : FlatArrayMessageReader(detail::words_of(bytes), limits), bytes_(bytes) {}
 
 private:
-  kj::Array<capnp::word> words_;
+  blob bytes_;
 };
 
 std::shared_ptr<const recipe::handlers> handlers_of(const recipe_description& description,
@@ -58,15 +57,17 @@ recipe_method detail::method_with_params(capnp::InterfaceSchema interface,
 }
 
 std::shared_ptr<capnp::MessageReader> detail::open_message(std::string_view bytes) {
+  return open_message(blob{bytes});
+}
+
+std::shared_ptr<capnp::MessageReader> detail::open_message(const blob& bytes) {
   if (bytes.size() % sizeof(capnp::word) != 0) return nullptr;
-  auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
-  if (!bytes.empty()) std::memcpy(words.begin(), bytes.data(), bytes.size());
   capnp::ReaderOptions limits;
   // A handler may read each field several times, but pointers must not multiply the size.
-  limits.traversalLimitInWords = 64 * words.size() + 1024;
+  limits.traversalLimitInWords = 64 * words_of(bytes).size() + 1024;
   std::shared_ptr<capnp::MessageReader> message;
   const auto error = kj::runCatchingExceptions([&] {
-    message = std::make_shared<owned_message>(kj::mv(words), limits);
+    message = std::make_shared<owned_message>(bytes, limits);
     static_cast<void>(message->getRoot<capnp::AnyStruct>().totalSize());
   });
   return error == nullptr ? message : nullptr;

@@ -22,6 +22,15 @@ public:
   explicit blob(std::string_view bytes);
   explicit blob(std::span<const std::byte> bytes)
       : blob(std::string_view{reinterpret_cast<const char*>(bytes.data()), bytes.size()}) {}
+  /// Builds a blob in place: `fill(std::span<char>)` must write all `size` bytes. The bytes of
+  /// every blob are aligned for 64-bit words.
+  template <class Fill>
+  [[nodiscard]] static blob filled(std::size_t size, Fill&& fill) {
+    blob made;
+    made.block_ = allocate(size);
+    std::forward<Fill>(fill)(std::span<char>{made.block_->bytes(), size});
+    return made;
+  }
 
   blob(const blob& other) noexcept : block_(other.block_) { retain(); }
   blob(blob&& other) noexcept : block_(std::exchange(other.block_, nullptr)) {}
@@ -51,6 +60,7 @@ private:
     std::uint32_t size = 0;
     char* bytes() noexcept { return reinterpret_cast<char*>(this + 1); }
   };
+  static block* allocate(std::size_t size);
   void retain() const noexcept {
     if (block_) block_->references.fetch_add(1, std::memory_order_relaxed);
   }

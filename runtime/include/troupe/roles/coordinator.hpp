@@ -57,6 +57,12 @@ struct event {
   std::string path;
   troupe::zxid zxid;
 };
+/// The events of one transaction, in their order, and then its outcome if it is a decision of this
+/// client. It stands where those messages would stand. See `guard_mount::txn_listener`.
+struct txn_applied {
+  std::vector<event> events;
+  std::optional<transacted> outcome = {};
+};
 /// A session of this client is gone.
 struct session_ended {
   session_id session;
@@ -120,6 +126,9 @@ struct guard_mount {
   /// If set, the mount gets these limits and its own change window.
   std::optional<mount_limits> limits = {};
   handle<policy_changed> policy_listener = {};  ///< If set, it gets the policy and each change.
+  /// The client's own actor, if it understands `txn_applied`. It must still accept `event` and
+  /// `transacted`, because a coordinator may ignore this member.
+  handle<txn_applied> txn_listener = {};
 };
 /// Any read. It sees every earlier write of the same client. Watches are the client's.
 struct read {
@@ -157,6 +166,7 @@ TROUPE_MESSAGE(troupe::role::coordinator::wrote)
 TROUPE_MESSAGE(troupe::role::coordinator::transacted)
 TROUPE_MESSAGE(troupe::role::coordinator::read_done)
 TROUPE_MESSAGE(troupe::role::coordinator::event)
+TROUPE_MESSAGE(troupe::role::coordinator::txn_applied)
 TROUPE_MESSAGE(troupe::role::coordinator::session_ended)
 TROUPE_MESSAGE(troupe::role::coordinator::attach)
 TROUPE_MESSAGE(troupe::role::coordinator::open)

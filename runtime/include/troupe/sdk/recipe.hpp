@@ -33,9 +33,13 @@
 namespace troupe::sdk {
 
 namespace quarantine {
-class keeper;
 class recipe_gate;
 }  // namespace quarantine
+
+namespace detail {
+class recipe_driver;
+struct decision_label;
+}  // namespace detail
 
 /// Something changed at or below the mount, and is applied here.
 struct recipe_change {
@@ -62,7 +66,6 @@ struct recipe_call {
 };
 
 struct method_schema;
-class served_schemas;
 
 /// A method of a Cap'n Proto interface. <troupe/sdk/recipe_codec.hpp> makes it of the interface and
 /// the name: `method_of<Counter>("add")`.
@@ -102,6 +105,7 @@ public:
   /// @param console_page the recipe's page in the web console, with the same kind of default.
   recipe_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
                blob schema = embedded_schema(), blob console_page = embedded_page());
+  ~recipe_actor() override;
 
   caf::behavior make_behavior() override;
   void on_exit() override;
@@ -129,34 +133,32 @@ protected:
   /// The same for some subtrees only. It replaces the previous choice.
   void watch_subtrees(std::set<std::string> paths);
   /// Declares that the mount holds messages or similar bulk data. In the constructor.
-  void hold_bulk_data() noexcept { holds_bulk_data_ = true; }
+  void hold_bulk_data() noexcept;
   /// Sets `mount_limits::hidden_child`. In the constructor.
-  void hide_child(std::string name) { hidden_child_ = std::move(name); }
+  void hide_child(std::string name);
   /// Declares that every method that writes uses a `call_record`. In the constructor.
-  void use_retry_store() noexcept { uses_retry_store_ = true; }
+  void use_retry_store() noexcept;
   /// Declares the methods and decisions with these names to release resources. A quarantine refuses
   /// only a call of them that has itself ended a server. In the constructor.
-  void never_quarantine(std::set<std::string, std::less<>> names) { essential_ = std::move(names); }
+  void never_quarantine(std::set<std::string, std::less<>> names);
   /// Declares that the next leader must repeat a call that has stalled its server, because all
   /// handlers are bounded and a refusal would leave state behind. In the constructor.
-  void repeat_stalled_calls() noexcept { repeats_stalled_calls_ = true; }
+  void repeat_stalled_calls() noexcept;
   /// Declares that each decision asks `gate()` itself, so that a repeated call can find its stored
   /// result first. In the constructor.
-  void check_gate_in_decisions() noexcept { decisions_check_gate_ = true; }
+  void check_gate_in_decisions() noexcept;
   /// Declares that every method, page and message checks its caller's permissions. In the
   /// constructor. Without it, and with access control on, a call needs the grants read and write on
   /// the whole mount, a page needs read, and a message from another recipe needs write.
-  void check_permissions_in_handlers() noexcept { handlers_check_permissions_ = true; }
+  void check_permissions_in_handlers() noexcept;
   /// Declares that a grant on `MOUNT/objects/NAME` also covers `MOUNT/parts/NAME`, for clients that
   /// read or write those znodes directly. In the constructor.
   void alias_grants(const std::string& parts, const std::string& objects);
   /// Declares that the znodes of clients inherit ACLs as with the option `inherit_acl`, whatever
   /// its value. In the constructor.
-  void inherit_acls() noexcept { inherits_acls_ = true; }
+  void inherit_acls() noexcept;
   /// Null in the constructor.
-  [[nodiscard]] const std::shared_ptr<const quarantine::recipe_gate>& gate() const noexcept {
-    return gate_;
-  }
+  [[nodiscard]] const std::shared_ptr<const quarantine::recipe_gate>& gate() const noexcept;
 
   /// This server leads from now on, or does so no more. Nothing is left of the time before, and
   /// calls that still wait are to be answered.
@@ -208,7 +210,7 @@ protected:
 
   /// In `on_released`: what goes on for longer, such as a decision that is tried again, keeps this
   /// to its end. Null elsewhere.
-  [[nodiscard]] std::shared_ptr<const void> releasing() const noexcept { return releasing_; }
+  [[nodiscard]] std::shared_ptr<const void> releasing() const noexcept;
 
   /// Calls back once, on this actor's thread, unless the handle is destroyed before.
   [[nodiscard]] timer after(nanoseconds delay, std::function<void()> callback);
@@ -217,140 +219,21 @@ protected:
   /// on; a call that is not open any more changes nothing.
   void go_on_with(std::uint64_t call, const std::function<void()>& rest);
 
-  [[nodiscard]] const std::string& mount() const noexcept { return mount_; }
-  [[nodiscard]] bool leads() const noexcept { return leads_; }
-  [[nodiscard]] component_context& context() noexcept { return context_; }
+  [[nodiscard]] const std::string& mount() const noexcept;
+  [[nodiscard]] bool leads() const noexcept;
+  [[nodiscard]] component_context& context() noexcept;
 
 private:
-  struct served_method {
-    std::string name;
-    handler how;
-    sdk::counter calls, failed;  ///< `failed`: the handler threw
-  };
-  struct open_call {
-    role::recipe::caller from;
-    std::uint64_t number = 0;
-    session_id session;  ///< The key under which `of_session_` counts the call.
-    call_identity identity;
-    identities caller = {};
-    std::vector<required_grant> grants = {};  ///< Checked again whenever the policy changes.
-    std::string object = {};                  ///< See `audit_as`.
-    bool has_effect = false;                  ///< See `note_effect`.
-  };
-  /// What is counted of every recipe.
-  struct counters {
-    counters(sdk::metrics& made_by, const std::string& mount);
-    sdk::counter not_led, throttled, unknown_method;  ///< calls that no handler saw
-    sdk::counter unknown_field;
-    sdk::counter quarantined;
-    sdk::counter done, refused, broken, unsure;       ///< decisions
-    sdk::gauge calls_open, decisions_open;
-  };
-  /// One for each time that `leads_` becomes true. What goes on for long holds it.
-  struct time_of_leading {
-    bool lasts = false;
-    troupe::zxid seen;  ///< the newest state that the recipe has heard of
-  };
+  friend class detail::recipe_driver;
   using finish_decision = std::function<void(const role::coordinator::transacted&)>;
 
-  void saw(troupe::zxid state) noexcept { lead_->seen = std::max(lead_->seen, state); }
-  struct open_decision {
-    finish_decision then;
-    call_identity asked_by;
-  };
-
-  void attached(std::uint64_t client);
-  void claim_mount();
-  void announce_mount();
-  void keep_quarantines();
-  void quarantines_changed();
-  void take_options(const option_values& options);
-  void serving_changed(const role::broadcast::serving_changed& message);
-  void set_watch();
-  void watch_set();
-  void lose_lead();
-  void take(const role::recipe::call& message);
-  void take(const role::recipe::released& message);
-  void run(const role::recipe::call& message);
-  [[nodiscard]] bool refuse_quarantined(std::uint64_t call, const std::string& method);
-  [[nodiscard]] bool authorize(std::uint64_t call, bool is_page);
-  /// Returns whether it has refused the call.
-  bool refuse_if_denied(std::uint64_t call);
-  void policy_changed(std::shared_ptr<const access_policy> policy);
-  struct limit_reached {
-    const char* why;
-    std::size_t limit;
-  };
-  [[nodiscard]] std::optional<limit_reached> over_limit(session_id session) const;
-  void refuse_throttled(const role::recipe::call& message, const limit_reached& limit);
-  void tell(const role::recipe::caller& who, role::recipe::answered&& what) const;
-  void count_decision(error_code error) const;
-  [[nodiscard]] std::optional<std::uint64_t> find(const role::recipe::caller& from,
-                                                  std::uint64_t number) const;
-  std::optional<open_call> take_call(std::uint64_t call);
-  static session_id counted_as(const role::recipe::call& message);
-  void count_down(session_id session);
-  bool take_early(const role::recipe::caller& from, std::uint64_t number);
+  [[nodiscard]] detail::decision_label label_decision(std::string_view what) const;
   void submit(std::shared_ptr<const decision> what, finish_decision then);
-  void transacted(const role::coordinator::transacted& message);
-  void read_done(const role::coordinator::read_done& message);
-  void guarded(handler_kind kind, std::string_view what, const std::function<void()>& body);
-  void report_status(std::uint64_t token);
+  /// Sets the defaults of `refuse` until the running continuation returns.
+  void note_failed_decision(error_code error, const refusal_facts& about);
 
-  component_context context_;
-  const std::string mount_;
-  const std::string title_;  ///< component and mount, for logs
-  std::size_t max_calls_, max_calls_per_session_, max_decisions_;
-  std::uint64_t max_mount_bytes_ = context_.options.bytes("max_mount_bytes");
-  const role::coordinator::actor coordinator_;
-  const role::broadcast::actor broadcast_;
-  const role::recipe::host host_;
-  const blob schema_;
-  const std::shared_ptr<served_schemas> served_schemas_;
-  const blob console_page_;
-  std::shared_ptr<const mount_guard> guard_;
-
-  std::map<std::pair<std::uint64_t, std::uint16_t>, served_method> methods_;
-  using callers_number = std::pair<caf::actor_control_block*, std::uint64_t>;
-
-  std::map<std::uint64_t, open_call> calls_;         ///< by our own number
-  std::map<callers_number, std::uint64_t> numbers_;  ///< and the other way
-  std::map<std::uint64_t, std::size_t> of_session_;  ///< open calls by session
-  std::deque<role::recipe::call> early_;             ///< until changes are told
-  std::map<std::uint64_t, open_decision> deciding_;  ///< by token
-  call_identity asked_by_;                           ///< whose call the recipe works on, if on one
-  /// The parameters of the call whose handler runs, until its first decision is weighed by them.
-  std::size_t unweighed_bytes_ = 0;
-  /// Set while the continuation of a decision runs.
-  std::pair<error_code, refusal_facts> current_outcome_;
-  std::uint64_t client_ = 0;
-  std::uint64_t next_call_ = 1;
-  std::uint64_t next_token_ = 1;
-  std::uint64_t watch_token_ = 0;  ///< of the read that sets the watch
-  bool server_leads_ = false;
-  bool leads_ = false;  ///< and changes are told
-  std::shared_ptr<time_of_leading> lead_ = std::make_shared<time_of_leading>();
-  std::shared_ptr<const void> releasing_;
-  std::set<std::string> watched_subtrees_;  ///< None is at or below the mount.
-  bool holds_bulk_data_ = false;
-  std::string hidden_child_;
-  bool uses_retry_store_ = false;
-  bool handlers_check_permissions_ = false;
-  bool inherits_acls_ = context_.options.boolean("inherit_acl");
-  std::vector<path_alias> aliases_;
-  std::shared_ptr<const access_policy> policy_ = access_policy::none();
-  bool stopping_ = false;
-  timer retry_;
-  const counters counters_;
-  log_budget throttled_lines_;
-  const std::shared_ptr<const handler_owner> owner_;
-  std::set<std::string, std::less<>> essential_;  ///< See `never_quarantine`.
-  bool repeats_stalled_calls_ = false;
-  bool decisions_check_gate_ = false;
-  /// A fault has stopped the recipe for this term: only essential methods run, and no hooks.
-  bool halted_ = false;
-  std::shared_ptr<const quarantine::recipe_gate> gate_;
-  std::shared_ptr<quarantine::keeper> keeper_;  ///< Null without a fault board.
+  /// Has all state, so that a change of the SDK's internals does not change this header.
+  const std::unique_ptr<detail::recipe_driver> driver_;
 };
 
 /// Needs and options that every recipe has: to be put before a type's own.
@@ -415,34 +298,37 @@ private:
   const std::string& mount_;
 };
 
+/// Names a decision in logs and in the notices of faults.
+struct decision_label {
+  std::string name;             ///< The recipe's component and mount, and then the own name.
+  std::size_t own_name_at = 0;  ///< The position of the name that `transact` got.
+  std::shared_ptr<const handler_owner> owner;
+  call_identity asked_by;
+};
+
 /// The result stays with the decision until its asker takes it: both live in one process, and the
 /// message that says that it came to pass follows the last run.
 template <class F, class T>
 class function_decision final : public decision {
 public:
-  function_decision(const std::string& title, const std::string& what,
-                    std::shared_ptr<const handler_owner> owner, call_identity asked_by, F f)
-      : what_(title + ": " + what), own_name_(std::string_view{what_}.substr(title.size() + 2)),
-        owner_(std::move(owner)), asked_by_(asked_by), f_(std::move(f)) {}
+  function_decision(decision_label label, F f) : label_(std::move(label)), f_(std::move(f)) {}
   [[nodiscard]] blob decide(decision_tree& tree) const override {
-    const handler_scope running{*owner_, handler_kind::decision, own_name_, asked_by_};
-    mount_tree inside{tree, owner_->mount};
+    const handler_scope running{*label_.owner, handler_kind::decision,
+                                name().substr(label_.own_name_at), label_.asked_by};
+    mount_tree inside{tree, label_.owner->mount};
     value_.reset();
     about_ = {};
     value_.emplace(f_(static_cast<decision_tree&>(inside)));
     return blob{std::string_view{}};
   }
-  [[nodiscard]] std::string_view name() const noexcept override { return what_; }
-  [[nodiscard]] call_identity asked_by() const noexcept override { return asked_by_; }
+  [[nodiscard]] std::string_view name() const noexcept override { return label_.name; }
+  [[nodiscard]] call_identity asked_by() const noexcept override { return label_.asked_by; }
   void refused(const refusal_facts& about) const override { about_ = about; }
   [[nodiscard]] const T* value() const noexcept { return value_ ? &*value_ : nullptr; }
   [[nodiscard]] const refusal_facts& about() const noexcept { return about_; }
 
 private:
-  const std::string what_;
-  const std::string_view own_name_;  ///< The end of `what_`, without the recipe's title.
-  const std::shared_ptr<const handler_owner> owner_;
-  const call_identity asked_by_;
+  const decision_label label_;
   const F f_;
   mutable std::optional<T> value_;
   mutable refusal_facts about_;
@@ -453,8 +339,8 @@ private:
 template <class F, class Then>
 void recipe_actor::transact(std::string what, F f, Then then) {
   using T = std::invoke_result_t<const F&, decision_tree&>;
-  auto made = std::make_shared<const detail::function_decision<F, T>>(title_, what, owner_,
-                                                                      asked_by_, std::move(f));
+  auto made =
+      std::make_shared<const detail::function_decision<F, T>>(label_decision(what), std::move(f));
   const auto* const one = made.get();
   using transacted_message = role::coordinator::transacted;
   // The decision is kept as long as the continuation, so the pointer stays good.
@@ -465,9 +351,8 @@ void recipe_actor::transact(std::string what, F f, Then then) {
       outcome.error = error_code::operation_timeout;
     // Without a reply, the tree may still be running the decision.
     if (message.error != error_code::ok && !outcome.why.empty()) outcome.about = one->about();
-    current_outcome_ = {outcome.error, outcome.about};
+    if (outcome.error != error_code::ok) note_failed_decision(outcome.error, outcome.about);
     next(std::as_const(outcome));
-    current_outcome_ = {};
   });
 }
 

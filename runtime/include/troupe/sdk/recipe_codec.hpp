@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <cstring>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include <capnp/message.h>
 #include <capnp/schema.h>
 #include <capnp/serialize.h>
+#include <kj/io.h>
 
 #include <troupe/base/blob.hpp>
 #include <troupe/sdk/recipe.hpp>
@@ -66,6 +68,22 @@ inline void shorten_wait(kj::ArrayPtr<capnp::word> words, const capnp::word* end
     into[i] = static_cast<kj::byte>(left >> (8 * i));
 }
 
+/// The whole words of a blob, without a copy.
+inline kj::ArrayPtr<const capnp::word> words_of(const blob& message) {
+  const auto bytes = message.view();
+  return {reinterpret_cast<const capnp::word*>(bytes.data()), bytes.size() / sizeof(capnp::word)};
+}
+
+/// Writes a flat message straight into a blob.
+inline blob flat_blob(capnp::MessageBuilder& message) {
+  const auto segments = message.getSegmentsForOutput();
+  const auto size = capnp::computeSerializedSizeInWords(segments) * sizeof(capnp::word);
+  return blob::filled(size, [&](std::span<char> bytes) {
+    kj::ArrayOutputStream output{kj::arrayPtr(bytes.data(), bytes.size()).asBytes()};
+    capnp::writeMessage(output, segments);
+  });
+}
+
 }  // namespace detail
 
 /// Calls `f` with the parameters, which are gone afterwards, and gives what it returns. What is
@@ -73,16 +91,24 @@ inline void shorten_wait(kj::ArrayPtr<capnp::word> words, const capnp::word* end
 /// leader is what is left of it.
 template <class Params, class F>
 auto read_params(const blob& message, F&& f) {
-  const auto bytes = message.view();
-  auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
-  std::memcpy(words.begin(), bytes.data(), words.size() * sizeof(capnp::word));
+  const blob held = message;  // NOLINT(performance-unnecessary-copy-initialization): outlives `f`.
+  auto words = detail::words_of(held);
   try {
+    // Only a repeated call has a word behind its message, and needs a copy that can be changed.
+    kj::Array<capnp::word> copy;
+    if (detail::has_options<Params> && capnp::expectedSizeInWordsFromPrefix(words) < words.size()) {
+      copy = kj::heapArray<capnp::word>(words.size());
+      std::memcpy(copy.asBytes().begin(), words.begin(), copy.asBytes().size());
+      words = copy.asPtr();
+    }
     capnp::ReaderOptions limits;
     // A pointer may be followed several times, but not without end.
     limits.traversalLimitInWords = 8 * words.size() + 1024;
     capnp::FlatArrayMessageReader reader{words, limits};
-    if constexpr (detail::has_options<Params>)
-      detail::shorten_wait(words, reader.getEnd(), reader.getRoot<Params>().getCall());
+    if constexpr (detail::has_options<Params>) {
+      if (copy.size() > 0)
+        detail::shorten_wait(copy, reader.getEnd(), reader.getRoot<Params>().getCall());
+    }
     return f(reader.getRoot<Params>());
   } catch (const kj::Exception& wrong) {
     throw bad_call("the parameters cannot be read: " + std::string{wrong.getDescription().cStr()} +
@@ -103,9 +129,7 @@ blob write_params(F&& fill) {
   constexpr unsigned typical_words = 120;
   capnp::MallocMessageBuilder message{typical_words};
   fill(message.initRoot<Params>());
-  const auto words = capnp::messageToFlatArray(message);
-  const auto bytes = words.asChars();
-  return blob{std::string_view{bytes.begin(), bytes.size()}};
+  return detail::flat_blob(message);
 }
 
 /// Makes capabilities for an answer of the numbers by which the recipe will hear of them again.
@@ -152,9 +176,7 @@ encoded_results write_results(F&& fill) {
   capnp::BuilderCapabilityTable table;
   capability_numbers numbers;
   fill(table.imbue(message.getRoot<capnp::AnyPointer>()).template initAs<Results>(), numbers);
-  const auto words = capnp::messageToFlatArray(message);
-  const auto bytes = words.asChars();
-  return {blob{std::string_view{bytes.begin(), bytes.size()}}, numbers.in_order_of(table)};
+  return {detail::flat_blob(message), numbers.in_order_of(table)};
 }
 
 }  // namespace troupe::sdk

@@ -41,7 +41,9 @@ recipe_method method_of(request_function<Client, Params, Results> /*method*/) {
   return method_with_params(capnp::Schema::from<typename Client::Calls>(), capnp::typeId<Params>());
 }
 
-/// Copies a flat message and checks all its pointers. Returns null if it is corrupt.
+/// Shares a flat message and checks all its pointers. Returns null if it is corrupt.
+std::shared_ptr<capnp::MessageReader> open_message(const blob& bytes);
+/// The same with a copy of the bytes.
 std::shared_ptr<capnp::MessageReader> open_message(std::string_view bytes);
 
 }  // namespace detail
@@ -66,7 +68,7 @@ template <class Struct>
 std::optional<record<Struct>> read_record(txn& in, const znode& node) {
   const auto found = in.find(node);
   if (!found) return std::nullopt;
-  auto message = detail::open_message(found->data.view());
+  auto message = detail::open_message(found->data);
   if (!message)
     txn::refuse(error_code::marshalling_error, node.path() + " holds no valid record; delete it");
   return record<Struct>{std::move(message)};

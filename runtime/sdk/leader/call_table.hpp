@@ -1,0 +1,87 @@
+/// All open calls of one recipe on the leader.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "runtime/sdk/leader/open_call.hpp"
+#include "runtime/sdk/leader/wait_queues.hpp"
+
+namespace troupe::sdk::leader {
+
+/// Calls without a session count as calls of this one. Pages count as calls of session zero.
+inline constexpr session_id all_sessionless{~std::uint64_t{0}};
+[[nodiscard]] session_id counted_session(const role::recipe::call& message) noexcept;
+
+/// Owns the records and their indexes, and makes each transition of `call_transitions`. It sends
+/// no message. A reference to a call stays valid until the call ends.
+class call_table {
+public:
+  /// Gets a call that has lost its last attempt, and its state before that. It may use the table.
+  using end_listener = std::function<void(const open_call& call, call_state last)>;
+  void set_end_listener(end_listener listener) { on_end_ = std::move(listener); }
+
+  // Transitions.
+
+  /// Returns a `queued` call with one attempt.
+  open_call& add(role::recipe::call message);
+  void start(open_call& call);
+  /// Lets later attempts find the call.
+  void set_key(open_call& call, const call_key& key);
+  /// Moves the only attempt of `later` to `earlier`, and ends `later` without the listener.
+  void join(open_call& later, open_call& earlier);
+  /// The decision runs for the call's preferred attempt.
+  void submit(open_call& call);
+  void take_outcome(open_call& call);
+  void park(open_call& call);
+  void unpark(open_call& call);
+  /// Removes an open attempt, and the call with its last attempt.
+  void end_attempt(std::uint64_t number);
+  /// Ends all calls without the listener, and returns their attempts, oldest call first.
+  std::vector<call_attempt> end_all();
+
+  // Queries. Each `find` returns null if there is no match.
+
+  [[nodiscard]] open_call* find(std::uint64_t id);
+  [[nodiscard]] open_call* find(const call_key& key);
+  [[nodiscard]] open_call* find_by_attempt(std::uint64_t number);
+  [[nodiscard]] call_attempt* find_attempt(std::uint64_t number);
+  [[nodiscard]] open_call* find_oldest_waiter(std::string_view path, wake how);
+  /// Returns the number of the attempt that its caller knows as `caller_number`.
+  [[nodiscard]] std::optional<std::uint64_t> number_of(const role::recipe::caller& from,
+                                                       std::uint64_t caller_number) const;
+  /// The numbers of all attempts, oldest call first.
+  [[nodiscard]] std::vector<std::uint64_t> attempt_numbers() const;
+  [[nodiscard]] std::size_t attempts() const noexcept { return attempts_; }
+  [[nodiscard]] std::size_t attempts_of(session_id counted_as) const;
+  [[nodiscard]] bool has_keys() const noexcept { return !by_key_.empty(); }
+  [[nodiscard]] bool has_waiters() const noexcept { return !waiters_.empty(); }
+
+private:
+  using caller_key = std::pair<const void*, std::uint64_t>;
+
+  static void apply(open_call& call, call_event event);
+  void remove_from_indexes(const call_attempt& attempt);
+
+  std::map<std::uint64_t, open_call> calls_;  ///< By id.
+  std::uint64_t next_number_ = 1;
+  std::size_t attempts_ = 0;
+  end_listener on_end_;
+
+  // Indexes. No loop may depend on the order of a hash table, or a seed would not repeat its run.
+  absl::flat_hash_map<caller_key, std::uint64_t> by_caller_;     ///< The numbers of all attempts.
+  absl::flat_hash_map<std::uint64_t, std::size_t> per_session_;  ///< Counts of attempts.
+  std::map<call_key, std::uint64_t> by_key_;       ///< The ids of the calls that have a `key`.
+  std::map<std::uint64_t, std::uint64_t> joined_;  ///< The id for each attempt but a call's first.
+  wait_queues waiters_;                            ///< The ids of the `parked` calls.
+};
+
+}  // namespace troupe::sdk::leader
