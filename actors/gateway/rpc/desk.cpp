@@ -411,8 +411,9 @@ void desk::complete(member& from, slot&& expected, zxid at, read_result&& result
   if (barriers_.failed(expected.barrier))
     return queue.settle(expected, {at, tree_problem(error_code::not_read_only)});
   if (expected.wanted > at) {
-    return queue.settle(expected, {at, behind(at, "the requested zxid is newer than the ensemble's "
-                                                  "last transaction; read the current state again")});
+    auto error = behind(at, "the requested zxid is newer than the ensemble's last transaction; "
+                            "read the current state again");
+    return queue.settle(expected, {at, std::move(error)});
   }
   if (result.error != error_code::ok) return queue.settle(expected, {at, problem_of_read(result)});
   if (!expected.listing) return queue.settle_read(expected, at, std::move(result));

@@ -1,7 +1,6 @@
 #include "actors/gateway/rpc/codec/recipe_server.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include <capnp/message.h>
@@ -9,6 +8,7 @@
 #include <kj/debug.h>
 #include <recipe.capnp.h>
 #include <troupe/adapter/cancellable_call.hpp>
+#include <troupe/sdk/recipe_codec.hpp>
 
 #include "actors/gateway/rpc/codec/detached_calls.hpp"
 #include "actors/gateway/rpc/codec/values.hpp"
@@ -97,9 +97,7 @@ blob bytes_of(capnp::AnyPointer::Reader params) {
   capnp::MallocMessageBuilder message{static_cast<unsigned>(params.targetSize().wordCount + 1)};
   capnp::BuilderCapabilityTable left_out;
   left_out.imbue(message.getRoot<capnp::AnyPointer>()).set(params);
-  const auto words = capnp::messageToFlatArray(message);
-  const auto bytes = words.asChars();
-  return blob{std::string_view{bytes.begin(), bytes.size()}};
+  return sdk::detail::flat_blob(message);
 }
 
 /// Of the first parameter, if those are a call's options; else nothing, or a number that means
@@ -306,10 +304,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
 
 /// The results, with capabilities of this connection in place of their numbers.
 void recipe_server::take(recipe_outcome&& with, capnp::AnyPointer::Builder into) {
-  const auto bytes = with.what.results.view();
-  auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
-  std::memcpy(words.begin(), bytes.data(), words.size() * sizeof(capnp::word));
-  capnp::FlatArrayMessageReader reader{words};
+  capnp::FlatArrayMessageReader reader{sdk::detail::words_of(with.what.results)};
   const auto given = std::exchange(with.what.capabilities, {});
   auto table = kj::heapArrayBuilder<kj::Maybe<kj::Own<capnp::ClientHook>>>(given.size());
   for (const auto one : given) {
