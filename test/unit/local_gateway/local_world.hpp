@@ -93,6 +93,12 @@ public:
                        std::string{m.result.data.view()});
         },
         [this](const role::coordinator::event& m) { script_.note("event " + m.path); },
+        [this](const role::coordinator::txn_applied& m) {
+          std::string word = "applied";
+          for (const auto& change : m.events)
+            word += " " + change.path;
+          script_.note(m.outcome ? word + " by " + std::to_string(m.outcome->token) : word);
+        },
         [this](const role::coordinator::session_ended& m) {
           script_.note("ended " + std::string{to_string(m.cause)});
         },

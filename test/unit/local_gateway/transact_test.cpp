@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "actors/gateway/local/change_collector.hpp"
 #include "test/support/child_process.hpp"
 #include "test/unit/local_gateway/local_world.hpp"
 #include "test/unit/tree/decisions.hpp"
@@ -124,6 +125,49 @@ TEST_CASE("transact: a mount is guarded until its client takes that back", "[loc
   };
   local_world all{{&owner, &plain}};
   REQUIRE(all.until(plain, "wrote 3 OK"));
+}
+
+TEST_CASE("transact: a recipe gets the changes and the outcome of a transaction in one message",
+          "[local_gateway]") {
+  const bool understands = GENERATE(true, false);
+  script recipe;
+  recipe.then = [&](const std::string& word) {
+    if (word == "attached") {
+      coordinator::guard_mount claim{recipe.client, "/m", nullptr};
+      if (understands) claim.txn_listener = decltype(claim.txn_listener){recipe.decider.pointer()};
+      recipe.gateway.send(std::move(claim));
+      recipe.read(1, add_watch_op{"/m", watch_mode::persistent_recursive});
+      recipe.gateway.send(coordinator::open{recipe.client, 2, 3s});
+    }
+    if (word != "opened OK") return;
+    recipe.transact(3, making([](decision_tree& tree) {
+                      (void)tree.create(tree::test::create("/m"), {});
+                      (void)tree.create(tree::test::create("/m/a"), {});
+                      return blob{std::string_view{}};
+                    }));
+    recipe.create(4, "/m/b");
+    recipe.transact(5, creating("/m/a"));
+  };
+  local_world all{{&recipe}};
+  const std::string last = "transacted 5 OK NODEEXISTS";
+  REQUIRE(all.until(recipe, last));
+  using words = std::vector<std::string>;
+  const words answers(recipe.log.begin() + 3, recipe.log.end());
+  CHECK(answers == (understands ? words{"applied /m /m/a by 3", "applied /m/b", "wrote 4 OK", last}
+                                : words{"event /m", "event /m/a", "transacted 3 OK ", "event /m/b",
+                                        "wrote 4 OK", last}));
+}
+
+TEST_CASE("change collector: each transaction has its own message", "[local_gateway]") {
+  std::vector<std::size_t> sizes;
+  change_collector changes{
+      [&](const coordinator::txn_applied& applied) { sizes.push_back(applied.events.size()); }};
+  for (const auto at : {zxid{1}, zxid{1}, zxid{2}})
+    changes.add(coordinator::event{event_kind::node_created, "/m", at});
+  CHECK(sizes == std::vector<std::size_t>{2});
+  changes.flush();
+  changes.flush();
+  CHECK(sizes == std::vector<std::size_t>{2, 1});
 }
 
 TEST_CASE("transact: a decision that hangs is named, and ends its process", "[local_gateway]") {

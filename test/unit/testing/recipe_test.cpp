@@ -40,6 +40,18 @@ TEST_CASE("recipe: changes and outcomes come in one order", "[recipe]") {
                                  "decided /odd/n0000000001"});
 }
 
+TEST_CASE("recipe: a hook that fails sees no later change of its transaction", "[recipe]") {
+  auto script = usual();
+  int changes = 0;
+  script.on_change = [&changes](const auto&) {
+    if (++changes == 1) throw std::runtime_error{"a mistake"};
+  };
+  scripted_world w{script};
+  (void)w.begin(grows);
+  REQUIRE(w.ensemble.run_until([&] { return changes > 0; }));
+  CHECK(changes == 1);
+}
+
 TEST_CASE("recipe: what is refused, wrong or unknown is told", "[recipe]") {
   scripted_world w{usual()};
   const auto refused = w.ask(refuses);

@@ -150,8 +150,9 @@ TEST_CASE("changes: a subtree that the reader cannot list is skipped and reporte
   f.read(add_watch_op{"/top", watch_mode::persistent_recursive}, {}, 1);
   f.read(add_watch_op{"/top", watch_mode::persistent_recursive}, a_friend(), 2);
   f.read(add_watch_op{"/top/pay/ann", watch_mode::persistent_recursive}, {}, 3);
+  f.read(add_watch_op{"/top", watch_mode::persistent_recursive}, troupe::tree::server_itself(), 4);
   f.write(create("/top/pay/ann", "1"), alice, a_friend());
-  CHECK(f.events() == strings{"created /top/pay/ann 2,3"});
+  CHECK(f.events() == strings{"created /top/pay/ann 2,3,4"});
   f.make(create("/top/z"));
   CHECK(words(f.ask(start, "/top")) == strings{"created /top/z", "skipped /top/pay"});
   CHECK(f.ask(start, "/top", a_friend()).changes.size() == 4);
