@@ -16,6 +16,7 @@
 
 #include "runtime/cli/help/help_text.hpp"
 #include "runtime/cli/help/outline.hpp"
+#include "runtime/config/secret_values.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -34,6 +35,20 @@ std::string check_number(const std::string& word) {
   errno = 0;
   static_cast<void>(std::strtoll(word.c_str(), nullptr, 10));
   return errno == ERANGE ? word + " is out of range; write a number with fewer digits" : "";
+}
+
+/// A stray word may belong to a secret, as in `--set peers.secret=two words`. If the command line
+/// has a secret, the message therefore names only the unexpected options.
+std::string describe_extras(const CLI::App& app, const std::vector<std::string>& words,
+                            std::string message) {
+  const auto has_secret = [](const std::string& word, const std::string& next) {
+    return !config::find_secret_values({}, word + ' ' + next).empty();
+  };
+  if (std::adjacent_find(words.begin(), words.end(), has_secret) == words.end()) return message;
+  message = "The following arguments were not expected:";
+  for (const auto& word : app.remaining(true))
+    message += ' ' + (word.starts_with("--") ? word.substr(0, word.find('=')) : "...");
+  return message + " (values are not shown, because the command line may have a secret)";
 }
 
 class argument_node final : public argument_spec {
@@ -289,11 +304,11 @@ public:
              config::quoted(found.positionals.front()) +
              (meant.empty() ? "" : "; did you mean " + config::quoted(meant) + "?");
     }
-    if (selected.program_ != nullptr && dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr)
-      return error.what() +
-             ("\nCheck the spelling, and write the " + selected.program_->get_name()) +
-             " and its arguments after `--`.";
-    return error.what();
+    if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return error.what();
+    auto message = describe_extras(app_, words, error.what());
+    if (selected.program_ == nullptr) return message;
+    return message + "\nCheck the spelling, and write the " + selected.program_->get_name() +
+           " and its arguments after `--`.";
   }
 
   [[nodiscard]] std::vector<std::string> candidates(const std::vector<std::string>& before,

@@ -5,7 +5,6 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/config/key_text.hpp"
 #include "runtime/config/secret_values.hpp"
 
 namespace troupe::config {
@@ -134,17 +133,16 @@ void report::print(std::string& out, const diagnostic& what) const {
   }
   const bool whole = what.where.line == 0;
   const auto source_line = whole ? "" : line_of(from.text, what.where.line);
-  const auto secrets = secrets_near(from.text, source_line, what.where);
+  auto secrets = secrets_near(from.text, source_line, what.where);
+  for (const auto& [where, value] : secrets_)
+    if (where.source == what.where.source && where.line == what.where.line)
+      secrets.push_back(value);
   out += ": error: " + printable(omit_secrets(what.message, secrets)) + '\n';
   auto number = from.numbered && !whole ? std::to_string(what.where.line) : std::string{};
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');
   const std::string margin(number.size(), ' ');
-  const bool hidden = std::ranges::any_of(hidden_lines_, [&](const place& line) {
-    return line.source == what.where.source && line.line == what.where.line;
-  });
-  if (!whole && !hidden && secrets.empty()) {
-    const auto masked = mask_keys(source_line);
-    const auto lines = cut(masked, what.where.column - 1, what.where.length);
+  if (!whole && secrets.empty()) {
+    const auto lines = cut(source_line, what.where.column - 1, what.where.length);
     out += number + (lines.shown.empty() ? " |\n" : " | " + lines.shown + '\n');
     out += margin + " | " + lines.carets + '\n';
   }

@@ -39,18 +39,6 @@ ids read_sequence(const std::string& what, const located_value& value, std::set<
   return result;
 }
 
-/// From the command line, where there are no lists.
-ids split_ids(const located_value& value, report& errors) {
-  ids result;
-  std::set<std::int64_t> seen;
-  for (std::size_t begin = 0; begin < value.text.size();) {
-    const auto comma = std::min(value.text.find(',', begin), value.text.size());
-    add_id({value.text.substr(begin, comma - begin), value.where}, seen, result, errors);
-    begin = comma + 1;
-  }
-  return result;
-}
-
 }  // namespace
 
 std::optional<std::int64_t> read_id(const located_text& text, report& errors) {
@@ -63,16 +51,11 @@ std::optional<std::int64_t> read_id(const located_text& text, report& errors) {
 
 std::optional<sdk::option_value> read_ids(const std::string& option, const located_value& value,
                                           report& errors) {
-  const auto before = errors.size();
-  if (value.is_scalar() && !value.broken && is_overlay(value.where, errors)) {
-    auto result = split_ids(value, errors);
-    return errors.size() == before ? std::optional<sdk::option_value>{std::move(result)}
-                                   : std::nullopt;
-  }
-  if (!expect_shape(value, shape::sequence, option, errors)) return std::nullopt;
+  const auto list = read_as_list(option, value, errors);
+  if (!list) return std::nullopt;
   std::set<std::int64_t> seen;
-  auto result = read_sequence(option, value, seen, errors);
-  if (result.size() != value.items.size()) return std::nullopt;
+  auto result = read_sequence(option, *list, seen, errors);
+  if (result.size() != list->items.size()) return std::nullopt;
   return result;
 }
 

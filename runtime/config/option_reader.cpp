@@ -83,6 +83,12 @@ private:
 
   void read(const option_spec& spec, const located_entry& entry) {
     places_.push_back({spec.name, entry.value.where});
+    // Errors may name a file. `refuse_pasted_secrets` has found the secrets in its place.
+    if (spec.is_secret && !entry.value.broken && !spec.name.ends_with("_file")) {
+      errors_.hide_secret(entry.value.where, entry.value.text);
+      for (const auto& item : entry.value.items)
+        errors_.hide_secret(item.where, item.text);
+    }
     for (std::size_t i = 0; i < entry.value.items.size(); ++i)
       places_.push_back({spec.name + '[' + std::to_string(i) + ']', entry.value.items[i].where});
     if (auto value = read_option(spec, entry.value, errors_)) {

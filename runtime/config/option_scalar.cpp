@@ -90,19 +90,15 @@ std::optional<option_value> read_scalar(const option_spec& spec, const located_v
 
 std::optional<option_value> read_list(const option_spec& spec, const located_value& value,
                                       report& errors) {
-  if (value.is_scalar() && !value.broken && is_overlay(value.where, errors)) {
-    if (value.text.empty()) return std::vector<std::string>{};
-    const auto words = split(value.text, ",");
-    return std::vector<std::string>(words.begin(), words.end());
-  }
-  if (!expect_shape(value, shape::sequence, spec.name, errors)) return std::nullopt;
+  const auto list = read_as_list(spec.name, value, errors);
+  if (!list) return std::nullopt;
   std::vector<std::string> words;
-  for (const auto& item : value.items) {
+  for (const auto& item : list->items) {
     if (expect_shape(item, shape::scalar, "an entry of " + spec.name, errors)) {
       words.push_back(item.text);
     }
   }
-  if (words.size() != value.items.size()) return std::nullopt;
+  if (words.size() != list->items.size()) return std::nullopt;
   return words;
 }
 

@@ -4,6 +4,8 @@
 
 #include <troupe/sdk/component_type.hpp>
 
+#include "runtime/config/fields.hpp"
+
 namespace troupe::config {
 
 namespace {
@@ -71,7 +73,7 @@ void apply(located_value& root, std::uint32_t source, report& errors) {
     return;
   }
   const auto path = split_path(source, text, end);
-  if (path.size() < 2) {
+  if (path.size() < 2 || text.find_first_of(" \t") < end) {
     errors.error(part_of(source, text, 0, end), "this is not a path to an option", form_hint);
     return;
   }
@@ -88,7 +90,62 @@ void apply(located_value& root, std::uint32_t source, report& errors) {
   target->text = text.substr(equals + 1);
 }
 
+std::string_view without_outer_spaces(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  return text.substr(0, text.find_last_not_of(' ') + 1);
+}
+
+/// Whether `text` starts with an address such as `[::1]`, whose brackets enclose no list.
+bool starts_with_ipv6_address(std::string_view text) {
+  const auto end = text.find_first_not_of("0123456789abcdefABCDEF:.", 1);
+  return end != std::string_view::npos && (text[end] == ']' || text[end] == '%') &&
+         std::ranges::count(text.substr(0, end), ':') >= 2;
+}
+
+/// Returns the items, or nothing if a bracket or a quote is not closed where it must be.
+std::optional<std::vector<std::string>> split_items(std::string_view text) {
+  text = without_outer_spaces(text);
+  const bool has_brackets = text.starts_with('[') && !starts_with_ipv6_address(text);
+  if (has_brackets) {
+    if (!text.ends_with(']')) return std::nullopt;
+    text = without_outer_spaces(text.substr(1, text.size() - 2));
+  }
+  std::vector<std::string> items;
+  while (!text.empty()) {
+    const bool has_quotes = has_brackets && (text.front() == '"' || text.front() == '\'');
+    const auto closing = has_quotes ? text.find(text.front(), 1) : 0;
+    const auto end = std::min(text.find(',', closing), text.size());
+    const auto item = without_outer_spaces(text.substr(0, end));
+    if (has_quotes && closing != item.size() - 1) return std::nullopt;
+    items.emplace_back(has_quotes ? item.substr(1, item.size() - 2) : item);
+    text = without_outer_spaces(text.substr(std::min(end + 1, text.size())));
+  }
+  return items;
+}
+
 }  // namespace
+
+std::optional<located_value> read_as_list(const std::string& option, const located_value& value,
+                                             report& errors) {
+  if (!value.is_scalar() || value.broken || errors.source_at(value.where.source).numbered) {
+    if (!expect_shape(value, located_value::shape::sequence, option, errors)) return std::nullopt;
+    return value;
+  }
+  const auto items = split_items(value.text);
+  if (!items) {
+    errors.error(value.where, "a bracket or a quote in the list " + option + " is not closed",
+                 "write a,b or [a,b], and quote it for the shell if it has spaces");
+    return std::nullopt;
+  }
+  located_value list;
+  list.kind = located_value::shape::sequence;
+  list.where = value.where;
+  for (const auto& text : *items) {
+    list.items.push_back(value);
+    list.items.back().text = text;
+  }
+  return list;
+}
 
 void apply_overlays(located_value& root, const std::vector<std::string>& settings, report& errors) {
   for (std::size_t i = 0; i < settings.size(); ++i) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,14 +12,13 @@ namespace troupe::config {
 ///
 /// Each is `path=value`. The path is `node` or `runtime` followed by a key of it, or the name of
 /// a component followed by a key of it: `log.segment_bytes`, `sessions.timeout.min`,
-/// `tree.wires.storage`. The value is taken literally; for an option that is a list it is split at
-/// commas. What it replaces in the file is forgotten, and later errors about it point at the
-/// command line.
+/// `tree.wires.storage`. The value is taken literally, unless the option is a list. What it
+/// replaces in the file is forgotten, and later errors about it point at the command line.
 void apply_overlays(located_value& root, const std::vector<std::string>& settings, report& errors);
 
-/// Whether a value came from the command line.
-inline bool is_overlay(const place& where, const report& errors) {
-  return !errors.source_at(where.source).numbered;
-}
+/// Returns a list option's value as a list. The command line has only text, and writes a list as
+/// `a,b` or `[a, "b"]`. Returns nothing after it has reported an error.
+std::optional<located_value> read_as_list(const std::string& option, const located_value& value,
+                                             report& errors);
 
 }  // namespace troupe::config

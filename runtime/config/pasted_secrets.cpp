@@ -5,7 +5,7 @@
 #include <string>
 
 #include "runtime/base/path_text.hpp"
-#include "runtime/config/key_text.hpp"
+#include "runtime/config/secret_values.hpp"
 
 namespace troupe::config {
 namespace {

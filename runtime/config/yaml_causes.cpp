@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "runtime/config/key_text.hpp"
-
 namespace troupe::config {
 namespace {
 
@@ -128,14 +126,12 @@ std::optional<diagnostic> find_pasted_character(std::string_view scalar, place w
   // No-break space, zero-width space and byte order mark.
   for (const std::string_view invisible : {"\xC2\xA0", "\xE2\x80\x8B", "\xEF\xBB\xBF"})
     if (scalar.starts_with(invisible) || scalar.ends_with(invisible))
-      return diagnostic{
-          where, quoted(mask_keys(scalar)) + " has a no-break space or an invisible character",
-          "retype it, or put it in quotes if the character belongs to it"};
+      return diagnostic{where, quoted(scalar) + " has a no-break space or an invisible character",
+                        "retype it, or put it in quotes if the character belongs to it"};
   if ((scalar.starts_with("“") && scalar.ends_with("”")) ||
       (scalar.starts_with("‘") && scalar.ends_with("’")))
-    return diagnostic{
-        where, quoted(mask_keys(scalar)) + " is in typographic quotes, which YAML takes as text",
-        "replace them with straight quotes, or put straight quotes around them"};
+    return diagnostic{where, quoted(scalar) + " is in typographic quotes, which YAML takes as text",
+                      "replace them with straight quotes, or put straight quotes around them"};
   return std::nullopt;
 }
 

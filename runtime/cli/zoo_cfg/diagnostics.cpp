@@ -3,25 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/cli/zoo_cfg/text.hpp"
-
 namespace troupe::cli::zoo_cfg {
-namespace {
-
-/// The offset at which the first password of a line starts, or the line's size.
-std::size_t password_offset(std::string_view line) {
-  const auto lower = lower_case(line);
-  auto key = lower.size();
-  for (const auto* part : {"passw", "pasw", "superdigest", "user_"})
-    key = std::min(key, lower.find(part));
-  const auto separator = lower.find_first_of("=: \t", key);
-  return separator == std::string::npos ? line.size() : separator + 1;
-}
-
-}  // namespace
 
 std::uint32_t diagnostics::add_source(std::string name, std::string_view text) {
-  return errors_.add_source({std::move(name), mask_passwords(text)});
+  return errors_.add_source({std::move(name), std::string{text}});
 }
 
 void diagnostics::error(place where, std::string message, std::string hint) {
@@ -42,17 +27,6 @@ std::string diagnostics::warnings_text() const {
     text += ": warning: " + warning.message + '\n';
   }
   return text;
-}
-
-std::string mask_passwords(std::string_view text) {
-  std::string masked;
-  for (const auto line : split(text, "\n")) {
-    const auto offset = password_offset(line);
-    masked += line.substr(0, offset);
-    masked += offset < line.size() ? "***\n" : "\n";
-  }
-  masked.pop_back();
-  return masked;
 }
 
 }  // namespace troupe::cli::zoo_cfg

@@ -14,7 +14,7 @@ using config::place;
 
 class diagnostics {
 public:
-  /// Registers a text that errors can quote, with its passwords masked.
+  /// Registers a text that errors can quote.
   std::uint32_t add_source(std::string name, std::string_view text);
 
   void error(place where, std::string message, std::string hint = {});
@@ -33,8 +33,5 @@ private:
 
 /// The place of an error that concerns a whole source.
 constexpr place whole_source(std::uint32_t source) { return {source, 0, 0, 0}; }
-
-/// Replaces the rest of each line after a key that names a password. Keeps the line numbers.
-std::string mask_passwords(std::string_view text);
 
 }  // namespace troupe::cli::zoo_cfg

@@ -211,6 +211,26 @@ class Ports(CompositionCase):
             with self.subTest(key):
                 self.assertNotIn("hunter2", self.troupe("check", "--set", key + secret, code=2))
 
+    def test_a_mistake_on_the_command_line_does_not_reveal_a_secret(self):
+        self.write(**ENSEMBLE)
+        for words, message in ((["--set", "peers.secret", "hunter2"], "`=`"),
+                               (["--set", "peers.secret hunter2"], "`=`"),
+                               (["--set", "peers.secret hunter2=="], "not a path to an option"),
+                               (["--set", "peers.secret=", "hunter2"], "not expected"),
+                               (["--set", "peers.secret=my", "hunter2"], "not expected"),
+                               (["--secret", "hunter2"], "not expected: --secret")):
+            for verb in ("check", "run"):
+                with self.subTest(verb=verb, words=words):
+                    text = self.troupe(verb, *words, code=2)
+                    self.assertIn(message, text)
+                    self.assertNotIn("hunter2", text)
+
+    def test_an_error_does_not_repeat_a_short_secret(self):
+        self.write(**{**ENSEMBLE, "peers": f"peer.tcp, secret: “7”, members: {MEMBERS}"})
+        text = self.troupe("check", code=2)
+        self.assertIn("typographic quotes", text)
+        self.assertNotIn("“7”", text)
+
     def test_a_huge_line_of_secrets_is_refused_without_quoting_them(self):
         self.file.write_text("{ " + "secret: hunter2, " * 60_000 + "}\n")
         text = self.troupe("check", code=2)

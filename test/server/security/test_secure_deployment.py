@@ -113,7 +113,7 @@ class InitSecurity(unittest.TestCase):
                 ("${TROUPE_SECURITY_DIR}/server-key.pem", pem, "tls_key names no file"),
                 ('"${TROUPE_SECURITY_DIR}/server-key.pem"', pem, "error: "),
                 ('"${TROUPE_SECURITY_DIR}/disk.key"', "hunter2, bad: 1", '"bad"'),
-                ("storage.wal,", f"storage.wal, key: {hex_key},", "key: ****"))):
+                ("storage.wal,", f"storage.wal, key: {hex_key},", 'no option "key"'))):
             file = self.home / f"{number}.yaml"
             file.write_text(shipped.read_text().replace(before, after))
             refused(message, "check", file)

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::config {
@@ -41,8 +42,13 @@ public:
   const source& source_at(std::uint32_t index) const { return sources_.at(index); }
 
   void error(place where, std::string message, std::string hint = {});
-  /// No error quotes this place's line, which may contain a secret.
-  void hide_line(place where) { hidden_lines_.push_back(where); }
+  /// Declares a secret that the report cannot recognise by its name or form. No error quotes this
+  /// place's line, and the errors in that line omit `value`.
+  void hide_secret(place where, std::string value) {
+    secrets_.emplace_back(where, std::move(value));
+  }
+  /// The same for a secret that no message repeats.
+  void hide_line(place where) { hide_secret(where, {}); }
 
   bool empty() const { return diagnostics_.empty(); }
   std::size_t size() const { return diagnostics_.size(); }
@@ -60,7 +66,7 @@ private:
 
   std::vector<source> sources_;
   std::vector<diagnostic> diagnostics_;
-  std::vector<place> hidden_lines_;
+  std::vector<std::pair<place, std::string>> secrets_;
 };
 
 /// Text in double quotes, shortened when long and with control characters made visible.
