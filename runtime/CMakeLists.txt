@@ -135,13 +135,15 @@ target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 # Its own options keep it out of the groups, so that no other source is compiled with CLI11.
 set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS -g0)
 
-# Templates of `troupe new-plugin`: found from the program's place, installed or not.
+# The program finds its templates and deployment files from its own place, installed or not.
 set_source_files_properties(
-  cli/skeleton.cpp PROPERTIES COMPILE_DEFINITIONS
-                              "TROUPE_SKELETON=\"../${CMAKE_INSTALL_DATADIR}/troupe/skeleton\"")
+  cli/shipped_file.cpp PROPERTIES COMPILE_DEFINITIONS
+                                  "TROUPE_SHIPPED_FILES=\"../${CMAKE_INSTALL_DATADIR}/troupe\"")
 file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe")
 file(CREATE_LINK "${CMAKE_CURRENT_SOURCE_DIR}/cli/skeleton"
      "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/skeleton" SYMBOLIC)
+file(CREATE_LINK "${PROJECT_SOURCE_DIR}/configs"
+     "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/configs" SYMBOLIC)
 install(DIRECTORY cli/skeleton DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe"
         COMPONENT development)
 

@@ -84,6 +84,9 @@ std::optional<compose::plan> load_deployment(const deployment_request& request,
 
 /// Each command prints to `out`, or its errors to `err`, and returns an exit code.
 int run(const deployment_request& request, const surroundings& around);
+/// Runs the shipped single server on loopback. `request` names no file.
+/// @param is_temporary whether `--temporary` was given.
+int run_shipped(deployment_request request, bool is_temporary, const surroundings& around);
 /// @param format `mermaid` or `dot`.
 int graph(const deployment_request& request, const std::string& format, const surroundings& around);
 int describe(const describe_request& request, const surroundings& around);

@@ -7,6 +7,8 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/run.hpp"
+#include "runtime/cli/shipped_file.hpp"
+#include "runtime/cli/temporary_server.hpp"
 #include "runtime/cli/zoo_cfg/commands.hpp"
 #include "runtime/compose/file_hashes.hpp"
 #include "runtime/compose/findings.hpp"
@@ -75,6 +77,24 @@ compose::load_result load_again(deployment_request request, const surroundings& 
   return {std::move(edited), text.str()};
 }
 
+int serve(const deployment_request& request, compose::plan& deployment, const surroundings& around,
+          temporary_server* temporary = nullptr) {
+  prepare_to_run(request, deployment);
+  return run_deployment(
+      deployment, [&](const auto& running) { return load_again(request, around, running); },
+      temporary);
+}
+
+/// Adds the settings whose options the user has not set. They come last, because errors number the
+/// settings.
+void add_default_settings(deployment_request& request, const std::vector<std::string>& defaults) {
+  for (const auto& setting : defaults) {
+    const auto option = setting.substr(0, setting.find('=') + 1);
+    const auto sets_option = [&](const std::string& given) { return given.starts_with(option); };
+    if (std::ranges::none_of(request.settings, sets_option)) request.settings.push_back(setting);
+  }
+}
+
 /// For a plugin's file: returns the exit code if the request has `--set` options.
 std::optional<int> refuse_settings(const deployment_request& request, std::ostream& err) {
   if (request.settings.empty()) return std::nullopt;
@@ -137,9 +157,26 @@ int run(const deployment_request& request, const surroundings& around) {
            "majority\"\n";
     return exit_usage;
   }
-  prepare_to_run(request, *deployment);
-  return run_deployment(*deployment,
-                        [&](const auto& running) { return load_again(request, around, running); });
+  return serve(request, *deployment, around);
+}
+
+int run_shipped(deployment_request request, bool is_temporary, const surroundings& around) {
+  request.path = shipped_file("configs/single.yaml");
+  if (is_temporary) {
+    temporary_server temporary{around.out};
+    // Even with its log in memory, a server would touch the files of a real data directory.
+    add_default_settings(request, {"log.type=storage.memory", "node.data_dir=/nonexistent",
+                                   "clients.listen=127.0.0.1:0", "native.listen=127.0.0.1:0",
+                                   "http.listen=127.0.0.1:0"});
+    auto deployment = load(request, around);
+    return deployment ? serve(request, *deployment, around, &temporary) : exit_usage;
+  }
+  add_default_settings(request, {"clients.listen=127.0.0.1:2181"});
+  auto deployment = load(request, around);
+  if (!deployment) return exit_usage;
+  around.err << "troupe: starting " << request.path << "; the data directory is "
+             << std::filesystem::absolute(deployment->data_dir).lexically_normal().string() << '\n';
+  return serve(request, *deployment, around);
 }
 
 int check_file(const deployment_request& request, const std::vector<file_checker>& checkers,

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/shipped_file.hpp"
 #include "runtime/cli/skeleton.hpp"
 #include <troupe/config/diagnostic.hpp>
 
@@ -116,7 +117,7 @@ int new_plugin(const new_plugin_request& request, const surroundings& around) {
     return refuse("there is no directory " + request.folder + "; create it first");
   if (fs::exists(fs::symlink_status(target, unknown)))
     return refuse(target.string() + " already exists, and was not changed; choose another name");
-  const auto templates = around.skeleton.empty() ? skeleton_of_program() : around.skeleton;
+  const auto templates = around.skeleton.empty() ? shipped_file("skeleton") : around.skeleton;
   if (!fs::is_directory(templates, unknown))
     return refuse("the templates are missing in " + templates +
                   "; install the package libtroupe-dev, which has them and the headers");

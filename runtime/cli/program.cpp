@@ -44,7 +44,7 @@ void add_plugins(command_spec& command, plugin_request& request) {
   add_plugin_path(command, request.directories);
 }
 
-/// The arguments that name a deployment, the same for three commands.
+/// The arguments that name a deployment, the same for `check` and `graph`.
 void add_deployment(command_spec& command, deployment_request& request) {
   command.add_option("CONFIG", request.path, "Deployment file, or ZooKeeper's zoo.cfg")->required();
   add_deployment_options(command, request);
@@ -54,6 +54,13 @@ void add_deployment(command_spec& command, deployment_request& request) {
 std::string problem_of_identity(const std::string& words) {
   return words.find(':') == std::string::npos ? "write SCHEME:SECRET, such as digest:USER:PASSWORD"
                                               : "";
+}
+
+/// Without this check, the VALUE of `--set peers.secret VALUE` would be reported as a missing file.
+std::string problem_of_setting(const std::string& setting) {
+  return setting.find('=') == std::string::npos
+             ? "a `=` and a value are missing; write one word, such as log.segment_bytes=1MiB"
+             : "";
 }
 
 std::string problem_of_timeout(const std::string& seconds) {
@@ -97,6 +104,30 @@ void refuse_tree_options(command_spec& app, const std::string& command, bool all
     if (app.get_option(option)->given() && !(allows_json && option == "--json"))
       throw usage_error("The following argument was not expected: " + option + " (" + command +
                         " does not use this option; leave it out)");
+}
+
+void add_run(command_spec& app, deployment_request& request, bool& is_temporary,
+             const surroundings& around, int& code) {
+  auto& command = *app.add_subcommand("run", "Start a server from a deployment file");
+  command.example("run /etc/troupe/troupe.yaml");
+  command.example("run ensemble.yaml --set node.id=2");
+  command.example("run --temporary");
+  auto* const file = command.add_option(
+      "CONFIG", request.path,
+      "Deployment file, or ZooKeeper's zoo.cfg (default: a single server with all recipes on "
+      "loopback, with its data in ./data)");
+  add_deployment_options(command, request);
+  command
+      .add_flag("--temporary", is_temporary,
+                "Start a server for tests: it keeps its data in memory, takes free loopback ports, "
+                "prints them as one JSON line when it serves, and ends with its parent process")
+      ->excludes(file);
+  add_supersede(command, request.supersede);
+  command.get_option("--supersede")->needs(file);
+  command.callback([&, file] {
+    refuse_tree_options(app, "run");
+    code = file->given() ? run(request, around) : run_shipped(request, is_temporary, around);
+  });
 }
 
 void add_describe(command_spec& app, describe_request& request, const surroundings& around,
@@ -180,15 +211,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
   std::vector<command_module> modules;
   std::vector<file_checker> checkers;
 
-  auto& run_command = *app.add_subcommand("run", "Start a server from a deployment file");
-  run_command.example("run /etc/troupe/troupe.yaml");
-  run_command.example("run ensemble.yaml --set node.id=2");
-  add_deployment(run_command, deployment);
-  add_supersede(run_command, deployment.supersede);
-  run_command.callback([&] {
-    refuse_tree_options(app, "run");
-    code = run(deployment, around);
-  });
+  bool is_temporary = false;
+  add_run(app, deployment, is_temporary, around, code);
 
   auto& check_command = *app.add_subcommand(
       "check", "Report the errors in a deployment file, or in a plugin's file such as a job file");
@@ -294,6 +318,7 @@ void add_deployment_options(command_spec& command, deployment_request& request) 
   add_repeated(command, "--set", "PATH=VALUE", request.settings,
                "Override one value of the file: COMPONENT.OPTION=VALUE, node.KEY=VALUE or "
                "runtime.KEY=VALUE; may be repeated");
+  command.get_option("--set")->check(problem_of_setting);
   add_plugin_path(command, request.plugin_path);
 }
 

@@ -34,6 +34,7 @@
 #include "runtime/cli/readiness.hpp"
 #include "runtime/cli/reload_signal.hpp"
 #include "runtime/cli/service_status.hpp"
+#include "runtime/cli/temporary_server.hpp"
 #include "runtime/cli/zookeeper_package.hpp"
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/error_output.hpp"
@@ -221,7 +222,8 @@ std::uintmax_t volume_bytes_of(const compose::plan& plan) {
 
 }  // namespace
 
-int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
+int run_deployment(const compose::plan& plan, compose::plan_source read_again,
+                   temporary_server* temporary) {
   block_nonfatal_signals();
   if (const auto conflict = check_port_conflict(plan)) {
     compose::outcome refused;
@@ -275,17 +277,22 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
                           [&] {
                             notify_service_manager("READY=1");
                             notifier.emplace(host.deployment(), host.loop().ports().timers);
+                            if (temporary)
+                              temporary->start(host.deployment(), host.loop().ports().timers);
                           },
                       .process_facts = observe::process_facts,
                       .read_file = std::move(read_again),
                       .process_status = process_status}};
     large_block_reuse reuse{host.loop().ports().timers, memory};
     shrink_new_stacks();  // The reactors, which run the recipes, exist already.
-    // The notifier's timer must end before the host's reactor.
-    KJ_DEFER(if (notifier) notifier->stop());
+    const auto cancel_timers = [&] {
+      if (notifier) notifier->stop();
+      if (temporary) temporary->cancel();
+    };
+    KJ_DEFER(cancel_timers());  // The timers must end before the host's reactor.
     outcome = run_with_signals(host, [&] {
       notify_service_manager("STOPPING=1");
-      if (notifier) notifier->stop();
+      cancel_timers();
       host.deployment().stop();
     });
     if (outcome.stuck) {
@@ -296,6 +303,8 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again) {
       ::_exit(exit_failure);
     }
   }
+  if (outcome.clean && temporary && !temporary->failure().empty())
+    outcome = {.clean = false, .reason = temporary->failure()};
   if (outcome.clean) return exit_ok;
   report(plan, outcome);
   return exit_failure;

@@ -13,13 +13,6 @@ namespace {
 
 constexpr std::chrono::seconds status_interval{1};
 
-/// Returns the value that the component reported for `key`, or an empty text.
-std::string_view reported(const compose::component_status& component, std::string_view key) {
-  const auto found = std::find_if(component.facts.begin(), component.facts.end(),
-                                  [key](const auto& fact) { return fact.first == key; });
-  return found == component.facts.end() ? std::string_view{} : found->second;
-}
-
 std::string describe_broadcast(const compose::component_status& broadcast) {
   if (!broadcast.answered) return "Not serving";
   const std::string mode{reported(broadcast, "mode")};
@@ -35,6 +28,12 @@ std::string describe_broadcast(const compose::component_status& broadcast) {
 }
 
 }  // namespace
+
+std::string_view reported(const compose::component_status& component, std::string_view key) {
+  const auto found = std::find_if(component.facts.begin(), component.facts.end(),
+                                  [key](const auto& fact) { return fact.first == key; });
+  return found == component.facts.end() ? std::string_view{} : found->second;
+}
 
 std::string describe_service(std::span<const compose::component_status> components) {
   std::string line = "Running";

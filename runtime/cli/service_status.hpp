@@ -3,12 +3,17 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include <troupe/sdk/ports.hpp>
 
 #include "runtime/compose/deployment.hpp"
 
 namespace troupe::cli {
+
+/// Returns the value that the component reported for `key`, or an empty text.
+[[nodiscard]] std::string_view reported(const compose::component_status& component,
+                                        std::string_view key);
 
 /// Returns one line that says whether a server with these components serves, and if not, why.
 [[nodiscard]] std::string describe_service(std::span<const compose::component_status> components);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <filesystem>
-#include <system_error>
 
 namespace troupe::cli {
 
@@ -57,13 +55,6 @@ std::string fill_in(std::string_view text, std::string_view name, std::uint64_t 
     for (std::size_t at = 0; (at = filled.find(mark, at)) != std::string::npos; at += value.size())
       filled.replace(at, mark.size(), value);
   return filled;
-}
-
-std::string skeleton_of_program() {
-  std::error_code failed;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", failed);
-  if (failed) return {};
-  return (program.parent_path() / TROUPE_SKELETON).lexically_normal().string();
 }
 
 }  // namespace troupe::cli

@@ -17,8 +17,4 @@ std::string camel_case(std::string_view name);
 /// Puts the name and the schema's id into a template's text or file name: @name@, @Name@, @id@.
 std::string fill_in(std::string_view text, std::string_view name, std::uint64_t schema_id);
 
-/// Where the program's templates are, relative to itself: the same in a build folder and where it
-/// is installed.
-std::string skeleton_of_program();
-
 }  // namespace troupe::cli

@@ -25,6 +25,13 @@ install(CODE "execute_process(
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/runtime/client/python/troupe"
         DESTINATION lib/python3/dist-packages COMPONENT python EXCLUDE_FROM_ALL
         PATTERN __pycache__ EXCLUDE)
+# pytest finds the package's fixture through the entry point, as it does after `pip install`.
+set(python_metadata "${PROJECT_BINARY_DIR}/package_files/troupe.egg-info")
+file(WRITE "${python_metadata}/PKG-INFO"
+     "Metadata-Version: 2.1\nName: troupe\nVersion: ${PROJECT_VERSION}\n")
+file(WRITE "${python_metadata}/entry_points.txt" "[pytest11]\ntroupe = troupe._pytest_plugin\n")
+install(DIRECTORY "${python_metadata}" DESTINATION lib/python3/dist-packages
+        COMPONENT python EXCLUDE_FROM_ALL)
 
 # Writes SOURCE to package_files/NAME.gz in the build folder, compressed as Debian's policy requires.
 set(compressed "${PROJECT_BINARY_DIR}/package_files")

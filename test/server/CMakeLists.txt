@@ -37,6 +37,7 @@ troupe_process_test(server:typed_deployment deployment/test_typed_deployment.py 
 if(TARGET plugin_scheduler)
   troupe_process_test(server:kubernetes deployment/test_kubernetes.py 180)
   troupe_process_test(server:port_conflict deployment/test_port_conflict.py 60)
+  troupe_process_test(server:run_without_file deployment/test_run_without_file.py 120)
   troupe_process_test(server:migrate deployment/test_migrate.py 180)
   troupe_process_test(server:zookeeper_package deployment/test_zookeeper_package.py 180)
   troupe_process_test(server:zoo_cfg deployment/test_zoo_cfg.py 180)

@@ -15,7 +15,7 @@ import tempfile
 import unittest
 
 from driver import BUILD_DEADLINE_S, DEADLINE_S
-from support import servers
+from support import servers, temporary
 from support.case import main
 from support.http import Http
 from support.ports import free_port
@@ -48,11 +48,11 @@ def blocks(language):
     return re.findall(rf"^```{language}\n(.*?)^```", MANUAL, re.M | re.S)
 
 
-def run(*command, cwd, **variables):
+def run(*command, cwd, code=0, **variables):
     done = subprocess.run(command, cwd=cwd, env=environment({**OFFLINE, **variables}), text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           timeout=BUILD_DEADLINE_S, check=False)
-    assert done.returncode == 0, f"{command} failed:\n{done.stdout}"
+    assert done.returncode == code, f"{command} failed:\n{done.stdout}"
     return done.stdout
 
 
@@ -108,9 +108,20 @@ class Manual(PythonCase):
     def test_examples(self):
         self.assertEqual(self.install().splitlines()[-1], "error: <nil>")
         self.assertEqual(self.client.get("/orders").data, b"17")
+        with self.subTest("the project's tests"):
+            self.run_the_projects_tests()
         for name in self.build_functions():
             with self.subTest(name):
                 getattr(self, f"check_{name}")()
+
+    def run_the_projects_tests(self):
+        (self.project / "main_test.go").write_text(temporary.example("go"))
+        run("go", "test", "-c", "-vet=off", "-o", "tests", ".", cwd=self.project)
+        self.assertIn("--- PASS: TestCreate", run("./tests", "-test.v", cwd=self.project,
+                                                  TROUPE_PROGRAM=servers.troupe_program()))
+        for program, error in temporary.START_ERRORS.items():
+            output = run("./tests", cwd=self.project, code=1, TROUPE_PROGRAM=program)
+            self.assertRegex(output, error)
 
     def check_lead(self):
         with self.running("lead") as output:

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from driver import BUILD_DEADLINE_S, DEADLINE_S, DRIVERS, Driver, installed
-from support import servers
+from support import servers, temporary
 from support.access import closed_server
 from support.case import Worker, main
 from support.python_package import CuttingProxy, PythonCase, wait_for_claims
@@ -37,6 +37,22 @@ class Package(unittest.TestCase):
         dependency = re.search(r"```xml\n(.*?)```", MANUAL, re.DOTALL)[1]
         self.assertIn("".join(dependency.split()),
                       "".join((DRIVERS / "java/pom.xml").read_text().split()))
+
+    def test_an_empty_project_uses_a_temporary_server(self):
+        project = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (project / "LockTest.java").write_text(temporary.example("java"))
+
+        def run(program):
+            return subprocess.run(
+                ["java", *servers.JVM_FLAGS, f"-Djava.io.tmpdir={project}", "-cp",
+                 f"{installed('java')}/lib/*", "LockTest.java"], cwd=project, check=False,
+                env=environment({"TROUPE_PROGRAM": program}), text=True, stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT, timeout=BUILD_DEADLINE_S).stdout
+
+        for program, error in temporary.START_ERRORS.items():
+            self.assertRegex(run(program), error)
+        self.assertRegex(run(servers.troupe_program()), r"\Alocked with token \d+\n\Z")
+        self.assertEqual([path.name for path in project.iterdir()], ["LockTest.java"])
 
     def test_a_consumer_and_an_election_take_15_lines(self):
         for name in ("Mailer", "Primary"):

@@ -11,13 +11,13 @@ import sys
 import tempfile
 import unittest
 
-from support import servers
+from support import servers, temporary
 from support.case import main
 from support.python_package import PACKAGE, PythonCase
 
 SUBDIRECTORY = PACKAGE.relative_to(servers.ROOT)
 PROGRAM = """
-import asyncio, importlib.metadata, sys, troupe, troupe.aio
+import asyncio, importlib.metadata, sys, troupe, troupe.aio, troupe.testing
 async def main():
     async with troupe.aio.connect(sys.argv[1]) as client, client.lock("installed"):
         await client.queue("installed").put("with asyncio")
@@ -33,8 +33,9 @@ def modules_in(folder):
 
 
 @unittest.skipUnless(
-    shutil.which("git") and all(map(importlib.util.find_spec, ("pip", "setuptools", "wheel"))),
-    "git, python3-pip, python3-setuptools or python3-wheel is not installed")
+    shutil.which("git")
+    and all(map(importlib.util.find_spec, ("pip", "pytest", "setuptools", "wheel"))),
+    "git, python3-pip, python3-pytest, python3-setuptools or python3-wheel is not installed")
 class PythonInstall(PythonCase):
 
     def setUp(self):
@@ -44,11 +45,11 @@ class PythonInstall(PythonCase):
         shutil.copytree(PACKAGE, self.clone / SUBDIRECTORY,
                         ignore=shutil.ignore_patterns("build", "*.egg-info", "__pycache__"))
 
-    def execute(self, *command, **environment):
+    def execute(self, *command, code=0, **environment):
         done = subprocess.run(command, cwd=self.folder, capture_output=True, text=True, check=False,
                               env={"PATH": os.environ["PATH"], "HOME": self.folder, **environment},
                               timeout=100)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout
 
     def pip(self, verb, *arguments):
@@ -70,6 +71,17 @@ class PythonInstall(PythonCase):
         self.pip("wheel", self.clone / SUBDIRECTORY)
         wheel, = self.folder.glob("troupe-*-py3-none-any.whl")
         self.install_and_use(wheel)
+        self.run_the_projects_tests()
+
+    def run_the_projects_tests(self):
+        (self.folder / "test_mail.py").write_text(temporary.example("python"))
+        pytest = (sys.executable, "-m", "pytest", "--tb=short", "test_mail.py")
+        site = self.folder / "site"
+        path = os.path.dirname(servers.troupe_program())
+        self.assertIn("1 passed", self.execute(*pytest, PYTHONPATH=site, PATH=path))
+        for program, error in temporary.START_ERRORS.items():
+            self.assertRegex(self.execute(*pytest, code=1, PYTHONPATH=site, TROUPE_PROGRAM=program),
+                             error)
 
     def test_git_url(self):
         for words in (["init"], ["add", "."], ["commit", "-m", "Add the package"]):

@@ -97,6 +97,10 @@ def try_recipes():
                "client.lock('backup'):\n    print(troupe.__file__)")
     check(run("/usr/bin/python3", "-I", "-c", program) == f"{PYTHON_CLIENT}/__init__.py\n",
           "the installed Python client takes a lock")
+    program = ("from importlib.metadata import entry_points; "
+               "print(entry_points(group='pytest11')['troupe'].value)")
+    check(run("/usr/bin/python3", "-I", "-c", program) == "troupe._pytest_plugin\n",
+          "pytest can find the client's fixture")
     pathlib.Path("job.yaml").write_text(
         'name: etl\nschedule: "0 3 * * *"\ntimezone: Europe/Berlin\ntasks:\n'
         "- { name: a, command: echo 42 }\n"

@@ -279,7 +279,7 @@ class Commands(unittest.TestCase):
         self.assertIn(["log", "format", "2"], [line.split() for line in lines])
 
     def test_wrong_command_lines(self):
-        for arguments in ((), ("dance",), ("run",), ("check", "--nothing"),
+        for arguments in ((), ("dance",), ("run", ""), ("check",), ("check", "--nothing"),
                           ("graph", CONFIGS[0], "--format", "png")):
             with self.subTest(arguments):
                 ended = troupe(*arguments)

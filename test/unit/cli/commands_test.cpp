@@ -144,7 +144,7 @@ TEST_CASE("a wrong command line is exit code 2 with an explanation", "[cli]") {
   for (const auto& arguments :
        std::vector<std::vector<const char*>>{{},
                                              {"rum"},
-                                             {"run"},
+                                             {"run", "--temporary", "a"},
                                              {"run", "a", "b"},
                                              {"check", good, "--sett", "a.b=c"},
                                              {"check", good, "--set"},
