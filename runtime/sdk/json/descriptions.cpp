@@ -74,6 +74,20 @@ document content(const char* media_type, document schema) {
   return {{media_type, {{"schema", std::move(schema)}}}};
 }
 
+/// The server has further codes, so those of the recipe are an extension instead of an `enum`.
+document error_schema(const method_shape& shape) {
+  document schema{{"type", "object"}};
+  for (const auto& error : shape.errors) {
+    const auto& fields = error.object->properties;
+    const auto code =
+        std::ranges::find_if(fields, [](const property& field) { return field.type().isEnum(); });
+    if (code == fields.end()) continue;
+    for (const auto& value : code->values)
+      schema["x-troupe-codes"].push_back(value.name);
+  }
+  return schema;
+}
+
 /// Builds the operations of one recipe, and collects the named schemas that they refer to.
 class openapi_builder {
 public:
@@ -109,7 +123,7 @@ public:
         {"content", content("application/json", object_schema(shape.results))}};
     operation["responses"]["default"] = {
         {"description", "An error, with a stable `code`."},
-        {"content", content("application/problem+json", {{"type", "object"}})}};
+        {"content", content("application/problem+json", error_schema(shape))}};
     paths_["/v1/recipes/" + component_ + "/" + method.name]["post"] = std::move(operation);
   }
 

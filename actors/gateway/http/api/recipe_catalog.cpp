@@ -178,8 +178,10 @@ api_response recipe_catalog::listing(const std::vector<role::recipe::mounted>& m
 api_response recipe_catalog::openapi() const {
   auto document = builtin_openapi();
   document["info"]["version"] = troupe::version;
-  for (const auto& [component, recipe] : components_)
+  for (const auto& [component, recipe] : components_) {
     if (recipe->schema) document.update(json::parse(recipe->schema->openapi(component)), true);
+    document["x-troupe-types"][component] = recipe->type;
+  }
   return json_response(document);
 }
 

@@ -270,6 +270,9 @@ TEST_CASE("the OpenAPI document of a recipe defines every schema that it refers 
   const auto& fields = document.at("components").at("schemas").at("demo.Everything");
   CHECK(fields.at("properties").at("level").at("enum") == json::array({"low", "high"}));
   CHECK(fields.at("properties").at("token").at("type") == "string");
+  const auto& error = document.at("paths").at("/v1/recipes/demo/refuse").at("post").at("responses");
+  const auto& problem = error.at("default").at("content").at("application/problem+json");
+  CHECK(problem.at("schema").at("x-troupe-codes") == json::array({"red", "dark_blue", "verdant"}));
 }
 
 TEST_CASE("a schema without a JSON form is refused with the reason") {
