@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/client/find_mount.hpp>
 #include <troupe/sdk/call_record.hpp>
 
 #include "decisions/calls/asked.hpp"
@@ -21,13 +22,14 @@ constexpr troupe::milliseconds route_lifetime{10'000};
 
 /// Chooses the trigger component with the default name, or else the only one.
 announcement_route route_in(const troupe::role::overview::report& report, std::string sender) {
-  std::map<std::string, std::string> mounts;
+  std::vector<troupe::client::mount> mounts;
   for (const auto& component : report.components) {
     for (const auto& [option, value] : component.options)
-      if (component.type == "recipe.trigger" && option == "mount") mounts[component.name] = value;
+      if (component.type == "recipe.trigger" && option == "mount")
+        mounts.push_back({value, component.name, component.type});
   }
-  const auto chosen = mounts.size() == 1 ? mounts.begin() : mounts.find("triggers");
-  if (chosen != mounts.end()) return {std::move(sender), chosen->second};
+  if (const auto chosen = troupe::client::find_mount(mounts, {"triggers", "recipe.trigger"}, {}))
+    return {std::move(sender), *chosen};
   return {std::move(sender),
           {},
           mounts.empty()

@@ -141,7 +141,7 @@ void session::state_machine::opened(const codec::granted_session& granted, monot
   for (auto& one : std::exchange(connected_wishes_, {}))
     one->fulfill();
   set_watches_again();
-  recipes_->opened(*connection_);
+  recipes_->opened(*connection_, facts_.mounts);
   tell_users([this](connection_user& one) { one.opened(*connection_); });
   flush_later();
   close_if_idle();

@@ -11,7 +11,7 @@
 # The library embeds the compiled SCHEMAS with their doc comments, for calls in JSON.
 #
 # The target plugin_NAME_structs has the request structs for the SCHEMAS (see troupe_add_structs), in
-# STRUCTS_NAMESPACE. Their default mount is that of DEFAULT_COMPONENT.
+# STRUCTS_NAMESPACE. A request without a mount looks for DEFAULT_COMPONENT.
 #
 # COMMANDS are sources that add commands to `troupe` and `troupe shell` (troupe/commands/plugin.hpp).
 # They become troupe_NAME_commands.so beside the plugin, linked with COMMAND_LIBRARIES, and may call
@@ -73,6 +73,9 @@ function(troupe_add_plugin name)
     endif()
     if("${arg_DEFAULT_COMPONENT}" MATCHES "[{, ]mount: *[\"']?([^ ,}\"']+)")
       list(APPEND options MOUNT "${CMAKE_MATCH_1}")
+    endif()
+    if("${arg_DEFAULT_COMPONENT}" MATCHES "^ *([^ :]+) *:.*[{, ]type: *[\"']?([^ ,}\"']+)")
+      list(APPEND options COMPONENT "${CMAKE_MATCH_1}" TYPE "${CMAKE_MATCH_2}")
     endif()
     troupe_add_structs(plugin_${name}_structs NAME ${name} ${options} SCHEMAS ${arg_SCHEMAS})
     if(TROUPE_PLUGIN_SHIPPED)

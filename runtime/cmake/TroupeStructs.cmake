@@ -1,16 +1,18 @@
-# troupe_add_structs(TARGET NAME NAME SCHEMAS ... [NAMESPACE NAMESPACE] [MOUNT PATH])
+# troupe_add_structs(TARGET NAME NAME SCHEMAS ... [NAMESPACE NAMESPACE] [MOUNT PATH
+#                    [COMPONENT NAME TYPE TYPE]])
 #
 # Makes the static library TARGET with the request structs (docs/use/cpp-requests.md) for the
 # interfaces in the Cap'n Proto SCHEMAS. A program that links it includes <troupe/recipes/NAME.hpp>.
 # NAMESPACE defaults to troupe::recipes::NAME. MOUNT is the mount of a request that names none.
+# If no recipe is mounted there, the request goes to COMPONENT, else to the only component of TYPE.
 #
 # The library is built only if another target links it, so it neither slows nor fails the build of
 # a plugin. The generator prints a note for each method that it skips.
 function(troupe_add_structs target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "NAME;NAMESPACE;MOUNT" SCHEMAS)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "NAME;NAMESPACE;MOUNT;COMPONENT;TYPE" SCHEMAS)
   if(arg_UNPARSED_ARGUMENTS OR NOT DEFINED arg_NAME OR NOT arg_SCHEMAS)
     message(FATAL_ERROR "usage: troupe_add_structs(TARGET NAME NAME SCHEMAS ... "
-                        "[NAMESPACE NAMESPACE] [MOUNT PATH])")
+                        "[NAMESPACE NAMESPACE] [MOUNT PATH [COMPONENT NAME TYPE TYPE]])")
   endif()
   if(NOT arg_NAMESPACE)
     set(arg_NAMESPACE troupe::recipes::${arg_NAME})
@@ -38,7 +40,7 @@ function(troupe_add_structs target)
     BYPRODUCTS ${requests}
     ${commands}
     COMMAND Troupe::struct_generator "${stem}.hpp" "${stem}.c++" "${arg_NAMESPACE}"
-            "mount=${arg_MOUNT}" ${requests}
+            "mount=${arg_MOUNT}" "component=${arg_COMPONENT}" "type=${arg_TYPE}" ${requests}
     DEPENDS ${schemas} "$<TARGET_FILE:Troupe::struct_generator>"
     COMMENT "Generating the request structs of ${arg_NAME}"
     VERBATIM)

@@ -37,27 +37,23 @@ std::string aligned(const std::vector<std::vector<std::string>>& rows) {
   return text;
 }
 
-std::string choose_mount(session& with, const std::string& type, const std::string& wanted) {
-  std::vector<std::string> paths;
-  for (const auto& mount : with.mounts()) {
-    if (mount.type != type) continue;
-    if (wanted == mount.component || wanted == mount.path) return mount.path;
-    paths.push_back(mount.path);
-  }
-  if (paths.empty()) {
-    throw recipe_refusal{error_code::unimplemented, "the server has no component of type " + type +
-                                                        "; add one to its deployment file"};
-  }
-  if (wanted.empty() && paths.size() == 1) return paths.front();
-  std::string choices;
-  for (const auto& path : paths)
-    choices += " " + path;
-  const std::string problem = wanted.empty() ? "the server has several mounts of " + type
-                                             : wanted + " is not a mount of " + type;
-  throw usage_error{problem + "; choose a mount with --mount:" + choices};
-}
-
 }  // namespace
+
+std::string choose_mount(const std::vector<client::mount>& configured,
+                         const client::default_component& wanted, const std::string& chosen) {
+  for (const auto& mount : configured) {
+    const bool is_named = chosen == mount.component || chosen == mount.path;
+    if (!chosen.empty() && is_named && mount.type == wanted.type) return mount.path;
+  }
+  const auto found = client::find_mount(configured, wanted, "--mount");
+  if (found && chosen.empty()) return *found;
+  const auto candidates = client::list_components(configured, wanted.type);
+  if (!found && candidates.empty())
+    throw recipe_refusal{error_code::unimplemented, found.error().message};
+  if (chosen.empty()) throw usage_error{found.error().message};
+  throw usage_error{chosen + " is not a mount of " + wanted.type +
+                    "; choose one with --mount: " + (candidates.empty() ? "none" : candidates)};
+}
 
 json_value recipe_client::call(const std::string& method, const json_value& params) {
   std::string text;
@@ -121,11 +117,11 @@ int recipe_client::print_data(const json_value& message) {
 }
 
 recipe_commands::recipe_commands(command_host& host, const std::string& name, std::string type,
-                                 const std::string& summary)
+                                 const std::string& summary, const std::string& default_name)
     : command_(*host.root.add_subcommand(name, summary)), name_(name), take_(host.take),
-      type_(std::move(type)) {
+      wanted_{default_name.empty() ? name : default_name, std::move(type)} {
   command_.require_subcommand();
-  command_.add_option("--mount", *mount_, "The component or its mount, if the server has several");
+  command_.add_option("--mount", *mount_, "The component or its mount, if it is not the default");
 }
 
 void recipe_commands::add_examples(const std::vector<std::string>& examples) const {
@@ -138,9 +134,9 @@ void recipe_commands::add_examples(const std::vector<std::string>& examples) con
 
 command_spec& recipe_commands::declare(const std::string& name, const std::string& summary,
                                        std::function<int(recipe_client&)> run) const {
-  const job work = [type = type_, mount = mount_, run = std::move(run)](workplace& at) {
+  const job work = [wanted = wanted_, mount = mount_, run = std::move(run)](workplace& at) {
     try {
-      recipe_client client{at, choose_mount(at.with, type, *mount)};
+      recipe_client client{at, choose_mount(at.with.mounts(), wanted, *mount)};
       return run(client);
     } catch (const recipe_refusal& refusal) {
       at.err << "troupe: " << harmless(refusal.what()) << " (" << to_string(refusal.error) << ")\n";

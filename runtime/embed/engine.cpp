@@ -133,7 +133,7 @@ void engine::list_components(const compose::plan& running) {
     if (is_coordinator(one)) coordinator_names_.push_back(one.name);
     if (one.type->gives.name != role::recipe::name) continue;
     recipes_.push_back({one.name, one.options.has("mount") ? one.options.text("mount") : "",
-                        one.wires.contains("host") ? one.wires.at("host") : ""});
+                        one.wires.contains("host") ? one.wires.at("host") : "", one.type->name});
   }
   ++plan_version_;
 }
@@ -330,6 +330,14 @@ result<role::recipe::local_host> engine::host_at(const std::string& mount) {
   return failure{plan_.source + " mounts no recipe at " + mount +
                  "; add the recipe, or set the request's `mount`" +
                  (known.empty() ? "" : " to one of " + known)};
+}
+
+std::vector<troupe::client::mount> engine::mounts() {
+  std::vector<troupe::client::mount> all;
+  const std::lock_guard guard{mutex_};
+  for (const auto& recipe : recipes_)
+    if (!recipe.mount.empty()) all.push_back({recipe.mount, recipe.name, recipe.type});
+  return all;
 }
 
 result<role::recipe::local_host> engine::running_host(const hosted_recipe& recipe) const {

@@ -16,6 +16,7 @@
 
 #include <caf/exit_reason.hpp>
 
+#include <troupe/client/session.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/roles/recipe.hpp>
 
@@ -65,6 +66,8 @@ public:
   result<role::recipe::local_host> host_of(const std::string& component);
   /// Returns the host of the recipe at `mount`, or why there is none.
   result<role::recipe::local_host> host_at(const std::string& mount);
+  /// Returns the recipes of the deployment, whether or not they are running.
+  std::vector<troupe::client::mount> mounts();
   /// Whether every component has started, so that the recipes are mounted.
   [[nodiscard]] bool is_ready() const noexcept { return ready_told_; }
   std::future<std::vector<component_status>> status();
@@ -81,6 +84,7 @@ private:
   struct hosted_recipe {
     std::string name, mount;
     std::string host;  ///< The name of the component that hosts it.
+    std::string type;
   };
 
   void work();

@@ -17,7 +17,8 @@ namespace troupe::generator {
 namespace {
 
 constexpr std::string_view usage =
-    "usage: troupe-structs HEADER SOURCE NAMESPACE mount=[PATH] COMPILED_SCHEMA...\n"
+    "usage: troupe-structs HEADER SOURCE NAMESPACE mount=[PATH] [component=NAME] [type=TYPE]\n"
+    "                      COMPILED_SCHEMA...\n"
     "A COMPILED_SCHEMA is a file with the output of `capnp compile -o-`.\n";
 constexpr std::string_view mount_prefix = "mount=";
 constexpr std::size_t fixed_arguments = 4;
@@ -52,17 +53,27 @@ void write_file(const std::filesystem::path& path, const std::string& text) {
     throw std::runtime_error("cannot write " + path.string() + "; check its directory and disk");
 }
 
+/// Removes the first argument if it starts with `prefix`, and returns the text after the prefix.
+std::string take_option(std::span<const std::string>& arguments, std::string_view prefix) {
+  if (arguments.empty() || !arguments.front().starts_with(prefix)) return {};
+  auto value = arguments.front().substr(prefix.size());
+  arguments = arguments.subspan(1);
+  return value;
+}
+
 int run(const std::vector<std::string>& arguments) {
   if (arguments.size() <= fixed_arguments || !arguments[3].starts_with(mount_prefix)) {
     std::cerr << usage;
     return 2;
   }
   const std::filesystem::path header = arguments[0];
-  const auto plugin = translate_files(std::span{arguments}.subspan(fixed_arguments),
-                                      qualified_identifier(arguments[2]));
+  auto rest = std::span{arguments}.subspan(fixed_arguments);
+  const component_defaults defaults{arguments[3].substr(mount_prefix.size()),
+                                    take_option(rest, "component="), take_option(rest, "type=")};
+  const auto plugin = translate_files(rest, qualified_identifier(arguments[2]));
   for (const auto& note : plugin.notes)
     std::cout << header.filename().string() << ": note: " << note << '\n';
-  write_file(header, print_header(plugin, arguments[3].substr(mount_prefix.size())));
+  write_file(header, print_header(plugin, defaults));
   write_file(arguments[1], print_codecs(plugin, header.filename()));
   return 0;
 }

@@ -55,9 +55,14 @@ struct plugin_model {
   std::vector<std::string> notes = {};  ///< What was skipped, and why.
 };
 
+/// The component of a request that names no mount. Each member may be empty.
+struct component_defaults {
+  std::string mount, name, type;
+};
+
 plugin_model translate(const schema_set& schemas, const std::string& name_space);
 
-std::string print_header(const plugin_model& plugin, const std::string& default_mount);
+std::string print_header(const plugin_model& plugin, const component_defaults& defaults);
 /// `header` is the file name by which the source includes the result of `print_header`.
 std::string print_codecs(const plugin_model& plugin, const std::string& header);
 

@@ -18,7 +18,7 @@ public:
   explicit printer(const plugin_model& plugin)
       : plugin_(plugin), scope_("::" + plugin.name_space + "::") {}
 
-  std::string header(const std::string& default_mount) && {
+  std::string header(const component_defaults& defaults) && {
     out_ << banner << "#pragma once\n\n";
     for (const auto* const name :
          {"chrono", "cstdint", "limits", "optional", "string", "string_view", "vector"})
@@ -40,7 +40,7 @@ public:
       out_ << (&method == plugin_.methods.data() ? "\n    " : ",\n    ") << method.request.name;
     out_ << ">;\n\n}  // namespace " << plugin_.name_space << "\n\nnamespace troupe {\n\n";
     for (const auto& method : plugin_.methods)
-      declare_traits(method, default_mount);
+      declare_traits(method, defaults);
     out_ << "}  // namespace troupe\n";
     return out_.str();
   }
@@ -82,7 +82,7 @@ private:
     out_ << "  bool operator==(const " << scope_ << model.name << "&) const = default;\n};\n\n";
   }
 
-  void declare_traits(const method_model& method, const std::string& default_mount) {
+  void declare_traits(const method_model& method, const component_defaults& defaults) {
     const auto request = scope_ + method.request.name;
     const auto short_scope = plugin_.name_space.substr(plugin_.name_space.rfind(':') + 1);
     const auto options = method.options_pointer;
@@ -90,8 +90,9 @@ private:
          << "  using result_type = " << scope_ << method.result.name << ";\n"
          << "  static constexpr method_info method{\"" << short_scope << "::" << method.request.name
          << "\", 0x" << std::hex << method.interface_id << std::dec << "U, " << method.ordinal
-         << ", " << string_literal(default_mount) << ", "
-         << (options ? "std::uint16_t{" + std::to_string(*options) + "}" : "std::nullopt") << "};\n"
+         << ", " << string_literal(defaults.mount) << ", "
+         << (options ? "std::uint16_t{" + std::to_string(*options) + "}" : "std::nullopt") << ", "
+         << string_literal(defaults.name) << ", " << string_literal(defaults.type) << "};\n"
          << "  static call_result<encoded_call> encode(const " << request << "&);\n"
          << "  static call_result<result_type> decode(const blob&);\n};\n"
          << "template <>\nstruct result_traits<" << scope_ << method.result.name << "> {\n"
@@ -147,8 +148,8 @@ private:
 
 }  // namespace
 
-std::string print_header(const plugin_model& plugin, const std::string& default_mount) {
-  return printer{plugin}.header(default_mount);
+std::string print_header(const plugin_model& plugin, const component_defaults& defaults) {
+  return printer{plugin}.header(defaults);
 }
 
 std::string print_codecs(const plugin_model& plugin, const std::string& header) {

@@ -143,7 +143,7 @@ private:
       common.push_back({request.members.claim("wait"), "std::chrono::milliseconds", "",
                         "How long the call may wait, or troupe::wait_forever."});
     common.push_back({request.members.claim("mount"), "std::string", "",
-                      "The recipe's mount, if it is not the default one."});
+                      "The recipe's mount. If it is empty, the client finds the recipe."});
     into.request = finish(std::move(request), method.getParamType());
     if (const auto unique = json::annotation(method.getProto(), json::unique_by_default_id))
       make_unique_by_default(into, identifier(unique->getText().cStr()));

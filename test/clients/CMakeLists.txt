@@ -5,6 +5,7 @@ if(NOT TARGET troupe_program)
 endif()
 
 troupe_process_test(clients:call shell/test_call.py 120)
+troupe_process_test(clients:finding shell/test_finding.py 120)
 troupe_process_test(clients:help shell/test_help.py 60)
 troupe_process_test(clients:paged_listing shell/test_paged_listing.py 60)
 troupe_process_test(clients:plugin_commands shell/test_plugin_commands.py 60)

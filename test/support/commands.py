@@ -20,12 +20,13 @@ DEADLINE_S = 60
 class CommandCase(unittest.TestCase):
     """Each class has a server of configs/single.yaml, and each test a working directory."""
 
+    deployment_file = "single.yaml"
     options = {}
 
     @classmethod
     def setUpClass(cls):
         cls.native = f"127.0.0.1:{free_port()}"
-        cls.server = servers.Troupe(config=servers.troupe_config("single.yaml"),
+        cls.server = servers.Troupe(config=servers.troupe_config(cls.deployment_file),
                                     options={"native.listen": cls.native, **cls.options})
         cls.addClassCleanup(cls.server.remove)
         cls.addClassCleanup(cls.server.stop)

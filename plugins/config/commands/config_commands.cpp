@@ -280,27 +280,10 @@ int show_status(recipe_client& client, const arguments& given) {
 
 using handler = int (*)(recipe_client&, const arguments&);
 
-std::string config_mount(cli::session& with, const std::string& wanted) {
-  const auto all = with.mounts();
-  for (const auto& mount : all)
-    if (mount.type == "recipe.config" && (wanted == mount.component || wanted == mount.path))
-      return mount.path;
-  const auto paths = cli::mounts_of_type(all, "recipe.config");
-  if (paths.empty())
-    throw cli::recipe_refusal{troupe::error_code::unimplemented,
-                              "the server has no recipe.config; add one to its deployment file"};
-  if (wanted.empty() && paths.size() == 1) return paths.front();
-  std::string choices;
-  for (const auto& path : paths)
-    choices += " " + path;
-  const std::string problem = wanted.empty() ? "the server has several mounts of recipe.config"
-                                             : wanted + " is not a mount of recipe.config";
-  throw cli::usage_error{problem + "; choose a mount with --mount:" + choices};
-}
-
 int run_at_mount(cli::workplace& at, handler run, const arguments& given) {
   try {
-    recipe_client client{at, config_mount(at.with, given.mount)};
+    recipe_client client{
+        at, cli::choose_mount(at.with.mounts(), {"config", "recipe.config"}, given.mount)};
     return run(client, given);
   } catch (const cli::recipe_refusal& refusal) {
     at.err << "troupe: " << cli::harmless(refusal.what()) << " (" << to_string(refusal.error)
@@ -319,7 +302,7 @@ public:
   subcommand(cli::command_host& host, const char* name, const char* summary, handler run)
       : spec(*host.root.find_subcommand("config")->add_subcommand(name, summary)) {
     spec.add_option("--mount", given->mount,
-                    "The name or mount path of the recipe.config component, if there are several");
+                    "The component or its mount, if it is not the default");
     spec.callback(
         [parent = host.root.find_subcommand("config"), take = host.take, run, values = given] {
           // The parser would run the built-in command next. Each command line has its own parser.

@@ -289,7 +289,8 @@ void declare_pick(declared added) {
 
 void add_service_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "service", "recipe.discovery",
-                                      "Register the instances of services, and pick one"};
+                                      "Register the instances of services, and pick one",
+                                      "services"};
   const auto for_service = [&](const char* name, const char* summary, auto run) {
     const declared added = commands.add(name, summary, run);
     added.command.add_option("SERVICE", added.given.service, "The service's name")->required();

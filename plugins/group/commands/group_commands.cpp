@@ -199,7 +199,8 @@ int delete_group(recipe_client& client, const arguments& given) {
 
 void add_group_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "group", "recipe.group",
-                                      "Join groups, follow their views, and share partitions"};
+                                      "Join groups, follow their views, and share partitions",
+                                      "groups"};
   const auto add = [&](const char* name, const char* summary, auto run) {
     auto [command, given] = commands.add(name, summary, run);
     command.add_option("GROUP", given.group, "The group's name")->required();

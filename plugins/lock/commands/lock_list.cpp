@@ -64,10 +64,11 @@ json_value row_of(const json_value& status) {
 }  // namespace
 
 int list_locks(workplace& at, const std::string& name, const std::string& mount) try {
-  const auto mounts = mounts_of_type(at.with.mounts(), "recipe.lock");
+  const auto configured = at.with.mounts();
+  const auto mounts = mounts_of_type(configured, "recipe.lock");
   lock_statuses statuses;
   if (!name.empty()) {
-    const auto address = resolve_lock(name, mount, mounts);
+    const auto address = resolve_lock(name, mount, configured);
     if (!address) {
       at.err << "troupe: " << address.error().message << '\n';
       return name.starts_with('/') ? exit_refused : exit_usage;
@@ -77,9 +78,16 @@ int list_locks(workplace& at, const std::string& name, const std::string& mount)
     throw recipe_refusal{error_code::unimplemented,
                          "the server reports no mount of recipe.lock; add one to its deployment "
                          "file, or name it with `troupe locks list --mount`"};
-  } else {
-    for (const auto& each : mount.empty() ? mounts : std::vector{mount})
+  } else if (mount.empty()) {
+    for (const auto& each : mounts)
       read_pages(at, {each, each}, statuses);
+  } else {
+    const auto chosen = lock_mount(mount, configured);
+    if (!chosen) {
+      at.err << "troupe: " << harmless(chosen.error().message) << '\n';
+      return exit_usage;
+    }
+    read_pages(at, {*chosen, *chosen}, statuses);
   }
   auto locks = json_value::array(), rows = json_value::array();
   for (const auto& [path, status] : statuses) {

@@ -1,30 +1,38 @@
 #include "commands/lock_names.hpp"
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/workplace.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 namespace troupe::cli {
 
+result<std::string> lock_mount(const std::string& chosen,
+                               const std::vector<client::mount>& configured) try {
+  // The server judges a path, because one of release 0.1.0 lists no recipes.
+  if (chosen.starts_with('/')) return chosen;
+  return choose_mount(configured, {"locks", "recipe.lock"}, chosen);
+} catch (const recipe_refusal& refusal) {
+  return failure{refusal.what()};
+} catch (const usage_error& mistake) {
+  return failure{mistake.what()};
+}
+
 result<lock_address> resolve_lock(const std::string& name, const std::string& chosen,
-                                  const std::vector<std::string>& mounts) {
+                                  const std::vector<client::mount>& configured) {
   if (name.empty()) return failure{"the name of the lock is empty; write one such as backup"};
-  if (name.starts_with('/')) {
-    if (!chosen.empty()) return lock_address{chosen, name};
+  const bool is_path = name.starts_with('/');
+  if (is_path && chosen.empty()) {
+    const auto mounts = mounts_of_type(configured, "recipe.lock");
     for (const auto& mount : mounts)
       if (is_at_or_below(name, mount)) return lock_address{mount, name};
     if (mounts.empty()) return lock_address{name.substr(0, name.find('/', 1)), name};
     return failure{config::quoted(name) + " is not below a lock mount; the server has " +
                    config::all_of(mounts) + ". Write the path as MOUNT/NAME"};
   }
-  if (!chosen.empty()) return lock_address{chosen, child_path(chosen, name)};
-  if (mounts.size() == 1) return lock_address{mounts.front(), child_path(mounts.front(), name)};
-  const auto reason =
-      mounts.empty() ? "the server reports no mount of recipe.lock; add one to its deployment file"
-                     : "the server has the lock mounts " + config::all_of(mounts) +
-                           "; write the whole path, as MOUNT/NAME";
-  return failure{config::quoted(name) + " is not the path of a lock, and " + reason +
-                 ", or name the mount with --mount"};
+  const auto mount = lock_mount(chosen, configured);
+  if (!mount) return mount.error();
+  return lock_address{*mount, is_path ? name : child_path(*mount, name)};
 }
 
 }  // namespace troupe::cli

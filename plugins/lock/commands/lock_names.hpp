@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/base/result.hpp>
+#include <troupe/client/find_mount.hpp>
 
 namespace troupe::cli {
 
@@ -13,10 +14,14 @@ struct lock_address {
   std::string path;
 };
 
+/// Returns the mount that `--mount` names by its path or its component, else the default one.
+result<std::string> lock_mount(const std::string& chosen,
+                               const std::vector<client::mount>& configured);
+
 /// @param name an absolute path, or a name below the mount.
 /// @param chosen the value of `--mount`; may be empty.
-/// @param mounts the server's lock mounts. A server of release 0.1.0 reports none.
+/// @param configured the server's recipes. A server of release 0.1.0 reports none.
 result<lock_address> resolve_lock(const std::string& name, const std::string& chosen,
-                                  const std::vector<std::string>& mounts);
+                                  const std::vector<client::mount>& configured);
 
 }  // namespace troupe::cli

@@ -146,7 +146,7 @@ job at_door(const std::shared_ptr<lock_wish>& wish,
             int (*work)(const lock_wish&, lock_calls&, workplace&)) {
   return [wish, work](workplace& at) {
     const auto address =
-        resolve_lock(wish->path, wish->mount, mounts_of_type(at.with.mounts(), "recipe.lock"));
+        resolve_lock(wish->path, wish->mount, at.with.mounts());
     if (!address) {
       at.err << "troupe: " << address.error().message << '\n';
       return wish->path.starts_with('/') ? exit_refused : exit_usage;
@@ -158,13 +158,13 @@ job at_door(const std::shared_ptr<lock_wish>& wish,
 }
 
 std::vector<std::string> lock_names(session& with, const std::vector<std::string>& given) {
-  const auto mounts = mounts_of_type(with.mounts(), "recipe.lock");
-  if (!given.empty() || mounts.size() != 1) return {};
-  return with.read(get_children_op{mounts.front()}).names.to_vector();
+  const auto mount = lock_mount({}, with.mounts());
+  if (!given.empty() || !mount) return {};
+  return with.read(get_children_op{*mount}).names.to_vector();
 }
 
 void add_mount(command_spec& command, lock_wish& wish) {
-  command.add_option("--mount", wish.mount, "The lock mount (default: found by asking the server)");
+  command.add_option("--mount", wish.mount, "The component or its mount, if it is not the default");
   command.complete_with(lock_names);
 }
 

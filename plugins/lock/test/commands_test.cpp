@@ -8,7 +8,11 @@ namespace {
 
 std::string resolved(const std::string& name, const std::string& chosen,
                      const std::vector<std::string>& mounts) {
-  const auto address = troupe::cli::resolve_lock(name, chosen, mounts);
+  std::vector<troupe::client::mount> configured;
+  configured.reserve(mounts.size());
+  for (const auto& path : mounts)
+    configured.push_back({path, path.substr(path.rfind('/') + 1), "recipe.lock"});
+  const auto address = troupe::cli::resolve_lock(name, chosen, configured);
   return address ? address->mount + " " + address->path : address.error().message;
 }
 
@@ -20,8 +24,10 @@ TEST_CASE("commands: a lock's name is resolved against the server's mounts", "[c
         "/troupe/locks /troupe/locks/a");
   CHECK(resolved("a", "/k", {"/k", "/l"}) == "/k /k/a");
   CHECK(resolved("/locks/a/b", "", {}) == "/locks /locks/a/b");
-  CHECK_THAT(resolved("a", "", {"/k", "/l"}), Catch::Contains("/k and /l; write the whole path"));
-  CHECK_THAT(resolved("a", "", {}), Catch::Contains("no mount of recipe.lock"));
+  CHECK_THAT(resolved("a", "", {"/k", "/l"}), Catch::Contains("--mount: k at /k, l at /l"));
+  CHECK(resolved("a", "", {"/k", "/m/locks"}) == "/m/locks /m/locks/a");
+  CHECK(resolved("a", "l", {"/k", "/l"}) == "/l /l/a");
+  CHECK_THAT(resolved("a", "", {}), Catch::Contains("no component of type recipe.lock"));
   CHECK_THAT(resolved("/lock/a", "", {"/l"}), Catch::Contains("not below a lock mount"));
   CHECK_THAT(resolved("", "", {"/l"}), Catch::Contains("is empty"));
 }

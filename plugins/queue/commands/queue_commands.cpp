@@ -217,7 +217,7 @@ void add_receipt_commands(const cli::recipe_commands& commands) {
 
 void add_queue_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "queue", "recipe.queue",
-                                      "Put, take and inspect messages in work queues"};
+                                      "Put, take and inspect messages in work queues", "queues"};
   add_put(commands);
   add_take(commands);
   add_consume(commands);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/commands/command_spec.hpp>
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 #include <troupe/commands/workplace.hpp>
 #include <troupe/config/diagnostic.hpp>
@@ -16,7 +17,7 @@
 namespace troupe::cli {
 namespace {
 
-constexpr const char* scheduler_type = "recipe.scheduler";
+client::default_component default_scheduler() { return {"tasks", "recipe.scheduler", "/tasks"}; }
 
 bool run_exists(const std::string& run, const std::string& job, const std::string& mount,
                 task_door& door) {
@@ -46,17 +47,13 @@ std::string run_of_date(const std::string& date, const scheduler::job_definition
 }  // namespace
 
 std::string scheduler_mount(const std::string& chosen, const std::vector<client::mount>& mounts) {
-  if (!chosen.empty()) {
-    if (!chosen.starts_with('/'))
-      throw usage_error(config::quoted(chosen) +
-                        " is not the path of a mount, such as /troupe/tasks");
-    return chosen;
-  }
-  const auto paths = mounts_of_type(mounts, scheduler_type);
-  if (paths.size() == 1) return paths.front();
-  if (paths.empty() || std::count(paths.begin(), paths.end(), "/tasks") > 0) return "/tasks";
-  throw usage_error("the server has the schedulers " + config::all_of(paths) +
-                    "; choose one with --mount");
+  // The server judges a path, because one of release 0.1.0 lists no recipes.
+  if (chosen.starts_with('/')) return chosen;
+  const auto wanted = default_scheduler();
+  if (client::find_mount(mounts, wanted, {}) || !mounts_of_type(mounts, wanted.type).empty())
+    return choose_mount(mounts, wanted, chosen);
+  if (chosen.empty()) return wanted.mount;
+  throw usage_error(config::quoted(chosen) + " is not the path of a mount, such as /troupe/tasks");
 }
 
 std::string run_named(const std::string& word, const std::string& job, const std::string& mount,
@@ -84,9 +81,9 @@ std::string run_named(const std::string& word, const std::string& job, const std
 }
 
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given) {
-  const auto mounts = mounts_of_type(with.mounts(), scheduler_type);
-  if (mounts.size() != 1 || given.size() > 2) return {};
-  const scheduler::layout paths{mounts.front()};
+  const auto mount = client::find_mount(with.mounts(), default_scheduler(), {});
+  if (!mount || given.size() > 2) return {};
+  const scheduler::layout paths{*mount};
   auto parent = given.empty() ? paths.folder("jobs") : paths.runs(given[0]);
   if (given.size() == 2)
     parent = paths.run(given[0], given[1].starts_with("k-") || scheduler::due_of(given[1])

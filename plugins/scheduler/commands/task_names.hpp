@@ -11,8 +11,8 @@
 
 namespace troupe::cli {
 
-/// Returns `chosen`, or else the server's only scheduler. `/tasks` is the default among several,
-/// and for a server that reports no mounts.
+/// Returns the mount that `--mount` names by its path or its component, else the default one.
+/// Returns `/tasks` for a server that reports no scheduler.
 /// @throws usage_error if no mount can be chosen.
 std::string scheduler_mount(const std::string& chosen, const std::vector<client::mount>& mounts);
 

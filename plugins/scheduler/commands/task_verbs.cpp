@@ -172,7 +172,8 @@ std::string problem_of_time_or_date(const std::string& word) {
 class declarer {
 public:
   declarer(command_spec& under, const take_job& take) : under_(under), take_(take) {
-    under.add_option("--mount", wish_->mount, "The scheduler's mount (default: the only one)");
+    under.add_option("--mount", wish_->mount,
+                     "The component or its mount, if it is not the default");
   }
 
   /// `example` has the arguments after the command's name.

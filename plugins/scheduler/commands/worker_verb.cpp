@@ -351,7 +351,8 @@ void add_worker_verb(command_host& host) {
                   "A name of `env` or `secrets` that tasks may pass to PROGRAM")
       ->type_name("NAME");
   command.example("worker --shell --slots 4 --log-dir /var/log/troupe-tasks");
-  command.add_option("--mount", options->mount, "The scheduler's mount (default: the only one)");
+  command.add_option("--mount", options->mount,
+                     "The component or its mount, if it is not the default");
   command.footer(
       R"(A task's result is its command's stdout, or $TROUPE_RESULT_FILE if written.
 It holds at most 64 KiB, and `result: none` discards it.

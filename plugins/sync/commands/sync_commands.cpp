@@ -262,7 +262,8 @@ subcommand with_encoding(subcommand made) {
 
 void add_barrier_commands(cli::command_host& host) {
   const cli::recipe_commands barrier{host, "barrier", "recipe.sync",
-                                     "Hold processes back, or let them wait for each other"};
+                                     "Hold processes back, or let them wait for each other",
+                                     "sync"};
   declare(barrier, "set", "Close a barrier", barrier_set);
   declare(barrier, "remove", "Open a barrier", barrier_remove);
   with_wait(declare(barrier, "wait", "Wait until a barrier is open", barrier_wait));
@@ -278,7 +279,8 @@ void add_barrier_commands(cli::command_host& host) {
   barrier.add_examples({"set maintenance", "remove maintenance", "wait maintenance --wait 10m",
                         "enter step --parties 3", "list", "show maintenance", "delete step"});
 
-  const cli::recipe_commands latch{host, "latch", "recipe.sync", "Wait for a number of events"};
+  const cli::recipe_commands latch{host, "latch", "recipe.sync", "Wait for a number of events",
+                                   "sync"};
   with_amount(declare(latch, "create", "Create a latch", latch_create), "COUNT",
               "The number of events");
   declare(latch, "count-down", "Lower a nonzero count by one, and print it", latch_count_down);
@@ -293,7 +295,7 @@ void add_barrier_commands(cli::command_host& host) {
 
 void add_counter_commands(cli::command_host& host) {
   const cli::recipe_commands counter{host, "counter", "recipe.sync",
-                                     "Count atomically, and reserve blocks of ids"};
+                                     "Count atomically, and reserve blocks of ids", "sync"};
   with_encoding(declare(counter, "get", "Print a counter's value", counter_get));
   const auto add = with_encoding(
       declare(counter, "add", "Add to a counter, and print its new value", counter_add));
@@ -322,7 +324,7 @@ void add_counter_commands(cli::command_host& host) {
 
 void add_ratelimit_commands(cli::command_host& host) {
   const cli::recipe_commands limit{host, "ratelimit", "recipe.sync",
-                                   "Share a rate limit among processes"};
+                                   "Share a rate limit among processes", "sync"};
   const auto set = declare(limit, "set", "Create a rate limit, or change it", limit_set);
   with_amount(set, "RATE", "The number of tokens added per period");
   cli::add_duration(set.command, "--per", set.given.period_s, "The period of RATE (default: 1s)");

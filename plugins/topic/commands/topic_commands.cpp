@@ -86,7 +86,7 @@ int delete_group(recipe_client& client, const arguments& given) {
 
 void add_topic_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "topic", "recipe.topic",
-                                      "Publish to topics, and consume them in groups"};
+                                      "Publish to topics, and consume them in groups", "topics"};
   const auto add = [&](const char* name, const char* summary, auto run) {
     auto [command, given] = commands.add(name, summary, run);
     command.add_option("TOPIC", given.topic, "The topic's name")->required();

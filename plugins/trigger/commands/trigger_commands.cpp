@@ -87,7 +87,8 @@ int call_with_name(recipe_client& client, const arguments& given) {
 
 void add_trigger_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "trigger", "recipe.trigger",
-                                      "Turn changes of znodes into messages, runs or webhooks"};
+                                      "Turn changes of znodes into messages, runs or webhooks",
+                                      "triggers"};
   const auto add = [&](const char* name, const char* summary, auto run) {
     const auto declared = commands.add(name, summary, run);
     declared.given.method = name;

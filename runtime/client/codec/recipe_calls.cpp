@@ -58,6 +58,18 @@ capnp::Capability::Client recipe_calls::mounted(std::string mount,
   return new_mounted(shared_from_this(), std::move(mount), interface);
 }
 
+std::string recipe_calls::alias_for(default_component wanted) {
+  auto label = wanted.label();
+  aliases_.try_emplace(label, alias{std::move(wanted)});
+  return label;
+}
+
+const std::string& recipe_calls::path_of(const std::string& mount) const {
+  const auto found = aliases_.find(mount);
+  if (found == aliases_.end()) return mount;
+  return found->second.path.empty() ? found->second.wanted.mount : found->second.path;
+}
+
 void recipe_calls::taskFailed(kj::Exception&& error) {
   KJ_LOG(ERROR, "a client task failed; unless your callback threw this error, report it as a bug",
          error);
@@ -73,7 +85,8 @@ kj::Exception recipe_calls::over() const {
 
 // -------------------------------------------------------------------- session
 
-void recipe_calls::opened(codec::connection& by) {
+void recipe_calls::opened(codec::connection& by, std::vector<client::mount> configured) {
+  configured_ = std::move(configured);
   connection_ = &by;
   ++generation_;
   for (const auto& one : grants_)
@@ -144,11 +157,42 @@ kj::Promise<recipe_calls::response> recipe_calls::send(attempt& one) {
   });
 }
 
-recipe_calls::reached_mount& recipe_calls::reach(const std::string& mount) {
+/// Returns `mount` itself if it is a path, or an alias that the last list does not resolve.
+const std::string& recipe_calls::resolve(const std::string& mount) {
+  const auto found = aliases_.find(mount);
+  if (found == aliases_.end()) return mount;
+  auto& [wanted, path] = found->second;
+  if (path.empty()) {
+    if (const auto chosen = find_mount(configured_, wanted, {})) path = *chosen;
+  }
+  return path.empty() ? mount : path;
+}
+
+/// Reads the server's list again, because a reload may have added the component.
+kj::Promise<capnp::Capability::Client> recipe_calls::search(alias& missing) {
+  return connection_->hello({}).then([this, &missing, in = generation_](server_facts&& facts) {
+    if (connection() != in)
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection is lost"));
+    configured_ = std::move(facts.mounts);
+    // A server of release 0.1.0 lists no recipes.
+    if (configured_.empty()) return connection_->recipe(missing.wanted.mount);
+    const auto chosen = find_mount(configured_, missing.wanted, "`mount`");
+    if (!chosen)
+      kj::throwFatalException(
+          as_exception({fault::no_node, missing.wanted.mount, 0, 0, chosen.error().message}));
+    if (missing.path.empty()) missing.path = *chosen;
+    return connection_->recipe(missing.path);
+  });
+}
+
+recipe_calls::reached_mount& recipe_calls::reach(const std::string& mount_or_alias) {
+  const auto& mount = resolve(mount_or_alias);
   if (const auto found = mounts_.find(mount); found != mounts_.end() && !found->second.refused)
     return found->second;
   mounts_.erase(mount);
-  auto asked = connection_->recipe(mount).then(
+  const auto missing = aliases_.find(mount);
+  auto recipe = missing == aliases_.end() ? connection_->recipe(mount) : search(missing->second);
+  auto asked = recipe.then(
       [this, mount, in = generation_](capnp::Capability::Client&& what) {
         if (connection() == in) mounts_.at(mount).known.emplace(what);
         return kj::mv(what);
@@ -205,7 +249,7 @@ kj::Promise<recipe_calls::response> recipe_calls::try_again(const std::shared_pt
       (why.getType() == kj::Exception::Type::OVERLOADED && (one->wait.has_value() || one->again));
   if (!busy && why.getType() != kj::Exception::Type::DISCONNECTED) {
     one->answered = true;
-    if (!one->again || one->wait || !hides_earlier_try(error, one->call->mount()))
+    if (!one->again || one->wait || !hides_earlier_try(error, path_of(one->call->mount())))
       return kj::mv(why);
     if (one->call->can_be_taken_back()) take_back(one->call);
     return as_exception(unknown_outcome(error));

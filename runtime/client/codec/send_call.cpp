@@ -21,7 +21,7 @@ constexpr std::uint16_t invoke_ordinal = 1;  ///< Of `DetachedCalls.invoke`.
 constexpr capnp::ReaderOptions own_message{.traversalLimitInWords = UINT64_MAX};
 
 kj::Promise<blob> invoke_detached(const std::shared_ptr<client::codec::recipe_calls>& calls,
-                                  const encoded_call& call) {
+                                  const encoded_call& call, const std::string& mount) {
   using invoke_params = api::DetachedCalls::InvokeParams;
   const client::codec::recipe_method invoke{.interface_id = capnp::typeId<api::DetachedCalls>(),
                                             .ordinal = invoke_ordinal,
@@ -37,8 +37,8 @@ kj::Promise<blob> invoke_detached(const std::shared_ptr<client::codec::recipe_ca
     wrapper.getParams().set(params.getRoot<capnp::AnyPointer>());
   };
   const auto attempt = std::make_shared<client::codec::recipe_calls::attempt>();
-  attempt->call = calls->new_call(call.mount, invoke,
-                                  words.size() + capnp::sizeInWords<invoke_params>(), write_params);
+  attempt->call = calls->new_call(mount, invoke, words.size() + capnp::sizeInWords<invoke_params>(),
+                                  write_params);
   return calls->ask(attempt, [](client::codec::recipe_answer&& answer) {
     const auto wrapper = answer.getOutcome().getResults();
     return blob_from(wrapper.getAs<api::DetachedCalls::InvokeResults>().getResults().asChars());
@@ -71,10 +71,13 @@ blob params_for_attempt(const encoded_call& call, std::uint64_t request_id, mill
 }
 
 kj::Promise<call_result<blob>> client::send_call(session& through, const encoded_call& call) {
-  return kj::evalNow([&] { return invoke_detached(recipe_access::calls(through), call); })
+  const auto calls = recipe_access::calls(through);
+  const auto mount =
+      call.finds_mount ? calls->alias_for(default_component::of(*call.method)) : call.mount;
+  return kj::evalNow([&] { return invoke_detached(calls, call, mount); })
       .then([](blob&& results) { return call_result<blob>{std::move(results)}; },
-            [mount = call.mount](kj::Exception&& exception) {
-              return call_result<blob>{call_error_from(exception, mount)};
+            [calls, mount](kj::Exception&& exception) {
+              return call_result<blob>{call_error_from(exception, calls->path_of(mount))};
             });
 }
 

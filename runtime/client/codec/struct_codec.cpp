@@ -141,7 +141,8 @@ call_result<encoded_call> encode(const method_info& method, const std::string& m
     }
     write(params);
     return encoded_call{&method, mount.empty() ? std::string{method.default_mount} : mount, wait,
-                        blob_from(capnp::messageToFlatArray(message).asChars())};
+                        blob_from(capnp::messageToFlatArray(message).asChars()),
+                        mount.empty() && !method.component_type.empty()};
   } catch (const std::invalid_argument& error) {
     return bad_request(method, error.what());
   } catch (const kj::Exception& error) {

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/client/find_mount.hpp>
+
 #include "runtime/embed/engine.hpp"
 
 namespace troupe::actor_api {
@@ -53,24 +55,43 @@ void local_recipe_calls::dispatch_held() {
   }
 }
 
+std::optional<result<std::string>> local_recipe_calls::mount_of(const encoded_call& request) {
+  if (!request.finds_mount) return result<std::string>{request.mount};
+  const auto wanted = client::default_component::of(*request.method);
+  if (const auto found = found_mounts_.find(wanted.label()); found != found_mounts_.end())
+    return result<std::string>{found->second};
+  const auto engine = engine_.lock();
+  if (!engine || !engine->is_ready()) return std::nullopt;
+  auto mount = client::find_mount(engine->mounts(), wanted, "`mount`");
+  if (mount) found_mounts_.emplace(wanted.label(), *mount);
+  return mount;
+}
+
 bool local_recipe_calls::dispatch(std::uint64_t id, const encoded_call& request,
                                   milliseconds wait) {
-  auto cached = hosts_.find(request.mount);
+  const auto found = mount_of(request);
+  if (!found) return false;
+  if (!*found) {
+    listener_.on_call_answer(
+        id, to_call_error(error_code::no_node, found->error().message, request.mount));
+    return true;
+  }
+  const std::string& mount = **found;
+  auto cached = hosts_.find(mount);
   if (cached == hosts_.end()) {
     const auto engine = engine_.lock();
     if (!engine || !engine->is_ready()) return false;
-    auto host = engine->host_at(request.mount);
+    auto host = engine->host_at(mount);
     if (!host) {
-      listener_.on_call_answer(
-          id, to_call_error(error_code::no_node, host.error().message, request.mount));
+      listener_.on_call_answer(id, to_call_error(error_code::no_node, host.error().message, mount));
       return true;
     }
     const auto host_actor = caf::actor_cast<caf::actor>(host->pointer());
     if (monitored_hosts_.insert(host_actor.address()).second) self_.monitor(host_actor);
-    cached = hosts_.emplace(request.mount, *std::move(host)).first;
+    cached = hosts_.emplace(mount, *std::move(host)).first;
   }
   sent_.emplace(id, cached->second);
-  cached->second.send(role::recipe::invoke{request.mount,
+  cached->second.send(role::recipe::invoke{mount,
                                            {.from = reply_to_,
                                             .number = id,
                                             .interface_id = request.method->interface_id,

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -47,6 +48,8 @@ private:
   /// Returns false if the call must wait, because the recipes may not be mounted yet.
   bool dispatch(std::uint64_t id, const encoded_call& request, milliseconds wait);
   void dispatch_held();
+  /// Returns no value if the call must wait.
+  std::optional<result<std::string>> mount_of(const encoded_call& request);
 
   sdk::pinned_actor& self_;
   const role::recipe::caller reply_to_;
@@ -60,6 +63,8 @@ private:
   std::map<std::uint64_t, held_call> held_;
   std::map<std::uint64_t, role::recipe::local_host> sent_;  ///< Unanswered calls, with their host.
   std::map<std::string, role::recipe::local_host> hosts_;   ///< A cache, by mount.
+  /// The mounts that requests without one have found, by label. The session keeps each choice.
+  std::map<std::string, std::string> found_mounts_;
   std::set<caf::actor_addr> monitored_hosts_;
   sdk::timer ready_poll_;
 };

@@ -73,16 +73,17 @@ struct actor_application {
 };
 
 /// One server without a disk. It has a native port only if the sessions use it.
-inline embed::yaml memory_server(const std::string& directory, route way) {
+inline embed::yaml memory_server(const std::string& directory, route way,
+                                 const char* components = recipe_components) {
   return embed::yaml::text(
       "troupe: 1\nnode: { id: 1, data_dir: '" + directory + "' }\ncomponents:\n" +
       "  log: { type: storage.memory }\n  broadcast: { type: broadcast.local }\n" +
-      host_component(way) + recipe_components);
+      host_component(way) + components);
 }
 
 struct recipe_server : actor_application {
-  explicit recipe_server(route way)
-      : deployment{system, memory_server(directory.path, way), with_test_plugins()},
+  explicit recipe_server(route way, const char* components = recipe_components)
+      : deployment{system, memory_server(directory.path, way, components), with_test_plugins()},
         servers{deployment} {
     REQUIRE_FALSE(deployment.wait_ready());
     if (way == route::remote) servers = {native_address(deployment)};

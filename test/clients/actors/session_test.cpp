@@ -63,6 +63,26 @@ TEST_CASE("session actor: answers the requests of shipped and third-party recipe
   CHECK_FALSE(consumer.expect_error(recipes::barrier::join{.group = "crew"}).message.empty());
 }
 
+TEST_CASE("session actor: a request without a mount finds its recipe") {
+  recipe_server server{each_route(), "  tree: { type: tree.znode }\n"
+                                     "  sessions: { type: session.replicated }\n"
+                                     "  local: { type: gateway.local }\n"
+                                     "  mail: { type: recipe.queue, mount: /mail }\n"
+                                     "  queues: { type: recipe.queue, mount: /work }\n"
+                                     "  guards: { type: recipe.lock, mount: /guards }\n"
+                                     "  news: { type: recipe.topic, mount: /news }\n"
+                                     "  feeds: { type: recipe.topic, mount: /feeds }\n"
+                                     "plugins: [ lock, queue, topic ]\n"};
+  test_actor actor{server};
+  actor.expect(queues::put{.queue = "q", .data = "tea"});
+  CHECK(actor.expect(queues::take{.queue = "q", .mount = "/work"}).messages.size() == 1);
+  actor.expect(locks::acquire{.locks = {{.path = "/guards/a"}}});
+  const auto error = actor.expect_error(topics::publish{.topic = "t", .data = "tea"});
+  CHECK(error.is(fault::no_node));
+  CHECK_THAT(error.message, Catch::Contains("`mount`") && Catch::Contains("news at /news") &&
+                                Catch::Contains("feeds at /feeds"));
+}
+
 TEST_CASE("session actor: a watch fires before the result that shows its change") {
   recipe_server server{each_route()};
   test_actor actor{server};

@@ -183,6 +183,11 @@ codec::recipe_method method_called(const char* name) {
                           schema.getMethodByName(name).getOrdinal());
 }
 
+std::string mount_or_alias(session& through, std::string mount) {
+  if (!mount.empty()) return mount;
+  return recipe_access::calls(through)->alias_for({"locks", "recipe.lock", "/locks"});
+}
+
 }  // namespace
 
 struct locks::state {
@@ -244,7 +249,7 @@ struct locks::state {
 };
 
 locks::locks(session& in_the_name_of, std::string mount)
-    : state_(kj::heap<state>(in_the_name_of, std::move(mount))) {}
+    : state_(kj::heap<state>(in_the_name_of, mount_or_alias(in_the_name_of, std::move(mount)))) {}
 locks::~locks() noexcept = default;
 
 kj::Promise<acquired> locks::acquire(std::vector<wanted_lock> wanted, lock_terms terms) {

@@ -84,6 +84,9 @@ struct method_info {
   std::string_view default_mount;  ///< Empty if the plugin declares none.
   /// The index of `CallOptions` among the parameters' pointers, if the method has such a parameter.
   std::optional<std::uint16_t> options_pointer;
+  /// The name and the type of the default component. Both are empty if the plugin declares none.
+  std::string_view default_name = {};
+  std::string_view component_type = {};
 };
 
 /// A recipe request as bytes. Encode a request once, and send these bytes in every attempt: the
@@ -94,6 +97,8 @@ struct encoded_call {
   milliseconds wait{0};                 ///< How long the recipe may wait. Negative: no limit.
   /// The parameters as a flat message. Their `CallOptions` have `wait`, `detached`, and no id.
   blob params;
+  /// The request has named no mount, so the session finds it (troupe/client/find_mount.hpp).
+  bool finds_mount = false;
 };
 
 /// Returns `call.params` with this request id and remaining wait in its `CallOptions`, if any.

@@ -5,7 +5,7 @@
 ///       return client.print_fields(client.call("stats", {{"queue", given.queue}}));
 ///     }
 ///
-///     const recipe_commands queue{host, "queue", "recipe.queue", "Work queues"};
+///     const recipe_commands queue{host, "queue", "recipe.queue", "Work queues", "queues"};
 ///     auto [command, given] = queue.add("show", "Count the messages", show_stats);
 ///     command.add_option("QUEUE", given.queue)->required();
 ///     command.example("queue show mail");
@@ -21,6 +21,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/client/find_mount.hpp>
 #include <troupe/commands/plugin.hpp>
 
 namespace troupe::cli {
@@ -65,12 +66,20 @@ struct declared_command {
   Arguments& given;
 };
 
+/// Returns the mount of the component that `chosen` names by its name or its mount. If `chosen` is
+/// empty, returns the result of `client::find_mount`.
+/// @throws recipe_refusal if the server lacks the recipe, and usage_error for any other failure.
+[[nodiscard]] std::string choose_mount(const std::vector<client::mount>& configured,
+                                       const client::default_component& wanted,
+                                       const std::string& chosen);
+
 /// A command with one subcommand for each task, and the option `--mount`.
 class recipe_commands {
 public:
   /// @param type of the component, such as "recipe.queue".
+  /// @param default_name of the component, such as "queues". If it is empty, `name` is used.
   recipe_commands(command_host& host, const std::string& name, std::string type,
-                  const std::string& summary);
+                  const std::string& summary, const std::string& default_name = {});
 
   /// Declares a subcommand. The caller adds its arguments to the result.
   template <class Arguments>
@@ -93,7 +102,7 @@ private:
   command_spec& command_;
   const std::string name_;
   const take_job take_;
-  const std::string type_;
+  const client::default_component wanted_;
   const std::shared_ptr<std::string> mount_ = std::make_shared<std::string>();
 };
 

@@ -14,6 +14,7 @@
 
 #include <troupe/base/backoff.hpp>
 #include <troupe/client/codec/recipe_call.hpp>
+#include <troupe/client/find_mount.hpp>
 #include <troupe/client/operations.hpp>
 
 namespace troupe::client::codec {
@@ -67,10 +68,15 @@ public:
 
   /// What is mounted at `mount`.
   capnp::Capability::Client mounted(std::string mount, capnp::InterfaceSchema interface);
+  /// Returns an alias that calls accept in place of a mount. The first call that is sent finds the
+  /// component, and the session keeps that choice.
+  [[nodiscard]] std::string alias_for(default_component wanted);
+  /// Returns the path that an alias stands for so far. Any other text is its own path.
+  [[nodiscard]] const std::string& path_of(const std::string& mount) const;
 
   // ------------------------------------------------------------- for the session
 
-  void opened(codec::connection& by);
+  void opened(codec::connection& by, std::vector<client::mount> configured = {});
   void disconnected();
   /// Nothing goes on.
   void end(const std::string& why);
@@ -113,7 +119,13 @@ private:
     std::optional<capnp::Capability::Client> known = {};
     bool refused = false;  ///< The next call asks again, because a reload may add the mount.
   };
-  reached_mount& reach(const std::string& mount);
+  struct alias {
+    default_component wanted;
+    std::string path = {};  ///< Empty until the component is found.
+  };
+  reached_mount& reach(const std::string& mount_or_alias);
+  const std::string& resolve(const std::string& mount);
+  kj::Promise<capnp::Capability::Client> search(alias& missing);
   void taskFailed(kj::Exception&& error) override;
   [[nodiscard]] std::shared_ptr<const void> wish_for(const std::shared_ptr<attempt>& one);
   kj::Promise<response> answer_to(const std::shared_ptr<attempt>& one);
@@ -134,6 +146,8 @@ private:
   codec::connection* connection_ = nullptr;      ///< null: none
   std::uint64_t generation_ = 0;                 ///< counts connections
   std::map<std::string, reached_mount> mounts_;  ///< in this connection
+  std::vector<client::mount> configured_;        ///< The recipes that the server has last listed.
+  std::map<std::string, alias> aliases_;         ///< By label. No entry is ever erased.
   std::vector<std::weak_ptr<recipe_grant>> grants_;
   std::size_t grants_limit_ = 64;  ///< above it, those that are gone are forgotten
   /// Given up in this connection, and not known to have been heard of.

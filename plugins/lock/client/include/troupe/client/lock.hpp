@@ -142,7 +142,8 @@ struct acquired {
 /// promise of a call cancels it.
 class locks {
 public:
-  explicit locks(session& in_the_name_of, std::string mount = "/locks");
+  /// Without `mount`, the first call finds the recipe (troupe/client/find_mount.hpp).
+  explicit locks(session& in_the_name_of, std::string mount = {});
   ~locks() noexcept;
   locks(const locks&) = delete;
   locks& operator=(const locks&) = delete;

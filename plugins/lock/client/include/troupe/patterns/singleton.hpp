@@ -22,7 +22,7 @@ struct singleton_options {
   std::optional<milliseconds> session_timeout = {};
   milliseconds stop_timeout{
       10'000};             ///< An instance that outlasts its exit message is then killed.
-  std::string mount = {};  ///< Default: /troupe/locks.
+  std::string mount = {};  ///< Default: the client finds the recipe.
 };
 
 /// The time for which one instance leads.

@@ -23,7 +23,7 @@ struct pool_options {
   /// Bounds the time for which a dead process keeps its messages. Default: that of the endpoint.
   std::optional<milliseconds> session_timeout = {};
   milliseconds stop_timeout{30'000};  ///< Workers that outlast a request to stop are then killed.
-  std::string mount = {};             ///< Default: /troupe/queues.
+  std::string mount = {};             ///< Default: the client finds the recipe.
   /// A worker that has not answered after this time is stopped, and its message fails.
   std::optional<milliseconds> answer_timeout = {};
 };
