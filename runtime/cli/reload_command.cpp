@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <sstream>
 #include <utility>
@@ -30,6 +31,26 @@ std::string reload_error_text(const kj::Exception& error) {
   return sdk::reason_of(error);
 }
 
+/// Tries the addresses of `server` in order, each for a third of the timeout.
+/// @throws kj::Exception
+kj::Own<kj::AsyncIoStream> dial_any_address(kj::AsyncIoContext& io, kj::Network& network,
+                                            const std::string& server,
+                                            const client::settings& settings) {
+  const auto wait_for = [&](auto promise) {
+    const auto limit = settings.session_timeout.count() * kj::MILLISECONDS / 3;
+    return io.provider->getTimer().timeoutAfter(limit, kj::mv(promise)).wait(io.waitScope);
+  };
+  std::optional<kj::Exception> failure;
+  for (auto& address : wait_for(client::resolve(network, server))) {
+    try {
+      return wait_for(client::dial(kj::mv(address), server, settings.tls));
+    } catch (const kj::Exception& error) {
+      if (!failure || error.getDescription().startsWith("TLS: ")) failure.emplace(error);
+    }
+  }
+  kj::throwFatalException(kj::mv(failure.value()));
+}
+
 /// Asks the first server that accepts a connection, and no other: a reload concerns one server.
 reload_answer request_reload(const client::settings& settings, bool dry_run) {
   auto io = kj::setupAsyncIo();
@@ -40,8 +61,7 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
   for (const auto& address : settings.servers) {
     kj::Own<kj::AsyncIoStream> stream;
     try {
-      stream = timer.timeoutAfter(timeout, client::dial(*network, address, settings.tls))
-                   .wait(io.waitScope);
+      stream = dial_any_address(io, *network, address, settings);
     } catch (const kj::Exception& error) {
       failures += "; " + address + ": " + reload_error_text(error);
       continue;

@@ -6,10 +6,10 @@
 
 #include <kj/debug.h>
 
+#include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/client/core/watch_parts.hpp"
-#include "runtime/client/dial.hpp"
 #include "runtime/client/login.hpp"
 #include "runtime/client/state_machine.hpp"
 
@@ -37,6 +37,16 @@ std::string reason_of(const kj::Exception& error, bool is_reached) {
     return "the port answers in another protocol, such as HTTP";
   if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
   return sdk::reason_of(error);
+}
+
+kj::Exception attempt_error(const std::string& text) {
+  return {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(text.c_str())};
+}
+
+/// Such a server answers only `hello`, and then closes the connection.
+bool waits_for_leader(const codec::server_facts& facts) {
+  return std::ranges::any_of(facts.all,
+                             [](const auto& fact) { return fact.first == "waiting_for"; });
 }
 
 }  // namespace
@@ -71,7 +81,7 @@ kj::Promise<void> session::state_machine::keep_connected() {
             [until_then = kj::mv(promise.promise)]() mutable { return kj::mv(until_then); },
             [this](kj::Exception&& error) {
               if (over()) return;
-              why_lost_.text = reason_of(error, connection_.get() != nullptr);
+              why_lost_.text = reason_of(error, has_reached_server_);
               disconnect();
             });
       })
@@ -81,40 +91,46 @@ kj::Promise<void> session::state_machine::keep_connected() {
 kj::Promise<void> session::state_machine::attempt() {
   if (over()) return kj::READY_NOW;
   if (how_.servers.empty()) KJ_FAIL_REQUIRE("no servers to connect to (name one as host:port)");
-  server_ = how_.servers[next_server_ % how_.servers.size()];
-  next_server_ = (next_server_ + 1) % how_.servers.size();
+  has_reached_server_ = false;
   auto opening =
-      dial(around_.network, server_, how_.tls).then([this](kj::Own<kj::AsyncIoStream>&& stream) {
-        return open(kj::mv(stream));
-      });
+      race_connections(around_, rotation_, how_.tls, wanted_.timeout,
+                       [this](const std::string& server, kj::Own<kj::AsyncIoStream> stream) {
+                         return send_hello(server, kj::mv(stream));
+                       })
+          .then([this](answering_server&& winner) { return open(kj::mv(winner)); });
   return around_.timer.timeoutAfter(to_kj(wanted_.timeout / attempts_per_timeout), kj::mv(opening));
 }
 
-kj::Promise<void> session::state_machine::open(kj::Own<kj::AsyncIoStream> stream) {
-  if (over()) return kj::READY_NOW;  // since it began to connect
-  const auto credentials = credentials_for(how_, server_);
-  if (!credentials) {
-    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                         kj::str(credentials.error().message.c_str())};
-  }
-  connection_ = codec::new_connection(kj::mv(stream), *this);
-  const auto sent = now();
-  auto facts = connection_->hello(
+kj::Promise<answering_server>
+session::state_machine::send_hello(const std::string& server, kj::Own<kj::AsyncIoStream> stream) {
+  if (over()) return why_over();  // since it began to connect
+  const auto credentials = credentials_for(how_, server);
+  if (!credentials) return attempt_error(credentials.error().message);
+  has_reached_server_ = true;
+  auto connection = codec::new_connection(kj::mv(stream), *this);
+  auto facts = connection->hello(
       {.servers = {}, .credentials = *credentials, .diagnose = how_.diagnose,
        .client_name = how_.client_name});
-  // Both leave at once, unless it matters who this is.
-  kj::Promise<std::variant<codec::granted_session, problem>> opening = nullptr;
-  const bool only_a_leader = leader_tries_ > 0;
-  if (!only_a_leader) opening = connection_->open(wanted_, *credentials);
-  return facts
-      .then([this, only_a_leader, credentials,
-             opening = kj::mv(opening)](codec::server_facts&& said) mutable {
-        facts_ = std::move(said);
-        if (!only_a_leader) return kj::mv(opening);
-        if (!facts_.leads && --leader_tries_ != 0) KJ_FAIL_REQUIRE("the server is not the leader");
-        if (connection_.get() == nullptr) KJ_FAIL_REQUIRE("the connection was closed");
-        return connection_->open(wanted_, *credentials);
-      })
+  return facts.then([this, server, credentials = *credentials, connection = kj::mv(connection)](
+                        codec::server_facts&& said) mutable -> kj::Promise<answering_server> {
+    if (!waits_for_leader(said))
+      return answering_server{server, kj::mv(connection), std::move(said), std::move(credentials)};
+    facts_ = std::move(said);  // Commands show what the server waits for.
+    return attempt_error(sdk::leader_wait::reason);
+  });
+}
+
+/// Only the winner of the race gets the session. A frozen server would otherwise take it over when
+/// it continues.
+kj::Promise<void> session::state_machine::open(answering_server winner) {
+  if (over()) return kj::READY_NOW;  // since it began to connect
+  server_ = std::move(winner.server);
+  connection_ = kj::mv(winner.connection);
+  facts_ = std::move(winner.facts);
+  if (leader_tries_ > 0 && !facts_.leads && --leader_tries_ != 0)
+    return attempt_error("the server is not the leader");
+  const auto sent = now();
+  return connection_->open(wanted_, winner.credentials)
       .then([this, sent](std::variant<codec::granted_session, problem>&& result) {
         if (const auto* granted = std::get_if<codec::granted_session>(&result))
           opened(*granted, sent);
@@ -153,8 +169,7 @@ void session::state_machine::refused(const problem& why) {
   // Of a server that has not got so far another one may have; all else but this may pass.
   if (why.what == fault::session_expired || why.what == fault::auth_failed) return lose(why);
   const auto text = why.text.empty() ? std::string{to_string(to_error_code(why.what))} : why.text;
-  kj::throwFatalException(
-      kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(text.c_str())});
+  kj::throwFatalException(attempt_error(text));
 }
 
 void session::state_machine::set_watches_again() {
@@ -277,10 +292,10 @@ void session::state_machine::ended(bool moved) {
 
 /// There may be recipes that only the leader's server runs.
 void session::state_machine::look_for_leader() {
-  if (facts_.leads || how_.servers.size() < 2) return;
+  if (facts_.leads || rotation_.address_count() < 2) return;
   tasks_.add(kj::evalLater([this, of = connection_.get()] {
     if (of == nullptr || connection_.get() != of || state_ != session_state::connected) return;
-    leader_tries_ = how_.servers.size();
+    leader_tries_ = rotation_.address_count();
     disconnect();
   }));
 }

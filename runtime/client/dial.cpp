@@ -1,5 +1,8 @@
 #include "runtime/client/dial.hpp"
 
+#include <kj/vector.h>
+
+#include <troupe/base/text.hpp>
 #include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -32,13 +35,25 @@ with_tls(kj::Own<kj::AsyncIoStream> socket, const tls::settings& files, const st
 
 }  // namespace
 
-kj::Promise<kj::Own<kj::AsyncIoStream>> dial(kj::Network& network, const std::string& server,
+kj::Promise<address_list> resolve(kj::Network& network, const std::string& server) {
+  return kj::evalNow([&] { return network.parseAddress(server.c_str(), usual_port); })
+      .then([&network](kj::Own<kj::NetworkAddress>&& found) -> kj::Promise<address_list> {
+        // KJ shows the addresses of a name only as text: `10.0.0.1:2190,[::1]:2190`.
+        const std::string list = found->toString().cStr();
+        if (list.starts_with("unix") || list.find(',') == std::string::npos)
+          return kj::arr(kj::mv(found));
+        kj::Vector<kj::Promise<kj::Own<kj::NetworkAddress>>> parsed;
+        for (const auto address : split(list, ","))
+          parsed.add(network.parseAddress(std::string{address}.c_str()));
+        return kj::joinPromises(parsed.releaseAsArray());
+      });
+}
+
+kj::Promise<kj::Own<kj::AsyncIoStream>> dial(kj::Own<kj::NetworkAddress> address,
+                                             const std::string& server,
                                              const std::optional<tls::settings>& tls) {
-  return network.parseAddress(server.c_str(), usual_port)
-      .then([](kj::Own<kj::NetworkAddress>&& address) {
-        auto connected = address->connect();
-        return connected.attach(kj::mv(address));
-      })
+  auto connected = kj::evalNow([&] { return address->connect(); });
+  return connected.attach(kj::mv(address))
       .then([server, files = tls](
                 kj::Own<kj::AsyncIoStream>&& socket) -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
         if (!files) return kj::mv(socket);

@@ -48,7 +48,7 @@ answer failed(problem why) {
 session::state_machine::state_machine(environment around, settings how, listener told)
     : around_(around), how_(std::move(how)), told_(std::move(told)), random_(around.seed),
       pause_(how_.longest_pause),
-      next_server_(random_.below(std::max<std::uint64_t>(how_.servers.size(), 1))),
+      rotation_(how_.servers, random_.below(std::max<std::uint64_t>(how_.servers.size(), 1))),
       recipes_(std::make_shared<codec::recipe_calls>(static_cast<codec::recipe_host&>(*this))),
       tasks_(*this) {
   wanted_.timeout = how_.session_timeout;

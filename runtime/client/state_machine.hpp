@@ -22,6 +22,7 @@
 #include <troupe/client/suspend_meter.hpp>
 
 #include "runtime/client/codec/connection.hpp"
+#include "runtime/client/connection_race.hpp"
 #include "runtime/client/connection_user.hpp"
 #include "runtime/client/core/liveness.hpp"
 #include <troupe/client/codec/recipe_calls.hpp>
@@ -113,7 +114,9 @@ private:
   // connecting.cpp
   kj::Promise<void> keep_connected();
   kj::Promise<void> attempt();
-  kj::Promise<void> open(kj::Own<kj::AsyncIoStream> stream);
+  kj::Promise<answering_server> send_hello(const std::string& server,
+                                           kj::Own<kj::AsyncIoStream> stream);
+  kj::Promise<void> open(answering_server winner);
   void opened(const codec::granted_session& session, monotonic_time sent);
   void refused(const problem& why);
   void set_watches_again();
@@ -172,7 +175,8 @@ private:
   problem why_lost_;
 
   codec::wanted_session wanted_;  ///< this session, as far as it is known
-  std::size_t next_server_;
+  server_rotation rotation_;
+  bool has_reached_server_ = false;  ///< A server has accepted a connection of the last attempt.
   std::string server_;
   codec::server_facts facts_;
   std::size_t leader_tries_ = 0;  ///< so many servers are passed over that do not lead

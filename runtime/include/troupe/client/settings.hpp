@@ -20,7 +20,8 @@ struct credential {
 };
 
 struct settings {
-  /// Servers, as "host:port". They are tried in turn, beginning with a random one.
+  /// Servers, as "host:port". They are tried in turn, beginning with a random one, and so are all
+  /// addresses of a name. Each connection looks the name up again.
   std::vector<std::string> servers;
   milliseconds session_timeout{10'000};
   std::vector<credential> credentials = {};
