@@ -67,7 +67,12 @@ void supervisor::on_exit() {
 
 void supervisor::open_session() {
   if (is_stopping_) return;
-  if (options_.servers.has_ended()) return begin_stop({});
+  if (options_.servers.has_ended()) {
+    const auto reason = options_.servers.failure_reason();
+    if (!reason) return begin_stop({});
+    return begin_stop(to_caf_error({troupe::client::fault::session_lost, "session_lost",
+                                    "the embedded deployment has failed: " + *reason}));
+  }
   try {
     session_ = spawn_session(this, options_.servers, options_.session_timeout);
   } catch (const std::invalid_argument& error) {

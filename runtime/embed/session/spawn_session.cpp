@@ -57,14 +57,23 @@ caf::actor spawn_lost_session(const caf::actor& owner) {
 
 }  // namespace
 
+struct endpoint::deployment_end {
+  std::shared_future<embed::outcome> outcome;
+};
+
 endpoint::endpoint(const embed::deployment& deployment, identities caller, std::string coordinator)
-    : target_(embedded{deployment.engine_, std::move(caller), std::move(coordinator)}) {}
+    : target_(embedded{deployment.engine_, std::move(caller), std::move(coordinator),
+                       std::make_shared<deployment_end>(deployment_end{deployment.ended()})}) {}
 
 bool endpoint::has_ended() const {
   const auto* const local = std::get_if<embedded>(&target_);
-  if (!local) return false;
-  const auto engine = local->engine.lock();
-  return !engine || engine->ended().wait_for(nanoseconds{0}) == std::future_status::ready;
+  return local && local->end->outcome.wait_for(nanoseconds{0}) == std::future_status::ready;
+}
+
+std::optional<std::string> endpoint::failure_reason() const {
+  if (!has_ended()) return std::nullopt;
+  const auto& outcome = std::get<embedded>(target_).end->outcome.get();
+  return outcome.clean ? std::nullopt : std::optional{outcome.reason};
 }
 
 caf::actor spawn_session(caf::abstract_actor* owner, const endpoint& servers,

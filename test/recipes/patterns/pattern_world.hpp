@@ -1,6 +1,7 @@
 /// An application with an embedded server, for the tests of the actor patterns.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -70,7 +71,7 @@ class pattern_world {
 public:
   /// The server has one recipe: that of `plugin`, mounted at `mount`.
   pattern_world(const std::string& plugin, const std::string& mount)
-      : deployment(app.system, description(plugin, mount), {.plugin_path = {TROUPE_PLUGINS}}),
+      : deployment(app.system, description(plugin, mount), with_faulty_component()),
         servers(deployment), self_(app.system) {
     REQUIRE_FALSE(deployment.wait_ready());
     session_ = spawn_session(self_.ptr(), servers);
@@ -131,14 +132,33 @@ public:
     return [&system = app.system, worker] { return system.spawn(worker); };
   }
 
+  /// Ends the deployment with a failed component, and checks that `pattern` exits with that reason.
+  void check_exit_after_failure(const caf::actor& pattern) {
+    fails_to_stop = true;
+    REQUIRE_FALSE(deployment.stop().clean);
+    const auto reason = to_call_error(exit_reason_of(pattern));
+    CHECK(reason.is(client::fault::session_lost));
+    CHECK_THAT(reason.message, Catch::Contains("has failed") && Catch::Contains("'faulty'"));
+  }
+
+  std::atomic<bool> fails_to_stop = false;
   application app;
   scratch directory;
   embed::deployment deployment;
   endpoint servers;
 
 private:
+  embed::settings with_faulty_component() {
+    const auto on_stop = [this] {
+      if (fails_to_stop) throw std::runtime_error{"broken"};
+    };
+    embed::settings added{.plugin_path = {TROUPE_PLUGINS}};
+    added.types.add(own_type("app.faulty", {.on_stop = on_stop}));
+    return added;
+  }
   [[nodiscard]] embed::yaml description(const std::string& plugin, const std::string& mount) const {
     return server(directory.path, "  host: { type: gateway.rpc, accept_connections: false }\n"
+                                  "  faulty: { type: app.faulty }\n"
                                   "  recipe: { type: recipe." +
                                       plugin + ", mount: " + mount + " }\nplugins: [ " + plugin +
                                       " ]\n");

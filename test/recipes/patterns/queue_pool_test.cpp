@@ -30,6 +30,12 @@ struct queue_pool_world : pattern_world {
 
 }  // namespace
 
+TEST_CASE("queue pool: the failure of its deployment is its exit reason", "[embed]") {
+  queue_pool_world world{1, {.size = 1}};
+  world.started->pop();
+  world.check_exit_after_failure(world.pool);
+}
+
 TEST_CASE("queue pool: it takes a message only for a free worker", "[embed]") {
   queue_pool_world world{5, {.size = 2}};
   const auto slow = world.started->pop();

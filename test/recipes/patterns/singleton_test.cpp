@@ -103,6 +103,13 @@ TEST_CASE("singleton: it ends with its embedded deployment", "[embed]") {
   CHECK_FALSE(exit_reason_of(supervisor));
 }
 
+TEST_CASE("singleton: the failure of its deployment is its exit reason", "[embed]") {
+  singleton_world world;
+  const auto supervisor = world.add_candidate("ann");
+  world.started->pop();
+  world.check_exit_after_failure(supervisor);
+}
+
 TEST_CASE("singleton: an exception of the spawn function is its exit reason", "[embed]") {
   singleton_world world;
   const auto supervisor = world.keep(locks::spawn_singleton(

@@ -49,6 +49,13 @@ TEST_CASE("task pool: it runs tasks by priority within its size, and stores resu
   CHECK(world.started->pop().job.task == "low");
 }
 
+TEST_CASE("task pool: the failure of its deployment is its exit reason", "[embed]") {
+  task_pool_world world{{{.name = "sum"}}};
+  caf::anon_send(world.started->pop().worker, tasks::work_result{"output"});
+  world.await_state("sum", "succeeded");
+  world.check_exit_after_failure(world.pool);
+}
+
 TEST_CASE("task pool: a failed attempt is repeated with a greater fence", "[embed]") {
   task_pool_world world{{{.name = "sum", .max_attempts = 9, .backoff = milliseconds{1}}}};
   const auto first = world.started->pop();

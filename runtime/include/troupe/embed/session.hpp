@@ -52,14 +52,18 @@ public:
 
   /// Whether the embedded deployment has ended, so that no session can open. False if remote.
   [[nodiscard]] bool has_ended() const;
+  /// Why the embedded deployment has failed. Empty if it runs, has stopped cleanly, or is remote.
+  [[nodiscard]] std::optional<std::string> failure_reason() const;
 
 private:
   friend caf::actor spawn_session(caf::abstract_actor*, const endpoint&,
                                   std::optional<milliseconds>);
+  struct deployment_end;
   struct embedded {
     std::weak_ptr<embed::engine> engine;
     identities caller;
     std::string coordinator;
+    std::shared_ptr<const deployment_end> end;  ///< Outlives the engine.
   };
   std::variant<embedded, client::settings> target_;
 };

@@ -16,7 +16,8 @@ namespace troupe::embed {
 
 /// An actor on CAF's scheduler that keeps a session open and owns child actors. It replaces a lost
 /// session after a pause. An exit message stops it in order, and so does the end of an embedded
-/// deployment. `exit_reason::kill` ends it and its children at once.
+/// deployment. If that has failed, the exit reason is an error. `exit_reason::kill` ends it and its
+/// children at once.
 class supervisor : public caf::event_based_actor {
 public:
   struct settings {
