@@ -145,6 +145,9 @@ struct StoredMember {
   member @0 :Member;
   state @1 :State;
   native @2 :Bool;
+  departedMs @3 :Int64;
+  # The elapsed time of the member's departure. Zero if it is alive, or if a leader of a release
+  # before 0.4.0 has written the record; the next view then drops a departed member.
 }
 
 struct StoredPartition {

@@ -10,6 +10,9 @@
 namespace groups {
 namespace {
 
+/// Adding a settle period to a stored time cannot overflow.
+constexpr std::int64_t max_departed_ms = std::int64_t{1} << 62U;
+
 bool is_alive(const group_member& member) { return member.state == api::State::ALIVE; }
 
 /// `sorted` is in the order of the names.
@@ -41,7 +44,8 @@ std::vector<group_member> read_members(capnp::List<api::StoredMember>::Reader st
   for (const auto entry : stored) {
     const auto member = entry.getMember();
     members.push_back({std::string{sdk::view_of(member.getMember())}, member.getIncarnation(),
-                       member.getWeight(), entry.getNative(), entry.getState()});
+                       member.getWeight(), entry.getNative(), entry.getState(),
+                       entry.getDepartedMs()});
   }
   return members;
 }
@@ -52,6 +56,7 @@ void write_members(const std::vector<group_member>& members,
     write_member(members[i], stored[i].initMember());
     stored[i].setNative(members[i].native);
     stored[i].setState(members[i].state);
+    stored[i].setDepartedMs(members[i].departed_ms);
   }
 }
 
@@ -70,7 +75,8 @@ bool read_header(sdk::txn& txn, const sdk::znode& header, Read read) {
 bool is_valid_member(const group_member& member) {
   return !member.name.empty() && is_usable_name(member.name) &&
          member.name.find('/') == std::string::npos && member.state != api::State::JOINING &&
-         member.state <= api::State::GONE;
+         member.state <= api::State::GONE && member.departed_ms >= 0 &&
+         member.departed_ms <= max_departed_ms;
 }
 
 }  // namespace
@@ -294,7 +300,13 @@ void group_store::refresh() {
 void group_store::end_settle_period() {
   timer_.clear();
   mark_departures();
-  if (needs_view()) publish_view();
+  const auto awaited = awaited_members();
+  if (alive_count() + awaited.size() < members_.size() || !newcomers().empty())
+    publish_view(awaited);
+  if (!awaited.empty()) {
+    const auto first = std::ranges::min_element(awaited, {}, &group_member::departed_ms);
+    timer_ = txn_.set_elapsed_timer(settle_timer, name_, {first->departed_ms + settle_ms_});
+  }
   dirty_ = true;
   save();
 }
@@ -335,15 +347,36 @@ void group_store::mark_departures() {
 }
 
 void group_store::mark_departed(member_index member, api::State reason) {
-  members_.at(static_cast<std::size_t>(member)).state = reason;
+  auto& departed = members_.at(static_cast<std::size_t>(member));
+  departed.state = reason;
+  departed.departed_ms = txn_.elapsed().ms;
   for (auto& partition : partitions_)
     if (partition.owner == member) partition.owner = no_member;
   dirty_ = true;
 }
 
-void group_store::publish_view() {
+std::vector<group_member> group_store::awaited_members() const {
+  const auto joined = newcomers();
+  std::vector<bool> has_partitions(members_.size());
+  for (const auto& partition : partitions_)
+    if (partition.assignee != no_member)
+      has_partitions.at(static_cast<std::size_t>(partition.assignee)) = true;
+  const auto present = alive_count() + joined.size();
+  std::vector<group_member> awaited;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const auto& member = members_[i];
+    if (present + awaited.size() >= options_.max_members) break;
+    if (is_alive(member) || !has_partitions[i] || position_in(joined, member.name) != no_member)
+      continue;
+    if (txn_.elapsed().ms - settle_ms_ < member.departed_ms) awaited.push_back(member);
+  }
+  return awaited;
+}
+
+void group_store::publish_view(const std::vector<group_member>& awaited) {
   const auto joined = newcomers();
   auto next = joined;
+  next.insert(next.end(), awaited.begin(), awaited.end());
   std::ranges::copy_if(members_, std::back_inserter(next), is_alive);
   std::ranges::sort(next, {}, &group_member::name);
   TROUPE_CHECK(std::ranges::adjacent_find(next, {}, &group_member::name) == next.end(),
@@ -386,10 +419,15 @@ void group_store::store_view(const std::vector<group_member>& next,
     auto names = view.initJoined(static_cast<unsigned>(joined.size()));
     for (unsigned i = 0; i < names.size(); ++i)
       names.set(i, joined[i].name);
-    auto departed = view.initDeparted(static_cast<unsigned>(members_.size() - alive_count()));
+    const auto is_dropped = [&](const group_member& member) {
+      return position_in(next, member.name) == no_member ||
+             position_in(joined, member.name) != no_member;
+    };
+    auto departed =
+        view.initDeparted(static_cast<unsigned>(std::ranges::count_if(members_, is_dropped)));
     unsigned count = 0;
     for (const auto& member : members_) {
-      if (is_alive(member)) continue;
+      if (!is_dropped(member)) continue;
       departed[count].setMember(member.name);
       departed[count++].setReason(member.state);
       txn_.count(options_.departed.at(member.state));

@@ -36,6 +36,7 @@ struct group_member {
   std::uint32_t weight = 0;       ///< Zero unless `native`.
   bool native = false;            ///< It came through `join`, and not as a ZooKeeper client.
   api::State state = api::State::ALIVE;
+  std::int64_t departed_ms = 0;  ///< In elapsed time. Zero if the member is alive, or if unknown.
 };
 
 /// The owner changes only through `no_member`: after a release, or after the owner's departure.
@@ -122,6 +123,7 @@ public:
   void configure(std::size_t partitions, std::int64_t settle_ms);
   /// Catches up with the members' znodes. A new view follows at once, or after the settle period.
   void refresh();
+  /// Publishes the collected changes, and starts another period if a departed member may return.
   void end_settle_period();
   /// Deletes some of the group's znodes. Returns true when all are gone.
   [[nodiscard]] bool erase();
@@ -133,7 +135,11 @@ private:
   [[nodiscard]] bool needs_view() const;
   void mark_departures();
   void mark_departed(member_index member, api::State reason);
-  void publish_view();
+  /// Returns the departed members, by name, that keep their partitions because their own settle
+  /// period still runs.
+  [[nodiscard]] std::vector<group_member> awaited_members() const;
+  /// The view also has the departed members in `awaited`.
+  void publish_view(const std::vector<group_member>& awaited = {});
   void reassign(const std::vector<group_member>& next);
   void store_view(const std::vector<group_member>& next, const std::vector<group_member>& joined);
   void grant_unowned();

@@ -422,6 +422,37 @@ TEST_CASE("a restart within the settle period is one view and moves nothing", "[
   CHECK(test.owned(bob) == of_bob);
 }
 
+TEST_CASE("each member of a rolling restart gets a whole settle period", "[simulation]") {
+  world test;
+  REQUIRE(test.configure(17, 10'000) == error_code::ok);
+  const auto ann = test.join("ann", 1), bob = test.join("bob", 2), cat = test.join("cat", 3);
+  REQUIRE(test.view(2) == "2 ann bob cat +ann +bob +cat");
+  const auto numbers = [&](const membership& member) {
+    std::set<std::uint32_t> owned;
+    for (const auto& [partition, token] : test.owned(member))
+      owned.insert(partition);
+    return owned;
+  };
+  const auto of_ann = numbers(ann), of_bob = numbers(bob);
+  const auto of_cat = test.owned(cat);
+  test.finish(test.begin_leave(ann));
+  test.run_for(6s);
+  const auto new_ann = test.join("ann", 1);
+  test.finish(test.begin_leave(bob));
+  CHECK(test.view(3) == "3 ann bob cat +ann -ann:left");
+  CHECK(numbers(new_ann) == of_ann);
+  SECTION("the second member returns") {
+    const auto new_bob = test.join("bob", 2);
+    CHECK(test.view(4) == "4 ann bob cat +bob -bob:left");
+    CHECK(numbers(new_bob) == of_bob);
+    CHECK(test.owned(cat) == of_cat);
+  }
+  SECTION("it stays away") {
+    CHECK(test.view(4) == "4 ann cat -bob:left");
+    CHECK(numbers(new_ann).size() + numbers(cat).size() == 17);
+  }
+}
+
 TEST_CASE("a new leader finds the members that its predecessor has not seen", "[simulation]") {
   world test;
   REQUIRE(test.configure(1) == error_code::ok);
