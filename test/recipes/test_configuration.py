@@ -68,6 +68,20 @@ class Configuration(MessagingCase):
         self.assertEqual(self.config.get("in/a").zxid, self.config.get("in/b").zxid)
         self.troupe("config", "import", "missing", code=2)
 
+    def test_keys_that_start_with_a_dot_survive_export_and_import(self):
+        values = {".env": b"A=1", ".ssh/config": b"Host *", "app/..rc": b"x", "plain": b"y"}
+        for name, data in values.items():
+            self.config.set(f"{self.name}/{name}", data)
+        copy = f"{self.name}-copy"
+        self.troupe("config", "export", copy, "--prefix", self.name)
+        (self.home / copy / ".env.swp").write_text("")
+        done = self.troupe("config", "import", f"./{copy}/", "--prefix", copy)
+        self.assertIn("skipped 1 name", done.stderr)
+        self.assertEqual(self.config.values(copy),
+                         {f"{copy}/{name}": data for name, data in values.items()})
+        self.config.set(f"{self.name}/.troupe-keys", b"")
+        self.troupe("config", "export", f"{copy}-2", "--prefix", self.name, code=2)
+
     def test_the_largest_release_and_paging(self):
         values = {f"{self.name}/{number}": bytes(5242) for number in range(200)}
         self.config.release(values, message="m" * 1024)

@@ -143,7 +143,9 @@ int import_files(recipe_client& client, const arguments& given) {
                              "Unicode characters such as emoji; rename the file or its directory"};
   if (skipped > 0)
     client.at.err << "troupe: skipped " << skipped
-                  << (skipped == 1 ? " name that starts" : " names that start") << " with a dot\n";
+                  << (skipped == 1 ? " name that starts" : " names that start")
+                  << " with a dot; to import such a file, add its path to " << dot_key_list
+                  << " in the directory\n";
   const auto releases = releases_of(files);
   if (releases.size() > 1)
     client.at.err << "troupe: the import of " << files.size() << " keys needs " << releases.size()
@@ -397,10 +399,12 @@ void add_value_commands(cli::command_host& host) {
       .directory()
       .message()
       .spec.footer(
-          "The import skips names that start with a dot, follows links that stay inside DIR, as in "
-          "a mounted ConfigMap, and deletes no key. It is atomic up to 200 files and 1 MiB. Larger "
-          "imports take several releases, in the order of the file names. After an error, import "
-          "again.");
+          "The import follows links that stay inside DIR, as in a mounted ConfigMap, and deletes "
+          "no "
+          "key. It skips names that start with a dot, unless their paths are lines of "
+          "DIR/.troupe-keys, which `config export` writes. It is atomic up to 200 files and 1 MiB. "
+          "Larger imports take several releases, in the order of the file names. After an error, "
+          "import again.");
   subcommand{host, "export", "Write the values to a new or empty directory", export_files}
       .directory();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include <troupe/commands/command_spec.hpp>
 
@@ -25,6 +26,33 @@ bool leads_into(const fs::path& link, const fs::path& directory) {
          *fs::canonical(link).lexically_relative(fs::canonical(directory)).begin() != "..";
 }
 
+bool starts_with_dot(const fs::path& name) { return name.string().starts_with('.'); }
+
+/// Returns the paths in the directory's `dot_key_list`, and their ancestors.
+std::set<fs::path> read_dot_keys(const fs::path& directory) {
+  std::set<fs::path> paths;
+  const auto list = directory / dot_key_list;
+  if (!fs::is_regular_file(list)) return paths;
+  std::ifstream file{list};
+  for (std::string line; std::getline(file, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    for (fs::path path{line}; path.has_relative_path(); path = path.parent_path())
+      paths.insert(path);
+  }
+  if (!file.eof()) throw usage_error{list, "cannot read this file; check its permissions"};
+  return paths;
+}
+
+void write_value_file(const fs::path& path, const std::string& data) {
+  fs::create_directories(path.parent_path());
+  std::ofstream file{path, std::ios::binary};
+  file << data;
+  file.close();
+  if (!file)
+    throw usage_error{path, "cannot write this file; check the free space and the permissions of "
+                            "the file and its directory"};
+}
+
 }  // namespace
 
 std::string read_value_file(const std::string& path) {
@@ -42,13 +70,17 @@ std::string read_value_file(const std::string& path) {
 std::vector<value_file> find_value_files(const std::string& directory, std::size_t& skipped) try {
   std::vector<value_file> files;
   std::size_t entries = 0;
+  const auto dot_keys = read_dot_keys(directory);
   const auto options = fs::directory_options::follow_directory_symlink;
   for (fs::recursive_directory_iterator entry{directory, options}, end; entry != end; ++entry) {
     const auto& path = entry->path();
     if (++entries > max_entries)
       throw usage_error{directory,
                         "the directory has more than 1000000 entries; import a subdirectory"};
-    if (path.filename().string().starts_with('.')) {
+    const auto relative = path.lexically_relative(directory);
+    if (relative == dot_key_list) {
+      entry.disable_recursion_pending();
+    } else if (starts_with_dot(path.filename()) && !dot_keys.contains(relative)) {
       entry.disable_recursion_pending();
       ++skipped;
     } else if (entry->is_symlink() && !leads_into(path, directory)) {
@@ -61,7 +93,7 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
       if (entry->file_size() > max_release_bytes)
         throw usage_error{path, "the file has more than 1 MiB, which is too large for a value or a "
                                 "schema; make it smaller"};
-      files.push_back({path.lexically_relative(directory), entry->file_size()});
+      files.push_back({relative, entry->file_size()});
     } else if (!entry->is_directory()) {
       throw usage_error{path, "this is a special file; remove it from the directory"};
     }
@@ -81,21 +113,20 @@ void write_value_files(const std::string& directory, const value_files& files) t
   fs::create_directories(directory);
   if (!fs::is_empty(directory))
     throw usage_error{directory, "the directory is not empty; choose a new or empty directory"};
+  std::string dot_keys;
   for (const auto& [name, data] : files) {
     const fs::path relative{name};
     if (relative.is_absolute() ||
         std::find(relative.begin(), relative.end(), "..") != relative.end())
       throw usage_error{name, "the server sent a key that leaves the directory; check the server's "
                               "address, or report a bug"};
-    const auto path = directory / relative;
-    fs::create_directories(path.parent_path());
-    std::ofstream file{path, std::ios::binary};
-    file << data;
-    file.close();
-    if (!file)
-      throw usage_error{path, "cannot write this file; check the free space and the permissions of "
-                              "the file and its directory"};
+    if (!relative.empty() && *relative.begin() == dot_key_list)
+      throw usage_error{name, "an export needs this name for its list of keys; rename the key, or "
+                              "choose another --prefix"};
+    write_value_file(directory / relative, data);
+    if (std::any_of(relative.begin(), relative.end(), starts_with_dot)) dot_keys += name + "\n";
   }
+  if (!dot_keys.empty()) write_value_file(fs::path{directory} / dot_key_list, dot_keys);
 } catch (const fs::filesystem_error& error) {
   throw usage_error{directory, error.code().message() +
                                    "; check the directory's path, permissions and free space"};

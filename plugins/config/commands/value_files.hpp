@@ -8,6 +8,10 @@
 
 namespace configuration {
 
+/// A file at the top of a directory. Each line is the path of a key that has a name with a leading
+/// dot. The list tells such keys from `.git`, editors' files and the insides of a ConfigMap.
+inline constexpr const char* dot_key_list = ".troupe-keys";
+
 /// Contents by path, relative to a directory.
 using value_files = std::map<std::string, std::string>;
 
@@ -19,9 +23,10 @@ struct value_file {
 std::string read_value_file(const std::string& path);
 /// Returns the files below a directory, sorted by name. It follows the symbolic links that stay
 /// inside the directory, and refuses other links and special files. It skips names that start with
-/// a dot, such as `.git`, and adds their number to `skipped`.
+/// a dot, unless `dot_key_list` has them, and adds their number to `skipped`.
 std::vector<value_file> find_value_files(const std::string& directory, std::size_t& skipped);
-/// The directory must be new or empty, so that no file is overwritten.
+/// The directory must be new or empty, so that no file is overwritten. It gets a `dot_key_list` if
+/// a key needs one.
 void write_value_files(const std::string& directory, const value_files& files);
 
 }  // namespace configuration
