@@ -128,6 +128,15 @@ public:
     if (!got.ok()) got.read.error = error_of(got.why);
     return std::move(got.read);
   }
+  std::vector<read_result> read_all(const std::vector<read_op>& ops) override {
+    throw_if_interrupted();
+    std::vector<read_result> results;
+    for (auto& got : client_.run_all({ops.begin(), ops.end()})) {
+      if (!got.ok()) got.read.error = error_of(got.why);
+      results.push_back(std::move(got.read));
+    }
+    return results;
+  }
   [[nodiscard]] std::string why_refused() const override { return why_refused_; }
 
   error_code authenticate(const std::string& scheme, const std::string& secret) override {

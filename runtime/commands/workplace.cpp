@@ -1,6 +1,7 @@
 #include <troupe/commands/workplace.hpp>
 
 #include <algorithm>
+#include <map>
 #include <ostream>
 #include <utility>
 #include <vector>
@@ -63,6 +64,55 @@ bool is_relative(const std::string& path, error_code error) {
   return is_about_path && !path.starts_with('/');
 }
 
+/// The znodes that a walk has yet to visit, with their levels. The last one is next.
+using walk_stack = std::vector<std::pair<std::string, std::size_t>>;
+
+/// Lists the children of many znodes in each round trip, before a walk reaches them.
+class listing_prefetcher {
+public:
+  explicit listing_prefetcher(session& server) : server_(server) {}
+
+  /// Returns the listing of the next znode of `ahead`.
+  read_result take(const walk_stack& ahead) {
+    const auto& path = ahead.back().first;
+    if (!listings_.contains(path)) fetch(ahead);
+    auto listing = std::move(listings_.extract(path).mapped());
+    if (listing.error == error_code::ok) return listing;
+    return server_.read(get_children_op{path});
+  }
+
+private:
+  static constexpr std::size_t max_reads = 256;  ///< In one round trip.
+  static constexpr int max_levels = 4;           ///< In one fetch.
+
+  void fetch(const walk_stack& ahead) {
+    std::vector<read_op> reads;
+    for (std::size_t i = 1; i <= std::min(ahead.size(), max_reads); ++i)
+      if (const auto& path = ahead[ahead.size() - i].first; !listings_.contains(path))
+        reads.emplace_back(get_children_op{path});
+    for (int level = 0; level < max_levels && !reads.empty(); ++level)
+      reads = fetch_level(reads);
+  }
+
+  /// Returns the reads of the first children that it has found.
+  std::vector<read_op> fetch_level(const std::vector<read_op>& reads) {
+    auto results = server_.read_all(reads);
+    std::vector<read_op> below;
+    for (std::size_t i = 0; i < reads.size(); ++i) {
+      const auto& path = std::get<get_children_op>(reads[i]).path;
+      for (const auto& name : results[i].names.to_vector()) {
+        if (below.size() == max_reads) break;
+        below.emplace_back(get_children_op{child_path(path, name)});
+      }
+      listings_.insert_or_assign(path, std::move(results[i]));
+    }
+    return below;
+  }
+
+  session& server_;
+  std::map<std::string, read_result> listings_;
+};
+
 }  // namespace
 
 int refused(workplace& at, const std::string& path, error_code error, const std::string& meant) {
@@ -85,11 +135,12 @@ std::string child_path(const std::string& parent, const std::string& name) {
 
 int walk(workplace& at, const std::string& path,
          const std::function<int(const std::string&, std::size_t)>& visit, bool skips_private) {
-  std::vector<std::pair<std::string, std::size_t>> ahead{{path, 0}};
+  walk_stack ahead{{path, 0}};
+  listing_prefetcher listings{at.with};
   while (!ahead.empty()) {
+    const auto answer = listings.take(ahead);
     const auto [here, level] = std::move(ahead.back());
     ahead.pop_back();
-    const auto answer = at.with.read(get_children_op{here});
     // What was deleted meanwhile is not there.
     if (answer.error == error_code::no_node && level > 0) continue;
     const bool is_private = level > 0 && here.ends_with("/.sdk");

@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <ostream>
 #include <utility>
@@ -68,16 +70,24 @@ bool is_the_failure(const write_result& result) {
   return result.error != error_code::ok && result.error != error_code::runtime_inconsistency;
 }
 
-/// Children before their parents, many in one multi.
-int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
-  std::vector<std::string> paths;
+/// Appends the subtree at `path`, parents before children.
+int list_subtree(const std::string& path, std::vector<std::string>& paths, workplace& at) {
   const auto collect = [&](const std::string& one, std::size_t) {
     paths.push_back(one);
     return exit_ok;
   };
   // A recipe's private znodes would stop the deletion halfway.
-  const int walked = walk(at, path, collect, false);
-  if (walked != exit_ok) return walked;
+  return walk(at, path, collect, false);
+}
+
+/// After so many new listings of one znode, its writers are faster than the deletion.
+constexpr int max_relistings = 20;
+
+/// Children before their parents, many in one multi.
+int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
+  std::vector<std::string> paths;
+  if (const int code = list_subtree(path, paths, at)) return code;
+  std::map<std::string, int> relistings;
   std::int64_t count = 0;
   while (!paths.empty()) {
     const auto batch = last_deletions(paths, at_once);
@@ -89,8 +99,23 @@ int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
       continue;
     }
     const auto culprit = paths.end() - 1 - (failed - results.begin());
-    if (failed->error != error_code::no_node) return refused(at, *culprit, failed->error);
-    paths.erase(culprit);  // somebody else has deleted it meanwhile
+    if (failed->error == error_code::no_node) {
+      paths.erase(culprit);  // somebody else has deleted it meanwhile
+      continue;
+    }
+    const auto parent = *culprit;
+    if (failed->error != error_code::not_empty || ++relistings[parent] > max_relistings)
+      return refused(at, parent, failed->error);
+    // A child has appeared. The parent's listed descendants follow it, and are out of date too.
+    paths.erase(culprit, std::find_if(culprit + 1, paths.end(), [&](const std::string& other) {
+                  return !other.starts_with(child_path(parent, ""));
+                }));
+    // No writer can overtake a single transaction, but the subtree may be too large for one.
+    const auto most = static_cast<std::uint32_t>(std::min<std::size_t>(at_once, UINT32_MAX));
+    const auto whole = at.with.write(script_op{{{delete_tree_op{parent, most}}}}).front();
+    if (whole.error == error_code::ok) count += whole.number;
+    if (whole.error == error_code::ok || whole.error == error_code::no_node) continue;
+    if (const int code = list_subtree(parent, paths, at)) return code;
   }
   at.show.number("deleted", count);
   return exit_ok;

@@ -1,14 +1,17 @@
 #!/usr/bin/python3
 """The commands that work on a tree, against a real server, as people and scripts use them."""
 
+import contextlib
 import json
 import os
 import pty
 import signal
 import subprocess
+import threading
 import unittest
 
 from kazoo.client import KazooClient
+from kazoo.exceptions import NoNodeError
 from support import servers
 from support.case import main
 from support.ports import free_port
@@ -113,6 +116,30 @@ class Shell(unittest.TestCase):
         watched = self.run_it("shell", lines="ls -w /wide\ncreate /wide/new\n")
         self.assertEqual(watched.stdout.splitlines()[100:], ["/wide/new", "children_changed /wide"])
         self.assertEqual(self.said("deleteall", "/wide"), "102\n")
+
+    def test_deleteall_outlasts_a_writer(self):
+        client = self.kazoo()
+        client.create("/busy")
+        for first in range(0, 3000, 500):
+            batch = client.transaction()
+            for number in range(first, first + 500):
+                batch.create(f"/busy/leaf-{number}")
+            batch.commit()
+        created = []
+
+        def write():
+            with contextlib.suppress(NoNodeError):
+                while len(created) < 20_000:
+                    created.append(client.create("/busy/new-", sequence=True))
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        self.addCleanup(writer.join)
+        servers.wait_until(lambda: created, "the writer has begun")
+        deleted = int(self.said("deleteall", "/busy"))
+        writer.join()
+        self.assertEqual(deleted, 3001 + len(created))
+        self.assertIsNone(client.exists("/busy"))
 
     def test_output_that_cannot_be_written(self):
         for words in (["get", "/"], ["watch", "-r", "--contents", "/"]):

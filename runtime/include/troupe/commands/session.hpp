@@ -124,6 +124,15 @@ public:
                            const std::string& /*params*/) {
     throw not_connected("this command needs the native protocol; connect to a native port");
   }
+  /// Returns one result for each read, in one round trip if the protocol can. Repeat a failed read
+  /// with `read`, which also handles a large answer and sets `why_refused`.
+  virtual std::vector<read_result> read_all(const std::vector<read_op>& ops) {
+    std::vector<read_result> results;
+    results.reserve(ops.size());
+    for (const auto& op : ops)
+      results.push_back(read(op));
+    return results;
+  }
 };
 
 }  // namespace troupe::cli
