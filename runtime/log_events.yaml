@@ -82,6 +82,9 @@ sections:
     recipe_fault_sent:
       meaning: The notice of a handler's crash or hang has reached `members`.
       action: Read the preceding lines.
+    recipe_guard_quarantined:
+      meaning: A guard's `elsewhere()` threw an exception, so clients cannot create or update znodes below the mount.
+      action: Fix the plugin, and restart the server.
     recipe_hangs:
       meaning: A [handler](../extend/plugin-faults.md) exceeded its recipe's `watchdog`; the process exits.
       action: Fix the named plugin.

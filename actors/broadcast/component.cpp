@@ -73,12 +73,28 @@ sdk::declarations declare_local(const sdk::option_values& options, server_id /*s
           .exclusive_wires = {{"tree"}, {"storage"}}};
 }
 
-sdk::declarations declare_zab(const sdk::option_values& /*options*/, server_id /*self*/) {
-  return {.conflicts = {{sdk::trait::volatile_storage,
+sdk::declarations declare_zab(const sdk::option_values& options, server_id /*self*/) {
+  std::vector<sdk::required_role> roles{
+      {role::election::name,
+       {{},
+        "without it, a member does not report why it has no leader",
+        "use an election component that provides it, or add it to the plugin as "
+        "docs/extend/core-roles.md describes"},
+       role::election::obstacles_trait}};
+  if (options.boolean("reconfig")) {
+    roles.push_back({role::peer::name,
+                     {"reconfig", "without it, the members cannot change",
+                      "use a peer component that provides it, or add it to the plugin as "
+                      "docs/extend/core-roles.md describes"},
+                     role::peer::reconfig_trait});
+  }
+  return {.roles = std::move(roles),
+          .conflicts = {{sdk::trait::volatile_storage,
                          {{},
                           "a member that restarts loses the writes that it has acknowledged, so "
                           "the ensemble stops or loses its data when a majority restarts",
-                          "use storage.wal, unless the data may be lost"}}},
+                          "use a durable storage component, such as storage.wal, unless the "
+                          "data may be lost"}}},
           .exclusive_wires = {{"tree"}, {"storage"}, {"election"}, {"peer"}}};
 }
 
@@ -92,10 +108,9 @@ sdk::component_type local_type() {
   type.needs = {{"storage", {role::storage::name, role::storage::version}},
                 {"tree", {role::tree::name, role::tree::version}}};
   type.options = {
-      sdk::option_spec::integer(
-          "epoch_transactions",
-          "A new epoch begins after about this many transactions, so that "
-          "the counter in a zxid never overflows.")
+      sdk::option_spec::integer("epoch_transactions",
+                                "A new epoch begins after about this many transactions, so that "
+                                "the counter in a zxid never overflows.")
           .counted_in("transactions")
           .by_default(std::int64_t{0xfff00000})
           .between(16, 0xfff00000),
@@ -224,8 +239,7 @@ std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
     if (lease > zab::usable(options.duration(limit)))
       problems.push_back(
           {"lease",
-           std::string{"the lease is longer than "} + limit +
-               " minus a tenth for clock drift",
+           std::string{"the lease is longer than "} + limit + " minus a tenth for clock drift",
            std::string{"make it at most nine tenths of "} + limit + ", or 0s for none"});
   }
   return problems;

@@ -43,7 +43,8 @@ sdk::component_type fast_type() {
     return problems;
   };
   type.declare = [](const sdk::option_values&, server_id) {
-    return sdk::declarations{.exclusive_wires = {{"peer"}}};
+    return sdk::declarations{.traits = {role::election::obstacles_trait},
+                             .exclusive_wires = {{"peer"}}};
   };
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
@@ -70,6 +71,7 @@ sdk::component_type fixed_type() {
   type.declare = [](const sdk::option_values& options, server_id) {
     const auto leader = options.integer("leader");
     return sdk::declarations{
+        .traits = {role::election::obstacles_trait},
         .roles = {{role::peer::name,
                    {"leader",
                     "server " + std::to_string(leader) +

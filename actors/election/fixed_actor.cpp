@@ -1,6 +1,7 @@
 #include "actors/election/fixed_actor.hpp"
 
 #include <string>
+#include <utility>
 
 #include <troupe/sdk/log.hpp>
 
@@ -19,7 +20,10 @@ fixed_actor::fixed_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior fixed_actor::make_behavior() {
   return handlers<role::component::actor, role::election::actor>(
-      [this](const role::election::attach& m) { client_ = m.client; },
+      [this](const role::election::attach& m) {
+        client_ = m.client;
+        on_obstacle_ = m.obstacles;
+      },
       [this](const role::election::look& m) { look(m); },
       [this](const role::election::settled&) {
         timer_.reset();
@@ -36,6 +40,7 @@ caf::behavior fixed_actor::make_behavior() {
 void fixed_actor::on_exit() {
   timer_.reset();
   client_.reset();
+  on_obstacle_.reset();
 }
 
 void fixed_actor::look(const role::election::look& message) {
@@ -47,8 +52,12 @@ void fixed_actor::look(const role::election::look& message) {
          {"reason",
           "this server is the fixed leader, but cannot lead now; check its free disk space and "
           "earlier log lines, or change the option leader of election.fixed on all members"}});
+    has_obstacle_ = true;
+    on_obstacle_.send(
+        role::election::obstacle{"this server is the fixed leader, but cannot lead now"});
     return;
   }
+  if (std::exchange(has_obstacle_, false)) on_obstacle_.send(role::election::obstacle{});
   // A leader that cannot be reached would be given out for ever, as fast as it is asked for.
   const auto now = clock_.now();
   if (now >= next_answer_) return answer();

@@ -27,6 +27,8 @@ private:
   sdk::timers& timers_;
   const sdk::counter elected_total_;
   role::election::client client_;
+  handle<role::election::obstacle> on_obstacle_;
+  bool has_obstacle_ = false;
   std::uint64_t round_ = 0;
   monotonic_time next_answer_;  ///< not before
   sdk::timer timer_;

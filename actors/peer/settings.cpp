@@ -4,6 +4,7 @@
 #include <chrono>
 #include <set>
 
+#include <troupe/roles/peer.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
 #include "actors/peer/secret_file.hpp"
@@ -306,7 +307,7 @@ sdk::address listen_address(const option_values& values, server_id self) {
 sdk::declarations declare(const option_values& values, server_id self) {
   const auto* option = values.has("listen") ? "listen" : "members";
   const auto where = listen_address(values, self);
-  sdk::declarations declared{.ports = {{option, where}}};
+  sdk::declarations declared{.traits = {role::peer::reconfig_trait}, .ports = {{option, where}}};
   declared.ports.front().member_host = own_host(values, self);
   if (values.addresses("members").size() > 1) declared.traits.emplace_back(sdk::trait::ensemble);
   for (const auto id : voter_numbers(values))

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/roles/backup.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/file_option.hpp>
@@ -120,7 +121,7 @@ std::vector<sdk::option_problem> check_wal(const sdk::option_values& options) {
 
 sdk::declarations declare_wal(const sdk::option_values& /*options*/, server_id /*self*/) {
   constexpr const char* owns_directory = "data_directory";
-  return {.traits = {owns_directory},
+  return {.traits = {owns_directory, role::backup::trait},
           .conflicts = {{owns_directory,
                          {{}, "a data directory holds only one log", "remove one of the two "
                                                                      "storage components"},

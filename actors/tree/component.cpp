@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/roles/backup.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -125,7 +126,13 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
 }
 
 sdk::declarations declare_tree(const sdk::option_values& values, server_id /*self*/) {
-  sdk::declarations declared{.exclusive_wires = {{"storage"}}};
+  sdk::declarations declared{.traits = {role::backup::trait}, .exclusive_wires = {{"storage"}}};
+  declared.roles.push_back({role::storage::name,
+                            {{},
+                             "without it, backups, `troupe changes` and `troupe undo` fail",
+                             "use a storage component that provides it, or add it to the plugin as "
+                             "docs/extend/core-roles.md describes"},
+                            role::backup::trait});
   if (values.boolean("skip_acl")) {
     declared.warnings.push_back(
         {{"skip_acl", "skip_acl is true, so ACLs restrict no client",

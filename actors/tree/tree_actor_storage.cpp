@@ -187,10 +187,14 @@ void tree_actor::open_backup(role::backup::open& message) {
   const auto& state = tree_.committed();
   // An empty list is open.
   const auto root = tree_.options().skip_acl ? acl{} : *state.acl_of(state.nodes().root()).list;
-  if (const auto* denial = backup_denial(root, message))
-    return refuse(error_code::no_auth, denial);
+  if (const auto* denial = backup_denial(root, message)) return refuse(error_code::no_auth, denial);
   const auto files = role::backup::receiver<role::backup::open>(storage_.pointer());
-  if (!files) return refuse(error_code::unimplemented, "a backup needs the component storage.wal");
+  if (!files) {
+    return refuse(error_code::unimplemented,
+                  "this server's storage component lacks the part \"backup\" of its role; use one "
+                  "that keeps files, such as storage.wal, and have a plugin in front of it forward "
+                  "that part");
+  }
   if (state.applied() == zxid{})
     return refuse(error_code::system_error,
                   "this server has no transaction to back up yet; write to a znode first");

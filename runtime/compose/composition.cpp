@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/roles/backup.hpp>
 #include <troupe/roles/recipe.hpp>
 
 #include "runtime/compose/findings.hpp"
@@ -159,7 +160,29 @@ private:
       return other->type->gives.name == required.role &&
              (required.trait.empty() || other->has_trait(required.trait));
     });
-    if (!is_given) found_.add(required.level, component, required.problem);
+    if (!is_given && required.level == severity::error)
+      return found_.add(severity::error, component, required.problem);
+    if (!required.trait.empty() && check_wired_trait(component, required)) return;
+    if (!is_given) found_.add(severity::warning, component, required.problem);
+  }
+
+  /// A trait counts only at the wire's target, because a proxy may not pass an optional part on.
+  /// Returns false if the component has no wire for the role.
+  bool check_wired_trait(const planned_component& component, const sdk::required_role& required) {
+    bool is_wired = false;
+    for (const auto& [wire, name] : component.wires) {
+      const auto* target = plan_.find(name);
+      if (target->type->gives.name != required.role) continue;
+      is_wired = true;
+      const bool has_no_files = required.trait == role::backup::trait &&
+                                behind_proxies(target)->has_trait(sdk::trait::volatile_storage);
+      if (target->has_trait(required.trait) || has_no_files) continue;
+      auto problem = required.problem;
+      problem.message = name_and_type(*target) + " does not declare " + quoted(required.trait) +
+                        ", a part of the role " + required.role + ": " + problem.message;
+      found_.add(severity::warning, component, std::move(problem));
+    }
+    return is_wired;
   }
 
   void check_conflict(std::size_t index, const sdk::trait_conflict& conflict) {

@@ -8,6 +8,7 @@
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
+#include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/quarantine/keeper.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
 #include "runtime/sdk/schema/served_schemas.hpp"
@@ -338,6 +339,7 @@ void recipe_actor::report_status(std::uint64_t token) {
   counters_.calls_open.set(calls_.size() + early_.size());
   counters_.decisions_open.set(deciding_.size());
   if (keeper_) keeper_->add_facts(facts);
+  faults::add_guard_finding(guard_.get(), facts);
   if (!gate_ || !gate_->check({handler_kind::message, "add_facts"}))
     guarded(handler_kind::message, "add_facts", [&] { add_facts(facts); });
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});

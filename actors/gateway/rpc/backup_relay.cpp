@@ -86,7 +86,8 @@ void backup_relay::admit(identities caller, bool trusts_loopback,
   if (!desk_.serving()) return done({0, error_code::not_leader, backup_needs_leader});
   if (!tree_)
     return done({0, error_code::unimplemented,
-                 "this server's tree component does not support backups; use tree.znode"});
+                 "this server's tree component lacks the part \"backup\" of its role; use one "
+                 "that provides it"});
   if (unanswered_.size() >= max_unanswered_backups)
     return done({0, error_code::throttled, "too many backup requests are waiting; try again"});
 

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/roles/backup.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/peer.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -180,6 +181,12 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
 sdk::declarations declare_host(const sdk::option_values& values, server_id /*self*/) {
   // Of two gateways, only the last to start forwards calls to the leader.
   sdk::declarations declared{.exclusive_wires = {{"peer", sdk::severity::warning}}};
+  declared.roles.push_back({role::tree::name,
+                            {{},
+                             "without it, backups, `troupe changes` and `troupe undo` fail",
+                             "use a tree component that provides it, or add it to the plugin as "
+                             "docs/extend/core-roles.md describes"},
+                            role::backup::trait});
   const bool requires_login = values.boolean("require_authentication");
   if (requires_login) declared.traits.emplace_back(sdk::trait::authentication);
   if (values.boolean("accept_connections")) {

@@ -1,10 +1,16 @@
 #include "runtime/sdk/faults/scoped_guard.hpp"
 
+#include <exception>
 #include <functional>
 #include <utility>
 
+#include <troupe/base/health.hpp>
+#include <troupe/sdk/log.hpp>
+
 namespace troupe::sdk::faults {
 namespace {
+
+constexpr const char* advice = "fix the plugin, and restart the server";
 
 /// A guard's fault is blamed on the path, so that a repeated write is recognised.
 quarantine::handler_run guard_run(std::string_view name, std::string_view path) {
@@ -16,9 +22,23 @@ public:
   scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
                std::shared_ptr<const quarantine::recipe_gate> gate, bool checks_senders)
       : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)),
-        checks_senders_(checks_senders), elsewhere_(inner_->elsewhere()) {}
+        checks_senders_(checks_senders), name_(inner_->name()) {
+    try {
+      elsewhere_ = inner_->elsewhere();
+    } catch (const std::exception& error) {
+      quarantine_for(error.what());
+    } catch (...) {
+      quarantine_for("an object that is not a std::exception");
+    }
+  }
+
+  [[nodiscard]] bool has_failed() const noexcept { return !failure_.empty(); }
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
+    if (has_failed()) {
+      if (what.what == write::kind::remove) return std::nullopt;
+      return failure_ + "; " + advice;
+    }
     const auto run = guard_run("objection", what.path);
     if (auto denied = gate_->check(run)) {
       if (what.what == write::kind::remove) return std::nullopt;
@@ -48,15 +68,31 @@ public:
     return inner_->receive(tree, message);
   }
   std::vector<std::string> elsewhere() const override { return elsewhere_; }
-  std::string_view name() const noexcept override { return inner_->name(); }
+  std::string_view name() const noexcept override { return name_; }
 
 private:
+  /// A restart of the recipe would throw again, and repeated failures stop the server.
+  void quarantine_for(const std::string& thrown) {
+    failure_ = "the guard of " + owner_->mount +
+               " is quarantined, because its elsewhere() threw: " + thrown;
+    log::error("recipe_guard_quarantined",
+               {{"plugin", owner_->plugin},
+                {"component", owner_->component},
+                {"mount", owner_->mount},
+                {"reason", failure_},
+                {"effect", "clients cannot create or update znodes below the mount, and the guard "
+                           "checks no other subtree"},
+                {"do", advice}});
+  }
+
   const std::shared_ptr<const mount_guard> inner_;
   const std::shared_ptr<const handler_owner> owner_;
   const std::shared_ptr<const quarantine::recipe_gate> gate_;
   const bool checks_senders_;  ///< Otherwise a message needs a grant on the whole mount.
-  /// The recipe's actor asks for these, so that an exception fails the recipe and not the tree.
-  const std::vector<std::string> elsewhere_;
+  // The recipe's actor asks for these once, so that a fault has an owner and spares the tree.
+  const std::string name_;
+  std::vector<std::string> elsewhere_;
+  std::string failure_;  ///< Empty unless `elsewhere` has thrown.
 };
 
 }  // namespace
@@ -67,6 +103,14 @@ std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard
                                                bool checks_senders) {
   return std::make_shared<scoped_guard>(std::move(inner), std::move(owner), std::move(gate),
                                         checks_senders);
+}
+
+void add_guard_finding(const mount_guard* guard,
+                       std::vector<std::pair<std::string, std::string>>& facts) {
+  const auto* scoped = dynamic_cast<const scoped_guard*>(guard);
+  if (scoped == nullptr || !scoped->has_failed()) return;
+  health::add_finding(
+      facts, {.name = "guard_quarantined", .subject = "quarantined guards", .advice = advice}, 1);
 }
 
 }  // namespace troupe::sdk::faults

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include <troupe/sdk/handler_scope.hpp>
 
@@ -10,10 +13,14 @@
 namespace troupe::sdk::faults {
 
 /// Returns a guard that runs each function of `inner` in a `handler_scope`, unless the gate
-/// denies it.
+/// denies it. If `elsewhere` throws, the guard refuses creates and updates, as in a quarantine.
 std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,
                                                std::shared_ptr<const handler_owner> owner,
                                                std::shared_ptr<const quarantine::recipe_gate> gate,
                                                bool checks_senders);
+
+/// Adds a finding to a recipe's status if its guard, which may be null, has failed in that way.
+void add_guard_finding(const mount_guard* guard,
+                       std::vector<std::pair<std::string, std::string>>& facts);
 
 }  // namespace troupe::sdk::faults

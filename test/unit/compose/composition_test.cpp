@@ -70,6 +70,31 @@ TEST_CASE("a proxy counts as the component behind it", "[compose]") {
   CHECK_THAT(errors_with_proxy_of("second"), Contains(R"(but "order" uses "first")"));
 }
 
+TEST_CASE("the target of a wire must have the optional part of its role", "[compose]") {
+  const auto level = GENERATE(sdk::severity::warning, sdk::severity::error);
+  const std::vector types{
+      declaring_type("files", "store", {}, {.traits = {"backup"}}),
+      declaring_type("memory", "store", {}, {.traits = {sdk::trait::volatile_storage}}),
+      declaring_type("proxy", "store", {"store"}),
+      declaring_type("full_proxy", "store", {"store"}, {.traits = {"backup"}}),
+      declaring_type("user", "user", {"store"},
+                     {.roles = {{"store", {{}, "backups fail", "add it"}, "backup", level}}})};
+  const auto warnings_with = [&](const std::string& front, const std::string& back) {
+    const std::string fixed = "  files: { type: files }\n  memory: { type: memory }\n"
+                              "  user: { type: user, wires: { store: front } }\n";
+    return compose_with(types, fixed + "  front: { type: " + front + ", wires: { store: " + back +
+                                   " } }\n")
+        .value.value()
+        .warnings;
+  };
+  const auto warnings = warnings_with("proxy", "files");
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings[0].message == R"("front" (proxy) does not declare "backup", a part of the role )"
+                               "store: backups fail");
+  CHECK(warnings_with("full_proxy", "files").empty());
+  CHECK(warnings_with("proxy", "memory").empty());
+}
+
 TEST_CASE("a missing file is a warning even if its type has no check", "[compose]") {
   const auto loaded = compose_with({declaring_type("reader", "reader", {})},
                                    "  a: { type: reader, rules_file: rules }\n");

@@ -271,24 +271,22 @@ TEST_CASE("bad recipe: one that fails outside of a call is made anew", "[recipe]
     (void)w.begin(grows);
     made_anew(w);
   }
-  SECTION("in its guard's list of other subtrees") {
-    auto script = with([](auto&, const auto&) {});
-    int starts = 0;
-    script.on_made = [&](auto& self) {
-      if (++starts == 2) self.guard(std::make_shared<throwing_guard>());
-    };
-    script.on_change = [&](const auto&) { fails(); };
-    scripted_world w{script};
-    (void)w.begin(grows);
-    made_anew(w);
-    CHECK(starts == 3);
-  }
   SECTION("in on_leader, again and again") {
     auto script = with([](auto&, const auto&) {});
     script.on_leader = [&](bool) { fails(); };
     scripted_world w{script};
     made_anew(w, 3);
   }
+}
+
+TEST_CASE("bad recipe: a guard that cannot list its subtrees is quarantined", "[recipe]") {
+  auto script = with([](auto&, const auto&) {});
+  script.on_made = [](auto& self) { self.guard(std::make_shared<throwing_guard>()); };
+  scripted_world w{script};
+  goes_on(w);
+  CHECK(w.ensemble.client(1).create("/odd/x") == error_code::no_auth);
+  CHECK(w.ensemble.client(1).remove("/odd/n0000000000") == error_code::ok);
+  CHECK(w.ensemble.client(1).create("/other") == error_code::ok);
 }
 
 TEST_CASE("bad recipe: a call whose decision hangs ends one server", "[recipe]") {

@@ -102,7 +102,8 @@ kj::Promise<void> open_history(
     put_backup_error(
         results.initRefused(),
         {0, error_code::unimplemented,
-         "this server's storage retains no history; use storage.wal with the option `retain`"});
+         "this server's storage component retains no history; use one that does, such as "
+         "storage.wal with the option `retain`"});
   });
 }
 

@@ -20,6 +20,9 @@
 
 namespace troupe::role::backup {
 
+/// The trait by which a storage or tree component declares that its actor is a `participant`.
+inline constexpr const char* trait = "backup";
+
 class file;
 
 /// Answers `request`, `open` and `read`.

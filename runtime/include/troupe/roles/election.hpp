@@ -66,6 +66,9 @@ struct settled {
   std::uint32_t epoch = 0;
 };
 
+/// The trait by which a component declares that it sends `obstacle`.
+inline constexpr const char* obstacles_trait = "obstacles";
+
 inline constexpr const char* name = "election";
 inline constexpr int version = 1;
 

@@ -109,6 +109,10 @@ struct send {
   std::vector<blob> messages;
 };
 
+/// The trait by which a component declares that it fills `membership::list` and follows
+/// `attach::members`.
+inline constexpr const char* reconfig_trait = "reconfig";
+
 inline constexpr const char* name = "peer";
 inline constexpr int version = 1;
 
