@@ -358,15 +358,6 @@ groups:
           summary: "{{ $labels.component }} of {{ $labels.job }} has a quarantined handler."
           description: Run `troupe recipe list` for the reason, and then `troupe recipe resume`.
 
-      - alert: TroupeGuardQuarantined
-        expr: >-
-          max by (job, component, finding) (troupe_health_finding{finding="guard_quarantined"}) == 1
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.component }} of {{ $labels.job }} refuses writes below its mount."
-          description: The event recipe_guard_quarantined gives the reason. Fix the plugin.
-
       - alert: TroupeQueueDeadLetters
         expr: >-
           max by (job, component, finding) (troupe_health_finding{finding="queue_dead_letters"}) ==

@@ -288,8 +288,6 @@ tests:
         values: 1x17 0 0 0
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_runs_missed"}'
         values: 0x17 1 1 1
-      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="guard_quarantined"}'
-        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_quarantined"}'
         values: 1x17 0 0 0
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_quarantined"}'
@@ -310,7 +308,6 @@ tests:
           - { labels: '{alertname="TroupeRunsFailed"}', value: 1 }
           - { labels: '{alertname="TroupeRunsMissed"}', value: 1 }
           - { labels: '{alertname="TroupeJobQuarantined"}', value: 1 }
-          - { labels: '{alertname="TroupeGuardQuarantined"}', value: 1 }
           - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
 
   - name: alerts name the jobs that fail, miss a fire time or have stopped succeeding
