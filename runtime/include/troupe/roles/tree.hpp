@@ -162,7 +162,8 @@ struct inspection {
 struct tree_change {
   enum class kind : std::uint8_t { created, deleted, data_changed, acl_changed, present, skipped };
   /// `skipped` is no change and has only a path: a subtree that the reader may not list, and whose
-  /// changes are left out. Such entries follow the changes of their answer.
+  /// changes are left out. Such entries follow the changes of their answer. An entry with a czxid
+  /// names a znode that an ACL has closed to the reader.
   kind what = kind::created;
   std::string path;
   blob data;          ///< of created, data_changed and present

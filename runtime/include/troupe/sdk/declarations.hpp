@@ -62,7 +62,7 @@ struct mount_reference {
 };
 
 /// A role that some component of the deployment must give. A role that is needed with all options
-/// belongs in `component_type::needs`.
+/// belongs in `component_type::needs`. If a wire has the role, its target must have the trait.
 struct required_role {
   std::string role;
   option_problem problem;  ///< Reported if no such component exists.
