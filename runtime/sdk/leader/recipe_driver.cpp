@@ -462,6 +462,7 @@ void recipe_driver::report_status(std::uint64_t token) {
     facts.emplace_back("schema_hash", hash);
   report_.set_open(calls_.attempts(), decisions_.size());
   if (keeper_) keeper_->add_facts(facts);
+  faults::add_guard_finding(guard_.get(), facts);
   if (!gate_ || !gate_->check({handler_kind::message, "add_facts"}))
     guarded(handler_kind::message, "add_facts", [&] { actor_.add_facts(facts); });
   actor_.supervisor_.send(role::component::status_report{token, actor_.number_, std::move(facts)});
