@@ -50,6 +50,10 @@ annotation timestamp @0xc81d5e2f7a4b9309 (field, param) :Void;
 annotation uniqueByDefault @0xc81d5e2f7a4b930a (method) :Text;
 # Names a Text member of the request. If the caller leaves it empty, the client sends a unique value.
 
+annotation addedIn @0xc81d5e2f7a4b930c (field, param, group, union) :UInt16;
+# The number of the release that has added this field. Members are ordered by it, and the default is
+# 0, so released members keep their positions.
+
 struct CallOptions {
   # The first parameter of every method that changes something or waits.
 

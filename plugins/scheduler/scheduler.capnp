@@ -49,7 +49,7 @@ interface Scheduler {
   # time without a run, there is only the text, which explains the job's state.
 
   register @6 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, record :Text,
-               settings :WorkerSettings $Recipe.jsonInline, takeoverKey :Text)
+               settings :WorkerSettings $Recipe.jsonInline, takeoverKey :Text $Recipe.addedIn(4))
            -> () $Recipe.needsSession;
   # Makes this session the named worker until the session ends. Call it again to change the
   # settings. `record` is the text form of the settings; give one of the two. `takeover_key` is a
@@ -88,7 +88,7 @@ interface Scheduler {
                -> (details :TaskDetails $Recipe.jsonInline) $Recipe.sessionless;
   # Returns a task's inputs and its result. Fails once the run has moved to the history.
 
-  listJobs @13 (after :Text, search :Text, failing :Bool)
+  listJobs @13 (after :Text, search :Text, failing :Bool $Recipe.addedIn(4))
       -> (jobs :List(JobFacts), next :Text, allPaused :Bool) $Recipe.sessionless;
   # Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
   # `after` for the next page; `next` is empty on the last one. `search` selects the names that
@@ -255,7 +255,8 @@ struct WorkerSettings {
   resources @3 :List(Amount);
   draining @4 :Bool;            # The worker takes no new tasks.
   jobs @5 :List(Text);          # The only jobs to take; empty means all. A name may end in `*`.
-  features @6 :List(Text);      # What the worker passes on to tasks: `env`, `secrets`.
+  features @6 :List(Text) $Recipe.addedIn(4);
+  # What the worker passes on to tasks: `env`, `secrets`.
 }
 
 struct Assignment {

@@ -24,8 +24,9 @@ struct member_model {
   std::string type;
   std::string initial_value = {};  ///< What stands between the braces of its initialiser.
   std::string doc = {};
-  bool is_enum = false;  ///< The schema's type is an enum.
-  bool is_text = false;  ///< The schema's type is Text.
+  bool is_enum = false;        ///< The schema's type is an enum.
+  bool is_text = false;        ///< The schema's type is Text.
+  std::uint16_t added_in = 0;  ///< The value of `$Recipe.addedIn`.
 };
 
 struct struct_model {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "runtime/generator/cpp_text.hpp"
@@ -16,6 +17,7 @@ namespace json = sdk::json;
 using json::schema_field;
 
 constexpr std::string_view duration_suffix = "_ms";
+constexpr std::uint64_t added_in_id = 0xc81d5e2f7a4b930c;  ///< From schemas/recipe.capnp.
 
 /// How one field appears in C++, apart from a union or `$Recipe.jsonRequired`.
 struct field_type {
@@ -73,6 +75,16 @@ bool is_required_scalar(schema_field field) {
 bool is_error(const struct_draft& owner, schema_field field) {
   return owner.is_result && field.getType().isStruct() &&
          json::is_error_struct(field.getType().asStruct());
+}
+
+std::uint16_t added_in(schema_field field) {
+  const auto release = json::annotation(field.getProto(), added_in_id);
+  return release ? release->getUint16() : std::uint16_t{0};
+}
+
+/// Puts later additions last, because programs initialise the released members by position.
+void order_by_release(struct_model& model) {
+  std::ranges::stable_sort(model.members, {}, &member_model::added_in);
 }
 
 /// Returns the statements that move `member`, an expression, into and out of a field.
@@ -148,6 +160,7 @@ private:
     if (const auto unique = json::annotation(method.getProto(), json::unique_by_default_id))
       make_unique_by_default(into, identifier(unique->getText().cStr()));
     into.request.members.insert(into.request.members.end(), common.begin(), common.end());
+    order_by_release(into.request);
 
     into.result = finish({.model = {into.result.name}, .is_result = true}, method.getResultType());
   }
@@ -165,6 +178,7 @@ private:
 
   struct_model finish(struct_draft draft, capnp::StructSchema schema) {
     auto code = add_fields(draft, schema, 0);
+    order_by_release(draft.model);
     draft.model.layout = layout_of(schema);
     draft.model.write = std::move(code.write);
     draft.model.read = std::move(code.read);
@@ -186,6 +200,7 @@ private:
     for (const auto field : schema.getFields()) {
       if (is_left_out(field)) continue;
       const auto tag = std::to_string(field.getProto().getDiscriminantValue());
+      const auto first_member = into.model.members.size();
       statements code;
       if (is_error(into, field)) {
         code.read = return_error(field, depth);
@@ -200,6 +215,9 @@ private:
         are_set += (names.empty() ? "bool(value." : ", bool(value.") + name + ")";
         names += (names.empty() ? "" : ", ") + name;
       }
+      // An inline struct has several members, which may have release numbers of their own.
+      for (auto& member : std::span{into.model.members}.subspan(first_member))
+        member.added_in = std::max(member.added_in, added_in(field));
       if (is_in_union(field))
         code.read = block("if (structs::get_bits(" + tag_at + ") == " + tag + ") ", code.read);
       all.write += code.write;

@@ -157,6 +157,12 @@ TEST_CASE("a queue takes one message or a batch") {
   CHECK(stats.delayed == 1);
 }
 
+TEST_CASE("the members of release 0.3.0 keep their positions") {
+  CHECK(tasks::list_jobs{"after", "search", "/m"}.mount == "/m");
+  CHECK(tasks::register_{"w", "", 1, 0, {}, {}, false, {}, 5s, "/m"}.mount == "/m");
+  CHECK(tasks::worker_facts{"w", 1, 0, {}, {}, false, {}, 77}.session == 77);
+}
+
 TEST_CASE("every other recipe answers at its default mount") {
   test_client client;
   client.ok(topics::publish{.topic = "news", .data = "hello"});

@@ -90,7 +90,7 @@ TEST_CASE("every method that plain structs can express has a request") {
   CHECK(names_in(odd::all_requests{}) ==
         std::vector<std::string_view>{"odd::ping", "odd::echo", "odd::odd_echo", "odd::buy",
                                       "odd::delete_", "odd::point", "odd::odd_point_result",
-                                      "odd::odd_name_of", "odd::upload"});
+                                      "odd::odd_name_of", "odd::upload", "odd::grow"});
   CHECK(troupe::request_traits<odd::ping>::method.interface_id == capnp::typeId<odd_wire::Base>());
   CHECK(troupe::request_traits<odd::buy>::method.interface_id == capnp::typeId<odd_wire::Odd>());
   CHECK(troupe::request_traits<odd::buy>::method.ordinal == 1);
@@ -208,6 +208,21 @@ TEST_CASE("a recipe's error struct fails the call with its code") {
     capnp::AnyStruct::Builder{into.initOutcome()}.getDataSection()[0] = 2;  // the union's tag
   });
   CHECK(newer.error().code == "invalid_results");
+}
+
+TEST_CASE("members of later releases follow the released ones") {
+  const odd::grow request{1, "box", 5s, "/odd", 2, "fragile", 7, 8, 3};
+  CHECK(request.width == 1);
+  CHECK(request.name == "box");
+  CHECK(request.wait == 5s);
+  CHECK(request.mount == "/odd");
+  CHECK(request.height == 2);
+  CHECK(request.note == "fragile");
+  CHECK(request.x == 7);
+  CHECK(request.depth == 3);
+  const odd::grow_result result{1, "box", 2, 3};
+  CHECK(result.name == "box");
+  CHECK(result.depth == 3);
 }
 
 TEST_CASE("corrupt results give a result or invalid_results") {

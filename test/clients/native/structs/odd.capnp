@@ -103,4 +103,14 @@ interface Odd extends(Base) {
   matrix @12 (rows :List(List(Int32)));
   preset @13 (point :Point = (x = 1));
   internal @14 () $Recipe.jsonHidden;
+
+  grow @15 (call :Recipe.CallOptions, size :Size $Recipe.jsonInline, name :Text,
+            note :Text $Recipe.addedIn(2), point :Point $Recipe.jsonInline $Recipe.addedIn(2))
+       -> (size :Size $Recipe.jsonInline, name :Text);
+}
+
+struct Size {
+  width @0 :UInt32;
+  height @1 :UInt32 $Recipe.addedIn(1);
+  depth @2 :UInt32 $Recipe.addedIn(3);
 }
