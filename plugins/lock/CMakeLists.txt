@@ -69,7 +69,7 @@ troupe_add_plugin(
   LIBRARIES OpenSSL::Crypto Troupe::lock_client
   COMMANDS commands/lock_calls.cpp commands/lock_list.cpp commands/lock_names.cpp
            commands/lock_verbs.cpp commands/term_output.cpp
-  COMMAND_LIBRARIES nlohmann_json::nlohmann_json
+  COMMAND_LIBRARIES nlohmann_json::nlohmann_json plugin_lock_structs
   TESTS test/acquire_test.cpp
         test/attempts_test.cpp
         test/budget_test.cpp

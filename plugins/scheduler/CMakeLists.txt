@@ -32,7 +32,7 @@ troupe_add_plugin(
   CONSOLE_PAGE console/page.ts
   LIBRARIES absl::time nlohmann_json::nlohmann_json
   COMMANDS ${commands}
-  COMMAND_LIBRARIES yaml-cpp
+  COMMAND_LIBRARIES yaml-cpp plugin_scheduler_structs
   TESTS ${tests})
 target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
 if(TROUPE_PLUGIN_SHIPPED)

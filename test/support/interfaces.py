@@ -52,9 +52,32 @@ def metrics(http):
 
 def schemas(prefix):
     """Each id, field, enumerant and parameter of the installed schemas, with its wire position."""
+    return [f"{name}{fact}" for name, listing in _schema_listings(prefix)
+            for fact in _schema_facts(listing)]
+
+
+def displacing_fields(prefix, released):
+    """The parameters and inline fields that are new since the schema facts `released`, and lack
+    `$Recipe.addedIn`. They would move the released members of a C++ request struct."""
+    found = []
+    for name, listing in _schema_listings(prefix):
+        inline = "|".join(re.findall(r":(\w+) \$\S*jsonInline", listing))
+        marked = re.sub(r"\$\S*addedIn\(\d+\)", "MARKED", listing)
+        for fact in (name + fact for fact in _schema_facts(marked)):
+            if fact in released or "MARKED" in fact:
+                continue
+            method, is_parameter, _ = fact.partition(" param ")
+            struct = re.match(rf"{name}\.({inline})\.", fact)
+            if (is_parameter and method in released
+                    or struct and any(old.startswith(struct[0]) for old in released)):
+                found.append(fact)
+    return found
+
+
+def _schema_listings(prefix):
     folder = prefix / "share" / "troupe" / "schemas"
-    return [f"{file.stem}{fact}" for file in sorted(folder.glob("*.capnp"))
-            for fact in _schema_facts(output("capnp", "compile", "-ocapnp", f"-I{folder}", file))]
+    return [(file.stem, output("capnp", "compile", "-ocapnp", f"-I{folder}", file))
+            for file in sorted(folder.glob("*.capnp"))]
 
 
 def _schema_facts(listing):

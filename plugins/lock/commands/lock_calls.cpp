@@ -2,7 +2,6 @@
 
 #include <sys/eventfd.h>
 
-#include <type_traits>
 #include <utility>
 
 #include <troupe/commands/ending_signals.hpp>
@@ -11,10 +10,9 @@
 namespace troupe::cli {
 namespace {
 
-const client::lock_problem& problem_in(const client::lock_problem& problem) { return problem; }
-template <class Response>
-const client::lock_problem& problem_in(const Response& response) {
-  return response.why;
+[[noreturn]] void throw_session_lost() {
+  throw not_connected("the session is lost, or another client removed it from the lock's queue; "
+                      "check the servers with `troupe doctor`, and retry");
 }
 
 }  // namespace
@@ -43,47 +41,33 @@ std::string lock_hold::why_lost() const {
   return by_.call([this](client::session&) { return why_; });
 }
 
-template <class Request>
-auto lock_calls::call(Request request) {
-  auto response = by_.call([&](client::session& one) {
-    auto at = kj::heap<client::locks>(one, mount_);
-    auto sent = request(*at);
-    return sent.attach(kj::mv(at));
-  });
-  if (problem_in(response).what == client::lock_fault::session_lost)
-    throw not_connected("the session is lost, or another client removed it from the lock's queue; "
-                        "check the servers with `troupe doctor`, and retry");
-  return response;
+void lock_calls::require_session(const call_error& error) {
+  if (error.is(client::fault::session_lost) || error.is(locks::refusal_kind::session_lost))
+    throw_session_lost();
 }
 
 lock_calls::outcome lock_calls::acquire(const client::wanted_lock& wanted,
                                         const client::lock_terms& terms) {
   // Otherwise an interrupted waiter would keep its place until the session times out.
   const before_ending leave{[this] { by_.close(); }};
-  auto got = call([&](client::locks& at) { return at.acquire({wanted}, terms); });
+  auto got = by_.call([&](client::session& one) {
+    auto at = kj::heap<client::locks>(one, mount_);
+    auto sent = at->acquire({wanted}, terms);
+    return sent.attach(kj::mv(at));
+  });
+  if (got.why.what == client::lock_fault::session_lost) throw_session_lost();
   if (!got.why.ok()) return {std::move(got.why), nullptr};
   return {{}, std::make_unique<lock_hold>(by_, std::move(got.got))};
 }
 
-client::locks::claim_list lock_calls::claims(const std::string& path) {
-  return call([&](client::locks& at) { return at.claims(path); });
-}
-
-client::signed_token lock_calls::sign(const std::string& path, zxid token) {
-  return call([&](client::locks& at) { return at.sign(path, token); });
-}
-
-client::lock_problem lock_calls::revoke(const std::string& path, zxid token, bool force,
-                                        milliseconds grace) {
-  return call([&](client::locks& at) { return at.revoke(path, token, force, grace); });
-}
-
-client::leadership lock_calls::observe(const std::string& path, const client::leadership& known) {
+call_result<locks::observe_result> lock_calls::observe(const std::string& path,
+                                                       const locks::observe_result& known) {
+  using term = call_result<locks::observe_result>;
+  const locks::observe request{path, known.token, known.version, wait_forever, mount_};
   // The session's thread owns these two.
-  kj::PromiseFulfiller<client::leadership>* cancel = nullptr;
+  kj::PromiseFulfiller<term>* cancel = nullptr;
   bool signalled = false;
-  client::leadership cancelled;
-  cancelled.why.what = client::lock_fault::cancelled;
+  const term cancelled{call_error{client::fault::refused, "cancelled"}};
   // The signal takes effect when this function returns. The interactive shell survives SIGINT.
   const before_ending stop{[&] {
     by_.call([&](client::session&) {
@@ -91,14 +75,16 @@ client::leadership lock_calls::observe(const std::string& path, const client::le
       if (cancel != nullptr) cancel->fulfill(kj::cp(cancelled));
     });
   }};
-  return call([&](client::locks& at) -> kj::Promise<client::leadership> {
+  auto result = by_.call([&](client::session& one) -> kj::Promise<term> {
     if (signalled) return kj::cp(cancelled);
-    auto signal = kj::newPromiseAndFulfiller<client::leadership>();
+    auto signal = kj::newPromiseAndFulfiller<term>();
     cancel = signal.fulfiller.get();
-    return at.observe(path, known)
+    return send_request(one, request)
         .exclusiveJoin(kj::mv(signal.promise))
         .attach(kj::mv(signal.fulfiller), kj::defer([&cancel] { cancel = nullptr; }));
   });
+  if (!result) require_session(result.error());
+  return result;
 }
 
 }  // namespace troupe::cli

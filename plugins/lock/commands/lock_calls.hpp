@@ -3,11 +3,14 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include <kj/io.h>
 
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/client/lock.hpp>
+#include <troupe/commands/requests.hpp>
+#include <troupe/recipes/lock.hpp>
 
 namespace troupe::cli {
 
@@ -45,16 +48,23 @@ public:
     client::lock_problem why;
     std::unique_ptr<lock_hold> got;  ///< Null unless `why.ok()`.
   };
+  /// Uses `client::locks`, because only a lease reports a loss that follows a request to release.
   outcome acquire(const client::wanted_lock& wanted, const client::lock_terms& terms);
-  client::locks::claim_list claims(const std::string& path);
-  client::signed_token sign(const std::string& path, zxid token);
-  client::lock_problem revoke(const std::string& path, zxid token, bool force, milliseconds grace);
-  /// Waits for the first change of an election after `known`.
-  client::leadership observe(const std::string& path, const client::leadership& known);
+
+  /// Sends the request to this mount.
+  template <recipe_request Request>
+  call_result<result_for<Request>> call(Request request) {
+    request.mount = mount_;
+    auto result = by_.call([&](client::session& one) { return send_request(one, request); });
+    if (!result) require_session(result.error());
+    return result;
+  }
+  /// Waits for the first change of an election after `known`. A signal cancels the wait.
+  call_result<locks::observe_result> observe(const std::string& path,
+                                             const locks::observe_result& known);
 
 private:
-  template <class Request>
-  auto call(Request request);
+  static void require_session(const call_error& error);
 
   client::blocking_session& by_;
   const std::string mount_;

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,36 +40,41 @@ const std::map<std::string, client::lock_kind> kinds{{"exclusive", client::lock_
                                                      {"read", client::lock_kind::read},
                                                      {"leader", client::lock_kind::leader}};
 
-std::string word_for(client::lock_kind kind) {
-  for (const auto& [word, one] : kinds)
-    if (one == kind) return word;
-  return "unknown";
+std::string word_for(locks::lock_kind kind) {
+  return std::string{name_of(kind).empty() ? "unknown" : name_of(kind)};
 }
 
 milliseconds milliseconds_of(double seconds) {
   return milliseconds{static_cast<std::int64_t>(seconds * 1000)};
 }
 
-int refused(workplace& at, const std::string& path, const client::lock_problem& why) {
-  std::string words{to_string(why.what)};
-  if (why.what == client::lock_fault::failed && !why.text.empty())
-    words = why.text;
-  else if (!why.text.empty())
-    words += ": " + why.text;
+int print_refusal(workplace& at, const std::string& path, std::string kind,
+                  const std::string& text) {
+  std::ranges::replace(kind, '_', ' ');
+  const auto words = text.empty() ? kind : kind == "failed" ? text : kind + ": " + text;
   at.err << "troupe: " << harmless(path) << ": " << harmless(words) << '\n';
   return exit_refused;
 }
 
+int refused(workplace& at, const std::string& path, const call_error& error) {
+  if (error.is(client::fault::refused)) return print_refusal(at, path, error.code, error.message);
+  return print_refusal(at, path, "failed", failure_text(error));
+}
+
 int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
-  const auto got = door.claims(wish.path);
-  if (!got.why.ok()) return refused(at, wish.path, got.why);
+  const auto got = door.call(locks::claims{wish.path});
+  if (!got) return refused(at, wish.path, got.error());
   std::vector<std::vector<std::string>> all;
-  for (const auto& one : got.claims)
+  for (const auto& one : got->claims) {
+    const auto since = one.since.value_or(std::chrono::system_clock::time_point{});
     all.push_back({one.ghost   ? "ghost"
                    : one.holds ? "holds"
                                : "waits",
-                   word_for(one.kind), utc_text(one.since_ms), std::to_string(one.token.value),
-                   to_string(one.session), one.native ? "native" : "plain", one.data, one.node});
+                   word_for(one.kind),
+                   utc_text(std::chrono::floor<milliseconds>(since.time_since_epoch()).count()),
+                   std::to_string(one.token), to_string(session_id{one.session}),
+                   one.native ? "native" : "plain", one.data, one.node});
+  }
   at.show.lines("claims", {"state", "kind", "since", "token", "session", "client", "data", "node"},
                 all);
   if (all.empty() && (wish.path.ends_with("/list") || wish.path.ends_with("/ls")))
@@ -78,9 +84,9 @@ int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
 }
 
 int revoke(const lock_wish& wish, lock_calls& door, workplace& at) {
-  const auto why = door.revoke(wish.path, zxid{wish.revoke}, wish.force,
-                               wish.wait_s < 0 ? milliseconds{0} : milliseconds_of(wish.wait_s));
-  if (!why.ok()) return refused(at, wish.path, why);
+  const auto grace = wish.wait_s < 0 ? milliseconds{0} : milliseconds_of(wish.wait_s);
+  const auto revoked = door.call(locks::revoke{wish.path, wish.revoke, wish.force, grace});
+  if (!revoked) return refused(at, wish.path, revoked.error());
   at.show.done();
   return exit_ok;
 }
@@ -89,15 +95,16 @@ int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
   const client::lock_terms terms{wish.wait_s < 0 ? milliseconds{-1} : milliseconds_of(wish.wait_s),
                                  wish.owner, wish.data};
   const auto got = door.acquire({wish.path, kinds.at(wish.kind)}, terms);
-  if (!got.why.ok()) return refused(at, wish.path, got.why);
+  if (!got.why.ok())
+    return print_refusal(at, wish.path, std::string{to_string(got.why.what)}, got.why.text);
   const auto token = got.got->token();
-  const auto for_stores = door.sign(wish.path, token).text;
+  const auto signature = door.call(locks::sign_token{wish.path, token.value});
   held_outcome done;
   try {
     done = run_held(wish.command,
                     {{"TROUPE_LOCK_PATH", wish.path},
                      {"TROUPE_LOCK_TOKEN", std::to_string(token.value)},
-                     {"TROUPE_LOCK_SIGNED_TOKEN", for_stores}},
+                     {"TROUPE_LOCK_SIGNED_TOKEN", signature ? signature->signed_token : ""}},
                     got.got->lost(), grace_ms);
   } catch (const std::system_error& problem) {
     at.err << "troupe: the command could not be run: " << problem.what()
@@ -127,16 +134,16 @@ int observe(const lock_wish& wish, lock_calls& first, workplace& at) {
   std::optional<ending_signals> pending;
   if (at.in_shell) pending.emplace();
   reconnector sessions{at, wish.max_outage_s};
-  client::leadership known;
+  locks::observe_result known{.version = -1};
   for (std::size_t i = 0; (wish.count == 0 || i < wish.count) && !at.show.failed(); ++i) {
-    client::leadership now;
+    call_result<locks::observe_result> now{known};
     sessions.persist([&](workplace& here) {
       now = lock_calls{here.with.native(), first.mount()}.observe(wish.path, known);
     });
-    if (!now.why.ok()) return refused(at, wish.path, now.why);
-    const std::string event = now.token == known.token ? "proclaimed" : "elected";
-    at.show.record(term_as_json(event, wish.path, now), term_as_text(event, wish.path, now));
-    known = std::move(now);
+    if (!now) return refused(at, wish.path, now.error());
+    const std::string event = now->token == known.token ? "proclaimed" : "elected";
+    at.show.record(term_as_json(event, wish.path, *now), term_as_text(event, wish.path, *now));
+    known = *std::move(now);
   }
   return exit_ok;
 }

@@ -7,21 +7,21 @@
 namespace troupe::cli {
 
 std::string term_as_text(const std::string& event, const std::string& path,
-                         const client::leadership& term) {
+                         const locks::observe_result& term) {
   auto text = term.overrun ? "overrun " + path + "\n" : "";
-  text += event + " " + path + " " + std::to_string(term.token.value);
-  if (term.session) text += " " + to_string(term.session);
+  text += event + " " + path + " " + std::to_string(term.token);
+  if (term.session != 0) text += " " + to_string(session_id{term.session});
   if (!term.data.empty()) text += " " + harmless(term.data);
   return text + "\n";
 }
 
 std::string term_as_json(const std::string& event, const std::string& path,
-                         const client::leadership& term) {
+                         const locks::observe_result& term) {
   using json = nlohmann::ordered_json;
   json object{{"event", event},
               {"path", path},
-              {"token", std::to_string(term.token.value)},
-              {"session", term.session ? json(to_string(term.session)) : json()},
+              {"token", std::to_string(term.token)},
+              {"session", term.session != 0 ? json(to_string(session_id{term.session})) : json()},
               {"node", term.node},
               {"overrun", term.overrun}};
   if (term.version < 0)

@@ -33,8 +33,9 @@ TEST_CASE("commands: a lock's name is resolved against the server's mounts", "[c
 }
 
 TEST_CASE("commands: observe reports a term that ended at once after missed ones", "[commands]") {
-  troupe::client::leadership term;
-  term.token = troupe::zxid{17};
+  troupe::locks::observe_result term;
+  term.token = 17;
+  term.version = -1;
   term.node = "/e/n";
   term.overrun = true;
   CHECK(troupe::cli::term_as_text("elected", "/e", term) == "overrun /e\nelected /e 17\n");
@@ -44,7 +45,7 @@ TEST_CASE("commands: observe reports a term that ended at once after missed ones
 }
 
 TEST_CASE("commands: observe escapes control characters in a leader's value", "[commands]") {
-  troupe::client::leadership term;
+  troupe::locks::observe_result term;
   term.data = "é\x1b[2J\n";
   CHECK(troupe::cli::term_as_text("elected", "/e", term) == "elected /e 0 é\\x1b[2J\\x0a\n");
 }

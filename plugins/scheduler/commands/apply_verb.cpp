@@ -117,7 +117,7 @@ affected_jobs(const job_collector& files, const task_wish& wish, task_door& door
   std::set<std::string> names;
   for (const auto& source : files.loaded.jobs)
     names.insert(source.job.name);
-  const auto is_orphan = [&](const job_row& row) {
+  const auto is_orphan = [&](const tasks::job_facts& row) {
     const auto covers = [&](const std::string& set) { return job_set_covers(set, row.job_set); };
     return !names.contains(row.job) && std::ranges::any_of(files.sets, covers);
   };
@@ -241,7 +241,8 @@ void execute_plan(const apply_plan& plan, const task_wish& wish, task_door& door
       if (change.source != nullptr)
         door.define(wish.mount, job_bytes(change.source->job));
       else
-        door.control(wish.mount, task_action::delete_job, {change.job, {}, {}}, 0);
+        door.call(tasks::control{
+            .action = tasks::action::delete_job, .job = change.job, .mount = wish.mount});
     } catch (const std::runtime_error&) {
       at.err << "troupe: stopped at the job " << change.job << ", after " << done << " of "
              << plan.changes.size() << " changes; run the command again to make the rest\n";

@@ -9,10 +9,10 @@
 #include <troupe/base/text.hpp>
 #include <troupe/commands/reconnector.hpp>
 
-#include "client/codec/native_tasks.hpp"
 #include "codec/record_codec.hpp"
 #include "commands/json_output.hpp"
 #include "core/layout.hpp"
+#include "core/task_log.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -20,6 +20,18 @@ namespace {
 /// A worker holds output back for a second, so a line appears within 1.25 s.
 constexpr std::chrono::milliseconds log_poll_interval{250};
 constexpr std::size_t log_end_lines = 20, log_end_bytes = 4 << 10;
+
+/// Attempt 0 is the newest one.
+scheduler::log_page read_log_page(task_door& door, const std::string& mount,
+                                  const task_target& task, std::uint32_t attempt,
+                                  std::uint64_t offset) {
+  auto page = door.call_if_supported(
+      tasks::read_log{task.job, task.run, task.task, attempt, offset, mount});
+  if (!page)
+    throw call_refused("this mount serves no task logs; check --mount, or upgrade the servers to "
+                       "release 0.3.0 or later");
+  return {page->attempt, page->offset, std::move(page->text), page->complete};
+}
 
 /// Escapes all control characters except line feeds and tabs.
 std::string printable_log(std::string_view text) {
@@ -74,11 +86,11 @@ int show_log(const task_wish& options, task_door& door, workplace& at) {
   do {
     const auto offset = page.next_offset();
     const auto read = [&](task_door& source) {
-      page = source.read_log(options.mount, options.on, page.attempt, offset);
+      page = read_log_page(source, options.mount, options.on, page.attempt, offset);
     };
     if (options.follow)
       sessions.persist([&](workplace& here) {
-        native_tasks current{here.with.native()};
+        task_door current{here.with.native()};
         read(current);
       });
     else
@@ -112,7 +124,7 @@ void print_log_end(const std::string& mount, const task_target& task, task_door&
   try {
     do {
       const auto offset = page.next_offset();
-      page = door.read_log(mount, task, page.attempt, offset);
+      page = read_log_page(door, mount, task, page.attempt, offset);
       if (page.offset > offset) text.clear();
       text += page.text;
     } while (!page.complete && !page.text.empty());

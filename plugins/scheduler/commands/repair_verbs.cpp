@@ -1,6 +1,5 @@
 /// The commands that make up for runs: `rerun` and `backfill`.
 #include <algorithm>
-#include <iterator>
 #include <ostream>
 
 #include <troupe/commands/times.hpp>
@@ -31,8 +30,8 @@ scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
   return *zone;
 }
 
-void print_backfill(const backfill_reply& reply, const std::string& range, const task_wish& wish,
-                    workplace& at) {
+void print_backfill(const tasks::check_backfill_result& reply, const std::string& range,
+                    const task_wish& wish, workplace& at) {
   const std::size_t existing = reply.existing.size();
   const auto started = reply.fire_times - std::min<std::size_t>(reply.fire_times, existing);
   auto text = wish.on.job + " has " + (reply.more ? "more than " : "") +
@@ -44,7 +43,7 @@ void print_backfill(const backfill_reply& reply, const std::string& range, const
   auto runs = json_value::array();
   bool has_failed = false;
   for (const auto& run : reply.existing) {
-    const std::string state = run.state < std::size(run_states) ? run_states[run.state] : "unknown";
+    const std::string state{name_of(run.state).empty() ? "unknown" : name_of(run.state)};
     has_failed = has_failed || state == "failed" || state == "cancelled";
     text += "  " + harmless(run.run) + "  " + state + "\n";
     runs.push_back(json_value{{"run", run.run}, {"state", state}});
@@ -64,7 +63,13 @@ void print_backfill(const backfill_reply& reply, const std::string& range, const
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto zone = zone_of_range(wish, at);
   const auto from = *range_start(wish.from, zone), until = *range_end(wish.until, zone);
-  const auto reply = door.backfill(wish.mount, wish.on.job, from, until, wish.at_a_time);
+  const auto reply = door.call_if_supported(
+      tasks::check_backfill{wish.on.job, time_at(from), time_at(until), wish.mount});
+  door.call(tasks::backfill{.job = wish.on.job,
+                            .from = time_at(from),
+                            .until = time_at(until),
+                            .max_active = wish.at_a_time,
+                            .mount = wish.mount});
   const auto end = std::min(until, wall_clock_ms());
   const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
   if (reply)
@@ -75,11 +80,21 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
 }
 
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
-  auto reply = door.rerun(wish.mount, wish.on, wish.latest);
+  auto reply = door.call_if_supported(tasks::rerun{.job = wish.on.job,
+                                                   .run = wish.on.run,
+                                                   .task = wish.on.task,
+                                                   .latest = wish.latest,
+                                                   .mount = wish.mount});
   if (!reply && (wish.latest || !wish.on.task.empty()))
     throw call_refused("--task and --latest need release 0.4.0 on the servers; upgrade them, or "
                        "leave out these options");
-  if (!reply) reply = rerun_reply{door.control(wish.mount, task_action::rerun, wish.on, 0)};
+  if (!reply) {
+    const tasks::control request{.action = tasks::action::rerun,
+                                 .job = wish.on.job,
+                                 .run = wish.on.run,
+                                 .mount = wish.mount};
+    reply = tasks::rerun_result{.tasks = door.call(request).tasks};
+  }
   at.show.number("tasks", reply->tasks);
   tell_terminal(at, "repeating " + count_of(reply->tasks, "task") + " of the run " + wish.on.run +
                         (wish.latest ? " with revision " + std::to_string(reply->revision) : ""));

@@ -3,6 +3,7 @@
 #include <mutex>
 #include <optional>
 #include <ostream>
+#include <vector>
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -29,12 +30,19 @@ std::optional<task_record> read_task(const task_wish& wish, const std::string& t
   return record;
 }
 
+tasks::describe_run_result describe_run(const task_wish& wish, task_door& door) {
+  return door.call(tasks::describe_run{wish.on.job, wish.on.run, wish.mount});
+}
+
 /// The text has blanks for special characters, so errors and logs come from the call's fields.
-explanation explained_lines(const explained_run& run) {
+explanation explained_lines(const tasks::describe_run_result& run) {
   auto lines = parse_explanation(run.text);
-  auto attempt = run.attempts.begin();
+  std::vector<tasks::attempt_facts> attempts;  // In the order of the text.
+  for (const auto& task : run.tasks)
+    attempts.insert(attempts.end(), task.attempts.begin(), task.attempts.end());
+  auto attempt = attempts.begin();
   for (auto& line : lines) {
-    if (line.word(0) != "attempt" || attempt == run.attempts.end()) continue;
+    if (line.word(0) != "attempt" || attempt == attempts.end()) continue;
     if (auto* const error = line.field("error")) error->value = attempt->error;
     if (auto* const log = line.field("log")) log->value = attempt->log;
     ++attempt;
@@ -159,7 +167,7 @@ int no_result(const task_wish& wish, const std::string& reason, workplace& at) {
 
 /// Explains why the task has no record.
 int missing_task(const task_wish& wish, task_door& door, workplace& at) {
-  const auto text = door.explain(wish.mount, wish.on.job, wish.on.run).text;
+  const auto text = describe_run(wish, door).text;
   if (!text.starts_with("run ")) return no_result(wish, text.substr(0, text.find('\n')), at);
   const auto run = scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run);
   const auto tasks = at.with.read(get_children_op{run});
@@ -195,7 +203,7 @@ void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door
 }  // namespace
 
 int explain_run(const task_wish& wish, task_door& door, workplace& at) {
-  const auto run = door.explain(wish.mount, wish.on.job, wish.on.run);
+  const auto run = describe_run(wish, door);
   auto lines = explained_lines(run);
   complete_errors(lines, wish, at);
   json_value object{{"explanation", run.text}};
@@ -238,7 +246,7 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
   }
   explanation lines;
   try {
-    lines = explained_lines(door.explain(wish.mount, wish.on.job, wish.on.run));
+    lines = explained_lines(describe_run(wish, door));
   } catch (const call_refused& error) {
     at.err << "troupe: cannot read the outcome of the run " << wish.on.run << ": " << error.what()
            << '\n';

@@ -22,7 +22,7 @@ client::default_component default_scheduler() { return {"tasks", "recipe.schedul
 bool run_exists(const std::string& run, const std::string& job, const std::string& mount,
                 task_door& door) {
   try {
-    return door.explain(mount, job, run).text.starts_with("run ");
+    return door.call(tasks::describe_run{job, run, mount}).text.starts_with("run ");
   } catch (const call_refused&) {
     return false;  // The command's own call reports any other reason.
   }
@@ -56,8 +56,8 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
   throw usage_error(config::quoted(chosen) + " is not the path of a mount, such as /troupe/tasks");
 }
 
-std::string run_named(const std::string& word, const std::string& job, const std::string& mount,
-                      task_door& door, workplace& at) {
+std::string run_named(const std::string& word, const std::string& job_name,
+                      const std::string& mount, task_door& door, workplace& at) {
   const auto time = read_utc(word);
   auto name = time ? scheduler::run_of(*time) : word;
   auto of_key = scheduler::run_of_key(word);
@@ -67,17 +67,18 @@ std::string run_named(const std::string& word, const std::string& job, const std
                       "0-9, _ and -) or its time, such as 2026-11-22T05:00:00Z");
   if (!scheduler::is_run(of_key)) return name;
   if (is_date_word(word)) {
-    const auto definition = scheduler::decode_job(stored_definition(mount, job, at));
+    const auto definition = scheduler::decode_job(stored_definition(mount, job_name, at));
     // The znode also reveals a keyed run that the scheduler cannot explain.
-    const auto path = scheduler::layout{mount}.run(job, of_key);
+    const auto path = scheduler::layout{mount}.run(job_name, of_key);
     if (!definition || at.with.read(get_data_op{path}).error != error_code::no_node ||
-        run_exists(of_key, job, mount, door))
+        run_exists(of_key, job_name, mount, door))
       return of_key;
     return run_of_date(word, *definition);
   }
   if (!name.starts_with("k-") && !scheduler::due_of(name)) return of_key;
-  return !run_exists(name, job, mount, door) && run_exists(of_key, job, mount, door) ? of_key
-                                                                                     : name;
+  return !run_exists(name, job_name, mount, door) && run_exists(of_key, job_name, mount, door)
+             ? of_key
+             : name;
 }
 
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given) {

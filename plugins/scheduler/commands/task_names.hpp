@@ -19,8 +19,8 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 /// Returns the name of the run that `word` stands for: a run's name, a fire time in ISO 8601, or
 /// the key that started the run. A name wins over a key that is spelled the same. A date that is
 /// no run's key stands for the job's only fire time on that date.
-std::string run_named(const std::string& word, const std::string& job, const std::string& mount,
-                      task_door& door, workplace& at);
+std::string run_named(const std::string& word, const std::string& job_name,
+                      const std::string& mount, task_door& door, workplace& at);
 
 /// Completes the arguments JOB, RUN and TASK.
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given);

@@ -10,7 +10,6 @@
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
-#include "client/codec/native_tasks.hpp"
 #include "codec/job_codec.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/date_range.hpp"
@@ -66,8 +65,9 @@ std::string new_key() {
 
 int run(const task_wish& wish, task_door& door, workplace& at) {
   const auto key = wish.key.empty() ? new_key() : wish.key;
-  const auto got = door.start(wish.mount, wish.on.job, key, wish.parameters);
-  if (!got.begun) at.err << "troupe: a run with this key exists, so no new run was started\n";
+  const auto got = door.call(tasks::start_run{
+      .job = wish.on.job, .key = key, .parameters = wish.parameters, .mount = wish.mount});
+  if (!got.started) at.err << "troupe: a run with this key exists, so no new run was started\n";
   if (wish.wait || wish.max_wait_s >= 0) {
     auto begun = wish;
     begun.on.run = got.run;
@@ -78,60 +78,66 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
 }
 
 int set_pool(const task_wish& wish, task_door& door, workplace& at) {
-  door.set_pool(wish.mount, wish.pool, wish.limit, wish.paused);
+  door.call(tasks::set_pool{
+      .pool = wish.pool, .limit = wish.limit, .paused = wish.paused, .mount = wish.mount});
   at.show.done();
   return exit_ok;
 }
 
 int delete_pool(const task_wish& wish, task_door& door, workplace& at) {
-  door.delete_pool(wish.mount, wish.pool);
+  door.call(tasks::delete_pool{.pool = wish.pool, .mount = wish.mount});
   at.show.done();
   return exit_ok;
 }
 
-int act(task_action what, const task_wish& wish, task_door& door, workplace& at) {
-  door.control(wish.mount, what, wish.on, wish.priority);
+int act(tasks::action what, const task_wish& wish, task_door& door, workplace& at) {
+  door.call(tasks::control{.action = what,
+                           .job = wish.on.job,
+                           .run = wish.on.run,
+                           .task = wish.on.task,
+                           .priority = wish.priority,
+                           .mount = wish.mount});
   at.show.done();
   return exit_ok;
 }
 /// Either a job or one of its tasks, or all jobs.
-int act_on_some(task_action on_all, task_action on_job, task_action on_task, const task_wish& wish,
-                task_door& door, workplace& at) {
+int act_on_some(tasks::action on_all, tasks::action on_job, tasks::action on_task,
+                const task_wish& wish, task_door& door, workplace& at) {
   if (wish.all) return act(on_all, wish, door, at);
   if (wish.on.job.empty()) return wrong(at, "name a JOB, or pass --all");
   return act(wish.on.task.empty() ? on_job : on_task, wish, door, at);
 }
 int pause(const task_wish& wish, task_door& door, workplace& at) {
-  return act_on_some(task_action::pause_all, task_action::pause_job, task_action::pause_task, wish,
-                     door, at);
-}
-int resume(const task_wish& wish, task_door& door, workplace& at) {
-  return act_on_some(task_action::resume_all, task_action::resume_job, task_action::resume_task,
+  return act_on_some(tasks::action::pause_all, tasks::action::pause_job, tasks::action::pause_task,
                      wish, door, at);
 }
+int resume(const task_wish& wish, task_door& door, workplace& at) {
+  return act_on_some(tasks::action::resume_all, tasks::action::resume_job,
+                     tasks::action::resume_task, wish, door, at);
+}
 int cancel(const task_wish& wish, task_door& door, workplace& at) {
-  return act(wish.on.task.empty() ? task_action::cancel_run : task_action::cancel_task, wish, door,
-             at);
+  return act(wish.on.task.empty() ? tasks::action::cancel_run : tasks::action::cancel_task, wish,
+             door, at);
 }
 int remove(const task_wish& wish, task_door& door, workplace& at) {
-  return act(wish.on.run.empty() ? task_action::delete_job : task_action::delete_run, wish, door,
-             at);
+  return act(wish.on.run.empty() ? tasks::action::delete_job : tasks::action::delete_run, wish,
+             door, at);
 }
 int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
-  return act(task_action::stop_backfill, wish, door, at);
+  return act(tasks::action::stop_backfill, wish, door, at);
 }
 int skip(const task_wish& wish, task_door& door, workplace& at) {
-  return act(task_action::skip_task, wish, door, at);
+  return act(tasks::action::skip_task, wish, door, at);
 }
 int succeed(const task_wish& wish, task_door& door, workplace& at) {
-  return act(task_action::mark_success, wish, door, at);
+  return act(tasks::action::mark_success, wish, door, at);
 }
 int set_priority(const task_wish& wish, task_door& door, workplace& at) {
-  return act(task_action::set_priority, wish, door, at);
+  return act(tasks::action::set_priority, wish, door, at);
 }
 
 int with_door(task_job how, task_wish wish, workplace& at) {
-  native_tasks door{at.with.native()};
+  task_door door{at.with.native()};
   try {
     wish.mount = scheduler_mount(wish.mount, at.with.mounts());
     if (!wish.on.run.empty())

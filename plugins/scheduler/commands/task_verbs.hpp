@@ -46,9 +46,9 @@ using task_job = int (*)(const task_wish& wish, task_door& door, workplace& at);
 /// Prints a sentence on stderr if that is a terminal, to explain a bare value on stdout.
 void tell_terminal(workplace& at, const std::string& sentence);
 /// Returns the bytes of a job's current definition, or none if the caller cannot read them.
-std::string stored_definition(const std::string& mount, const std::string& job, workplace& at);
+std::string stored_definition(const std::string& mount, const std::string& name, workplace& at);
 /// Returns the jobs that the caller may read.
-std::vector<job_row> all_jobs(const std::string& mount, task_door& door);
+std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door);
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
-#include <iterator>
 #include <map>
 #include <optional>
 #include <ostream>
@@ -150,8 +149,17 @@ std::string worker_problem(const std::string& name, const read_result& node) {
   return unknown.empty() ? "" : "ignored keys: " + joined_by_commas(unknown);
 }
 
-std::string state_word(std::uint8_t state) {
-  return state < std::size(run_states) ? run_states[state] : std::to_string(state);
+std::string state_word(tasks::state state) {
+  const std::string name{name_of(state)};
+  return name.empty() ? std::to_string(static_cast<unsigned>(state)) : name;
+}
+
+/// Returns the newest fire time that has a run, or zero.
+std::int64_t newest_run_ms(const tasks::job_facts& job) {
+  std::int64_t newest = 0;
+  for (const auto& run : job.runs)
+    newest = std::max(newest, epoch_ms(run.due));
+  return newest;
 }
 
 json_value objects_of_table(const table_line& columns, const std::vector<table_line>& lines) {
@@ -167,7 +175,7 @@ json_value objects_of_table(const table_line& columns, const std::vector<table_l
 /// Adds what only the scheduler knows to the lines that were read from znodes, and prints them.
 void print_jobs(table_line columns, const std::vector<table_line>& lines, const task_wish& wish,
                 task_door& door, workplace& at) {
-  std::map<std::string, job_row> known;
+  std::map<std::string, tasks::job_facts> known;
   try {
     for (const auto& job : all_jobs(wish.mount, door))
       known[job.job] = job;
@@ -177,13 +185,14 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
   auto rows = objects_of_table(columns, lines), shown = json_value::array();
   for (auto& row : rows) {
     const auto found = known.find(row["job"].get<std::string>());
-    const auto job = found != known.end() ? found->second : job_row{};
-    row["last_run"] = utc_text(job.last_run_ms);
+    const auto job = found != known.end() ? found->second : tasks::job_facts{};
+    const auto last_run_ms = newest_run_ms(job);
+    row["last_run"] = utc_text(last_run_ms);
     row["problem"] = words_if(job.failing, "failing");
     row["job_set"] = job.job_set;
     // In JSON, `last` stays the time up to which the schedule has been followed.
     auto& line = shown.emplace_back(row);
-    if (found != known.end()) line["last"] = job.last_run_ms == 0 ? "-" : utc_text(job.last_run_ms);
+    if (found != known.end()) line["last"] = last_run_ms == 0 ? "-" : utc_text(last_run_ms);
   }
   columns.emplace_back("problem");
   at.show.record(json_line({{"jobs", rows}}), table_text(shown, columns));
@@ -191,18 +200,18 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
 
 }  // namespace
 
-std::vector<job_row> all_jobs(const std::string& mount, task_door& door) {
-  std::vector<job_row> jobs;
-  job_rows page;
+std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door) {
+  std::vector<tasks::job_facts> jobs;
+  tasks::list_jobs_result page;
   do {
-    page = door.jobs(mount, page.next);
+    page = door.call(tasks::list_jobs{.after = page.next, .mount = mount});
     jobs.insert(jobs.end(), page.jobs.begin(), page.jobs.end());
   } while (!page.next.empty());
   return jobs;
 }
 
-std::string stored_definition(const std::string& mount, const std::string& job, workplace& at) {
-  const auto path = mount + "/jobs/" + job;
+std::string stored_definition(const std::string& mount, const std::string& name, workplace& at) {
+  const auto path = mount + "/jobs/" + name;
   const auto node = node_at(at, path);
   const auto state = node ? job_state_in(node->data.view()) : std::nullopt;
   const auto definition =
@@ -249,20 +258,19 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
 }
 
 int show_runs(const task_wish& wish, task_door& door, workplace& at) {
-  run_wish ask;
-  ask.job = wish.on.job;
-  ask.limit = wish.limit;
-  ask.from_ms = read_utc(wish.from).value_or(ask.from_ms);
-  ask.until_ms = read_utc(wish.until).value_or(ask.until_ms);
-  const auto* const state = std::find(std::begin(run_states), std::end(run_states), wish.state);
-  if (state != std::end(run_states)) ask.state = static_cast<std::uint8_t>(state - run_states);
+  tasks::list_runs ask{.job = wish.on.job, .limit = wish.limit, .mount = wish.mount};
+  if (const auto from = read_utc(wish.from)) ask.from = time_at(*from);
+  if (const auto until = read_utc(wish.until)) ask.until = time_at(*until);
+  for (const auto state : {tasks::state::active, tasks::state::succeeded, tasks::state::failed,
+                           tasks::state::cancelled})
+    if (name_of(state) == wish.state) ask.state = state;
   std::vector<table_line> all;
   do {
-    auto page = door.runs(wish.mount, ask);
+    auto page = door.call(ask);
     for (const auto& one : page.runs)
-      all.push_back({one.job, one.run, state_word(one.state), utc_text(one.due_ms),
-                     utc_text(one.begun_ms), utc_text(one.ended_ms), std::to_string(one.tasks),
-                     words_if(one.overdue, "overdue")});
+      all.push_back({one.job, one.run, state_word(one.state), utc_text(epoch_ms(one.due)),
+                     utc_text(epoch_ms(one.started)), utc_text(epoch_ms(one.ended)),
+                     std::to_string(one.tasks), words_if(one.overdue, "overdue")});
     ask.after = page.next;
     ask.limit = wish.limit - std::min<std::uint32_t>(wish.limit, std::uint32_t(all.size()));
   } while (!ask.after.empty() && ask.limit > 0);

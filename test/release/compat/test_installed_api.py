@@ -63,6 +63,10 @@ class InstalledApi(unittest.TestCase):
         facts = {fact for fact in frozen if WITH_SCHEDULER or not fact.startswith("scheduler.")}
         self.assertEqual(facts - set(interfaces.schemas(self.prefix)), set())
 
+    def test_new_fields_leave_the_members_of_request_structs_in_place(self):
+        released = set(expected_of(FROZEN_0_3, "schemas"))
+        self.assertEqual(interfaces.displacing_fields(self.prefix, released), [])
+
     def test_the_plugin_and_the_client_build_and_work(self):
         plugin = self.build(FROZEN / "plugin")
         client = self.build(FROZEN / "client", f"-DWITH_SCHEDULER={WITH_SCHEDULER}")
