@@ -6,9 +6,10 @@
 
 namespace troupe::broadcast {
 
-void peer_outbox::link_up(server_id peer, std::uint64_t link) {
+void peer_outbox::link_up(server_id peer, std::uint64_t link, bool takes_tails) {
   TROUPE_CHECK(queued_.empty(), "no message that is meant for an old link leaves on a new one");
   links_[peer] = link;
+  takes_tails_ = takes_tails;
 }
 
 bool peer_outbox::link_down(server_id peer, std::uint64_t link) {
@@ -23,11 +24,15 @@ bool peer_outbox::is_current(server_id peer, std::uint64_t link) const {
 }
 
 void peer_outbox::add(server_id to, zab::message&& message) {
-  auto& messages = queued_[to];
-  if (std::holds_alternative<zab::entries>(message.body))
-    messages.push_back(encoder_.encode(message));
-  else
-    codec::encode_in_parts(std::move(message), max_message_bytes_, messages);
+  auto& [messages, tails] = queued_[to];
+  if (!std::holds_alternative<zab::entries>(message.body))
+    return codec::encode_in_parts(std::move(message), max_message_bytes_, messages);
+  if (!takes_tails_) return messages.push_back(codec::encode(message));
+  auto chunks = codec::encode_in_chunks(message);
+  messages.push_back(std::move(chunks.head));
+  if (chunks.tail.empty()) return;
+  tails.resize(messages.size());
+  tails.back() = std::move(chunks.tail);
 }
 
 }  // namespace troupe::broadcast

@@ -19,7 +19,8 @@ public:
   /// A message with several writes or verdicts is split if it exceeds `max_message_bytes`.
   explicit peer_outbox(std::size_t max_message_bytes) : max_message_bytes_(max_message_bytes) {}
 
-  void link_up(server_id peer, std::uint64_t link);
+  /// See `role::peer::link_up` for `takes_tails`.
+  void link_up(server_id peer, std::uint64_t link, bool takes_tails = false);
   /// Returns false, and changes nothing, if `link` is not the current link to `peer`.
   [[nodiscard]] bool link_down(server_id peer, std::uint64_t link);
   [[nodiscard]] bool is_current(server_id peer, std::uint64_t link) const;
@@ -29,20 +30,24 @@ public:
   /// Ends the step: calls `send` once per linked server with messages, and drops the others.
   template <class Send>
   void flush(Send send) {
-    encoder_.forget();
-    for (auto& [to, messages] : std::exchange(queued_, {})) {
+    for (auto& [to, batch] : std::exchange(queued_, {})) {
       if (const auto link = links_.find(to); link != links_.end()) {
         send(role::peer::send{role::peer::channel::broadcast, to, link->second,
-                              std::move(messages)});
+                              std::move(batch.messages), std::move(batch.tails)});
       }
     }
   }
 
 private:
+  struct queued_batch {
+    std::vector<blob> messages;
+    std::vector<std::vector<blob>> tails;  ///< As in `role::peer::send`.
+  };
+
   const std::size_t max_message_bytes_;
   std::map<server_id, std::uint64_t> links_;
-  std::map<server_id, std::vector<blob>> queued_;  ///< Empty between steps.
-  codec::step_encoder encoder_;
+  std::map<server_id, queued_batch> queued_;  ///< Empty between steps.
+  bool takes_tails_ = false;                  ///< One component has all the links.
 };
 
 }  // namespace troupe::broadcast

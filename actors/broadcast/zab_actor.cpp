@@ -76,7 +76,7 @@ caf::behavior zab_actor::make_behavior() {
       [this](role::tree::digested& m) { step([&] { core_->digested(m.zxid, m.digest); }); },
       [this](role::peer::membership& m) { members(m); },
       [this](role::peer::link_up& m) {
-        outbox_.link_up(m.peer, m.link);
+        outbox_.link_up(m.peer, m.link, m.takes_tails);
         step([&] { core_->link_up(m.peer); });
       },
       [this](role::peer::link_down& m) { link_down(m); },

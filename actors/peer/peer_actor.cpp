@@ -281,7 +281,7 @@ void peer_actor::send(const role::peer::send& m) {
   auto* const to = find(m.to, m.channel);
   if (!to || !to->link || to->link->state().number() != m.link) return;
   auto& stream = *to->link;
-  stream.state().send(m.messages, now());
+  stream.state().send(m.messages, now(), m.tails);
   changed(stream);
 }
 
@@ -350,7 +350,7 @@ std::size_t peer_actor::links_up() const {
 void peer_actor::report_status(std::uint64_t token) {
   std::size_t unsent = 0, untaken = 0;
   for (const auto& [number, stream] : streams_) {
-    unsent += stream->state().output().size();
+    unsent += stream->state().unsent_bytes();
     untaken += stream->intake().untaken();
   }
   metrics_.publish(counted_, links_up(), unsent, untaken);

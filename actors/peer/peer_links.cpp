@@ -122,7 +122,8 @@ void peer_actor::link_is_up(link_stream& stream) {
                              {"channel", name_of(state.on())},
                              {"link", state.number()},
                              {"address", stream.address}});
-  clients_[static_cast<std::size_t>(state.on())].send(role::peer::link_up{server, state.number()});
+  clients_[static_cast<std::size_t>(state.on())].send(
+      role::peer::link_up{.peer = server, .link = state.number(), .takes_tails = true});
   reports_.link_up(state);
   // Where one channel gets through, the others do as well.
   dial_now(server);

@@ -1,17 +1,18 @@
 #include "actors/broadcast/codec/message_codec.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstring>
 #include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include <capnp/any.h>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 #include <kj/exception.h>
+#include <kj/io.h>
+
+#include <troupe/base/check.hpp>
 
 #include "actors/broadcast/codec/capnp_values.hpp"
 #include "actors/broadcast/core/request_size.hpp"
@@ -308,9 +309,12 @@ zab::body get_body(reader from) {
   throw not_understood{"unknown kind of message"};
 }
 
+/// More than a message needs besides its lists.
+constexpr unsigned envelope_words = 64;
+
 /// Words that the message needs, or a few more, so that it is built in one piece.
 unsigned words_for(const zab::message& said) {
-  std::size_t words = 64;
+  std::size_t words = envelope_words;
   if (const auto* const all = std::get_if<zab::entries>(&said.body)) {
     for (const auto& one : all->txns)
       words += 4 + one.body.size() / sizeof(capnp::word);
@@ -322,8 +326,8 @@ unsigned words_for(const zab::message& said) {
   return static_cast<unsigned>(words);
 }
 
-kj::Array<capnp::word> flatten(const zab::message& said) {
-  capnp::MallocMessageBuilder message{words_for(said)};
+/// Writes everything but the body.
+builder init_envelope(capnp::MessageBuilder& message, const zab::message& said) {
   auto into = message.initRoot<wire::ZabMessage>();
   into.setConversation(said.conversation);
   into.setExcludesOlderReleases(said.required_level >= feature_level::v0_3);
@@ -339,26 +343,7 @@ kj::Array<capnp::word> flatten(const zab::message& said) {
     clock.setElapsedMs(said.clock->elapsed.value_or(wall_time{}).ms);
     clock.setWallMs(said.clock->wall.ms);
   }
-  std::visit([&](const auto& body) { put_body(into, body); }, said.body);
-  return capnp::messageToFlatArray(message);
-}
-
-std::string_view bytes_in(const kj::Array<capnp::word>& words) {
-  const auto bytes = words.asBytes();
-  return {reinterpret_cast<const char*>(bytes.begin()), bytes.size()};
-}
-
-/// Field 0 is the first thing in the data of the root.
-std::size_t place_of_conversation(const kj::Array<capnp::word>& words) {
-  capnp::FlatArrayMessageReader message{words};
-  const auto data = message.getRoot<capnp::AnyStruct>().getDataSection();
-  return static_cast<std::size_t>(data.begin() - words.asBytes().begin());
-}
-
-bool same(const std::vector<encoded_txn>& a, const std::vector<encoded_txn>& b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](const auto& x, const auto& y) {
-    return x.zxid == y.zxid && x.body == y.body;  // the same block, mostly, so this is quick
-  });
+  return into;
 }
 
 template <class T>
@@ -383,8 +368,15 @@ std::optional<zab::body> take_half(zab::body& said) {
 }  // namespace
 
 blob encode(const zab::message& said) {
-  const auto words = flatten(said);
-  return blob{bytes_in(words)};
+  capnp::MallocMessageBuilder message{words_for(said)};
+  auto into = init_envelope(message, said);
+  std::visit([&](const auto& body) { put_body(into, body); }, said.body);
+  const auto segments = message.getSegmentsForOutput();
+  const auto size = capnp::computeSerializedSizeInWords(segments) * sizeof(capnp::word);
+  return blob::filled(size, [&](std::span<char> bytes) {
+    kj::ArrayOutputStream output{kj::arrayPtr(bytes.data(), bytes.size()).asBytes()};
+    capnp::writeMessage(output, segments);
+  });
 }
 
 void encode_in_parts(zab::message said, std::size_t most_bytes, std::vector<blob>& into) {
@@ -398,26 +390,15 @@ void encode_in_parts(zab::message said, std::size_t most_bytes, std::vector<blob
   encode_in_parts({conversation, *std::move(rest), ensemble, required_level}, most_bytes, into);
 }
 
-blob step_encoder::encode(const zab::message& said) {
-  const auto* const all = std::get_if<zab::entries>(&said.body);
-  if (!all || all->txns.empty()) return codec::encode(said);
-  if (!same(txns_, all->txns)) {
-    words_ = flatten(said);
-    number_at_ = place_of_conversation(words_);
-    txns_ = all->txns;
-    return blob{bytes_in(words_)};
-  }
-  std::array<char, sizeof(std::uint64_t)> number{};
-  for (std::size_t i = 0; i < number.size(); ++i)
-    number[i] = static_cast<char>(said.conversation >> 8 * i & 0xff);  // little-endian everywhere
-  std::memcpy(words_.asBytes().begin() + number_at_, number.data(), number.size());
-  return blob{bytes_in(words_)};
-}
-
-void step_encoder::forget() noexcept {
-  if (txns_.empty()) return;
-  txns_.clear();
-  words_ = nullptr;
+chunked_message encode_in_chunks(const zab::message& message) {
+  const auto* const entries = std::get_if<zab::entries>(&message.body);
+  if (!entries) return {encode(message)};
+  const auto count = static_cast<unsigned>(entries->txns.size());
+  capnp::MallocMessageBuilder skeleton{envelope_words + 2 * count};
+  init_envelope(skeleton, message).initEntries(count);
+  const auto segments = skeleton.getSegmentsForOutput();
+  TROUPE_CHECK(segments.size() == 1, "an envelope and its list of entries fit one segment");
+  return with_entry_bodies(view_of(segments[0].asBytes()), entries->txns);
 }
 
 result<zab::message> decode(const blob& bytes) {

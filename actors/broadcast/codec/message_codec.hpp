@@ -4,12 +4,10 @@
 #include <cstddef>
 #include <vector>
 
-#include <capnp/common.h>
-#include <kj/array.h>
-
 #include <troupe/base/blob.hpp>
 #include <troupe/base/result.hpp>
 
+#include "actors/broadcast/codec/entry_bodies.hpp"
 #include "actors/broadcast/core/zab/messages.hpp"
 
 namespace troupe::broadcast::codec {
@@ -20,19 +18,9 @@ blob encode(const zab::message& said);
 /// it becomes several messages that come to the same, each with one of them at least.
 void encode_in_parts(zab::message said, std::size_t most_bytes, std::vector<blob>& into);
 
-/// Encodes what one step of the core has to say. Proposals go to all learners at once and differ
-/// only in the number of the conversation, so the bytes are made once. Not for several threads.
-class step_encoder {
-public:
-  [[nodiscard]] blob encode(const zab::message& said);
-  /// The step is over: keeps nothing of it.
-  void forget() noexcept;
-
-private:
-  std::vector<encoded_txn> txns_;  ///< which `words_` holds; none if empty
-  kj::Array<capnp::word> words_;
-  std::size_t number_at_ = 0;  ///< where the number of the conversation stands
-};
+/// The bytes of `encode(message)`, in chunks. The large transactions of an `entries` message are
+/// chunks of their own, so the messages to all learners share them with the log.
+chunked_message encode_in_chunks(const zab::message& message);
 
 /// The message in `bytes`, which may be anything: what does not decode, and what this version does
 /// not understand completely, is a failure that says why. Never throws for what it reads.

@@ -41,9 +41,11 @@ origin origin_of(const blob& body) {
 
 std::optional<std::string> members_in(const blob& body) {
   // Every member asks this of every transaction. A path is stored verbatim, and searching for it
-  // costs far less than decoding.
+  // costs far less than decoding, unless the transaction is large.
+  constexpr std::size_t max_searched_bytes = 16 * 1024;
   const auto bytes = body.view();
-  if (bytes.empty() ||
+  if (bytes.empty()) return std::nullopt;
+  if (bytes.size() <= max_searched_bytes &&
       ::memmem(bytes.data(), bytes.size(), config_path.data(), config_path.size()) == nullptr)
     return std::nullopt;
   return read_txn(body, [](wire::Txn::Reader txn) -> std::optional<std::string> {

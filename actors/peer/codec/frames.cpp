@@ -24,12 +24,17 @@ bool is_kind(unsigned char byte) noexcept {
 
 }  // namespace
 
-void put_frame(std::string& to, frame_kind kind, std::string_view payload) {
-  TROUPE_CHECK(payload.size() <= UINT32_MAX, "a frame's size fits into 32 bits");
+std::array<char, frame_header_bytes> frame_header(frame_kind kind, std::size_t payload_bytes) {
+  TROUPE_CHECK(payload_bytes <= UINT32_MAX, "a frame's size fits into 32 bits");
   std::array<char, frame_header_bytes> header{};
   for (std::size_t i = 0; i < 4; ++i)
-    header[i] = static_cast<char>(payload.size() >> 8 * i & 0xff);
+    header[i] = static_cast<char>(payload_bytes >> 8 * i & 0xff);
   header[4] = static_cast<char>(kind);
+  return header;
+}
+
+void put_frame(std::string& to, frame_kind kind, std::string_view payload) {
+  const auto header = frame_header(kind, payload.size());
   to.append(header.data(), header.size());
   to.append(payload);
 }

@@ -1,6 +1,7 @@
 /// How a link's stream of bytes is cut into frames.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -26,6 +27,7 @@ enum class frame_kind : std::uint8_t {
 /// numbers have their low byte first.
 inline constexpr std::size_t frame_header_bytes = 8;
 
+std::array<char, frame_header_bytes> frame_header(frame_kind kind, std::size_t payload_bytes);
 /// Appends a frame.
 void put_frame(std::string& to, frame_kind kind, std::string_view payload);
 

@@ -10,8 +10,6 @@ namespace {
 
 /// Payloads before the link is up. A probe may carry the notice of a fault.
 constexpr std::size_t most_greeting_bytes = 8 * 1024;
-/// What has been sent of the output is dropped when it is so much, and most of it.
-constexpr std::size_t least_dropped_bytes = 256 * 1024;
 
 std::string milliseconds_of(nanoseconds time) {
   return std::to_string(std::chrono::duration_cast<milliseconds>(time).count()) + " ms";
@@ -23,8 +21,8 @@ connection::connection(std::uint64_t number, const identity& own, const gate& ru
                        const link_limits& limits, side end, hello first, monotonic_time now)
     : number_(number), limits_(limits), side_(end), handshake_(own, rules, end, std::move(first)),
       frames_(most_greeting_bytes), alive_(limits.periods, now), began_(now) {
-  output_ = stream_magic;
-  if (side_ == side::dialed) output_ += handshake_.begin();
+  output_.append(stream_magic);
+  if (side_ == side::dialed) output_.append(handshake_.begin());
 }
 
 void connection::receive(std::string_view bytes, monotonic_time now) {
@@ -62,7 +60,7 @@ void connection::take_frame(frame_kind kind, std::string_view payload) {
 }
 
 void connection::greet(frame_kind kind, std::string_view payload) {
-  output_ += handshake_.step(kind, payload);
+  output_.append(handshake_.step(kind, payload));
   switch (handshake_.where()) {
   case handshake::state::going_on:
     return;
@@ -92,19 +90,30 @@ void connection::broken(std::string_view why) {
   }
 }
 
-void connection::send(std::span<const blob> messages, monotonic_time now) {
-  for (const auto& one : messages) {
+void connection::send(std::span<const blob> messages, monotonic_time now,
+                      std::span<const std::vector<blob>> tails) {
+  for (std::size_t i = 0; i < messages.size(); ++i) {
     if (phase_ != phase::up) return;
-    if (one.size() > most_bytes()) {
-      return fail("a message has " + std::to_string(one.size()) + " bytes, but version " +
-                  std::to_string(handshake_.version()) + " of the peer protocol allows only " +
-                  std::to_string(most_bytes()));
-    }
-    put(frame_kind::message, one.view());
-    ++counts_.messages_out;
-    bound_output(one.size());
+    put_message(messages[i], i < tails.size() ? std::span{tails[i]} : std::span<const blob>{});
   }
   if (!messages.empty()) alive_.said(now);
+}
+
+void connection::put_message(const blob& head, std::span<const blob> tail) {
+  auto size = head.size();
+  for (const auto& chunk : tail)
+    size += chunk.size();
+  if (size > most_bytes()) {
+    return fail("a message has " + std::to_string(size) + " bytes, but version " +
+                std::to_string(handshake_.version()) + " of the peer protocol allows only " +
+                std::to_string(most_bytes()));
+  }
+  put_header(frame_kind::message, size);
+  output_.append(head);
+  for (const auto& chunk : tail)
+    output_.append(chunk);
+  ++counts_.messages_out;
+  bound_output(size);
 }
 
 void connection::send_report(const std::optional<member_report>& report) {
@@ -123,8 +132,8 @@ void connection::send_clients(const client_exchange& exchange) {
 
 void connection::bound_output(std::size_t appended) {
   longest_ = std::max(longest_, appended);
-  if (output().size() <= limits_.unsent_bytes + longest_) return;
-  fail("the other server reads too slowly: " + std::to_string(output().size()) +
+  if (output_.size() <= limits_.unsent_bytes + longest_) return;
+  fail("the other server reads too slowly: " + std::to_string(output_.size()) +
        " unsent bytes exceed max_unsent_bytes (" + std::to_string(limits_.unsent_bytes) + ")");
 }
 
@@ -154,20 +163,19 @@ std::size_t connection::most_bytes() const noexcept {
 }
 
 void connection::put(frame_kind kind, std::string_view payload) {
-  put_frame(output_, kind, payload);
+  put_header(kind, payload.size());
+  output_.append(payload);
+}
+
+void connection::put_header(frame_kind kind, std::size_t payload_bytes) {
+  const auto header = frame_header(kind, payload_bytes);
+  output_.append(std::string_view{header.data(), header.size()});
 }
 
 void connection::sent(std::size_t bytes) {
   counts_.bytes_out += bytes;
-  sent_ += bytes;
-  if (sent_ == output_.size()) {
-    output_.clear();
-    if (output_.capacity() > least_dropped_bytes) std::string{}.swap(output_);
-    sent_ = longest_ = 0;
-  } else if (sent_ >= least_dropped_bytes && sent_ > output_.size() / 2) {
-    output_.erase(0, sent_);
-    sent_ = 0;
-  }
+  output_.consume(bytes);
+  if (output_.size() == 0) longest_ = 0;
 }
 
 std::vector<blob> connection::take_messages() {

@@ -18,6 +18,7 @@
 
 #include "actors/peer/core/keep_alive.hpp"
 #include "actors/peer/link/handshake.hpp"
+#include "actors/peer/link/output_queue.hpp"
 
 namespace troupe::peer {
 
@@ -69,8 +70,10 @@ public:
 
   // ------------------------------------------------------------ from this server
 
-  /// Appends messages to the output. Only while it is up; may end it.
-  void send(std::span<const blob> messages, monotonic_time now);
+  /// Appends messages to the output. Only while it is up; may end it. See `role::peer::send`
+  /// for `tails`.
+  void send(std::span<const blob> messages, monotonic_time now,
+            std::span<const std::vector<blob>> tails = {});
   /// Sends a report, or without one a request. Does nothing if the other end takes no reports.
   void send_report(const std::optional<member_report>& report);
   /// Does nothing if the other end takes no reports.
@@ -84,9 +87,9 @@ public:
 
   // ------------------------------------------------------------ to the socket
 
-  [[nodiscard]] std::string_view output() const noexcept {
-    return std::string_view{output_}.substr(sent_);
-  }
+  /// The next contiguous bytes to send; empty only if nothing waits.
+  [[nodiscard]] std::string_view output() const noexcept { return output_.front(); }
+  [[nodiscard]] std::size_t unsent_bytes() const noexcept { return output_.size(); }
   void sent(std::size_t bytes);
 
   // ------------------------------------------------------------ to this server
@@ -115,6 +118,8 @@ private:
   void take_frame(frame_kind kind, std::string_view payload);
   void greet(frame_kind kind, std::string_view payload);
   void put(frame_kind kind, std::string_view payload);
+  void put_header(frame_kind kind, std::size_t payload_bytes);
+  void put_message(const blob& head, std::span<const blob> tail);
   /// Ends the link if too many bytes wait after a payload of this size.
   void bound_output(std::size_t appended);
   /// Of a message to the other end.
@@ -134,8 +139,7 @@ private:
   bool was_up_ = false;
   std::string why_;
   std::optional<handshake::failure> refused_;
-  std::string output_;
-  std::size_t sent_ = 0;     ///< of output_
+  output_queue output_;
   std::size_t longest_ = 0;  ///< message in output_
   std::vector<blob> messages_;
   std::optional<member_report> report_;

@@ -2,7 +2,7 @@
 
 #include <cstdint>
 #include <cstring>
-#include <iterator>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -108,6 +108,28 @@ void put_message(std::uint64_t* words, std::size_t size, const retry_record& rec
   into.setFingerprint(record.fingerprint);
   into.setLifetimeMs(static_cast<std::uint32_t>(record.lifetime.count()));
   if (!record.reply.is_null()) into.setReply(bytes_of(record.reply.view()));
+  message.requireFilled();
+}
+
+void put_message(std::uint64_t* words, std::size_t size, const txn& decided) {
+  words[0] = std::uint64_t{size} << 32;
+  capnp::FlatMessageBuilder message{{reinterpret_cast<capnp::word*>(words + 1), size}};
+  auto into = message.initRoot<wire::Txn>();
+  into.setZxid(decided.zxid.value);
+  into.setTimeMs(decided.time.ms);
+  into.setSession(decided.session.value);
+  into.setOriginServer(decided.origin.server.value);
+  into.setOriginStart(decided.origin.start);
+  into.setOriginLane(decided.origin.lane);
+  into.setOriginSequence(decided.origin.sequence);
+  into.setRequestId(decided.request_id);
+  into.setKind(static_cast<wire::TxnKind>(decided.kind));
+  into.setSupport(static_cast<wire::MemberSupport>(code_of_level(decided.level)));
+  const unsigned steps = decided.clock_step != milliseconds{0} ? 1 : 0;
+  auto changes = into.initChanges(steps + static_cast<unsigned>(decided.changes.size()));
+  if (steps > 0) changes[0].initClockStep().setSizeMs(decided.clock_step.count());
+  for (unsigned i = 0; i < decided.changes.size(); ++i)
+    std::visit([&](const auto& c) { put(changes[steps + i], c); }, decided.changes[i]);
   message.requireFilled();
 }
 
@@ -303,38 +325,13 @@ encoded_txn encode(const txn& decided) {
       decided.changes.empty() ? nullptr : std::get_if<change::answered>(&decided.changes.back());
   const auto* const retry = told ? told->retry.get() : nullptr;
   const auto more = retry ? 2 + words_in<wire::RetryRecord>() + words_of(retry->reply.view()) : 0;
-  const auto total = 1 + size + more;
-  std::uint64_t few[192];
-  std::vector<std::uint64_t> many;
-  std::uint64_t* words = few;
-  if (total <= std::size(few)) {
-    std::memset(few, 0, total * sizeof *few);
-  } else {
-    many.resize(total);
-    words = many.data();
-  }
-  words[0] = std::uint64_t{size} << 32;
-  capnp::FlatMessageBuilder message{{reinterpret_cast<capnp::word*>(words + 1), size}};
-  auto into = message.initRoot<wire::Txn>();
-  into.setZxid(decided.zxid.value);
-  into.setTimeMs(decided.time.ms);
-  into.setSession(decided.session.value);
-  into.setOriginServer(decided.origin.server.value);
-  into.setOriginStart(decided.origin.start);
-  into.setOriginLane(decided.origin.lane);
-  into.setOriginSequence(decided.origin.sequence);
-  into.setRequestId(decided.request_id);
-  into.setKind(static_cast<wire::TxnKind>(decided.kind));
-  into.setSupport(static_cast<wire::MemberSupport>(code_of_level(decided.level)));
-  const unsigned steps = decided.clock_step != milliseconds{0} ? 1 : 0;
-  auto changes = into.initChanges(steps + static_cast<unsigned>(decided.changes.size()));
-  if (steps > 0) changes[0].initClockStep().setSizeMs(decided.clock_step.count());
-  for (unsigned i = 0; i < decided.changes.size(); ++i)
-    std::visit([&](const auto& c) { put(changes[steps + i], c); }, decided.changes[i]);
-  message.requireFilled();
-  if (retry) put_message(words + 1 + size, more - 1, *retry);
-  return {decided.zxid,
-          blob{std::string_view{reinterpret_cast<const char*>(words), total * sizeof *words}}};
+  const auto fill = [&](std::span<char> bytes) {
+    std::memset(bytes.data(), 0, bytes.size());
+    auto* const words = reinterpret_cast<std::uint64_t*>(bytes.data());
+    put_message(words, size, decided);
+    if (retry) put_message(words + 1 + size, more - 1, *retry);
+  };
+  return {decided.zxid, blob::filled((1 + size + more) * sizeof(capnp::word), fill)};
 }
 
 result<txn> decode(const blob& body) {

@@ -1,4 +1,6 @@
 // What a connection between servers carries, once they have greeted.
+#include <string>
+
 #include <troupe/base/check.hpp>
 
 #include "actors/broadcast/codec/message_codec.hpp"
@@ -19,9 +21,11 @@ void zab_message(std::string_view input) {
   const auto second = decode(bytes);
   TROUPE_CHECK(second, "what was encoded decodes");
   TROUPE_CHECK(encode(*second) == bytes, "the encoding loses nothing");
-  step_encoder encoder;
-  TROUPE_CHECK(encoder.encode(*first) == bytes, "one encoder for many says the same");
-  TROUPE_CHECK(encoder.encode(*first) == bytes, "and again");
+  const auto chunks = encode_in_chunks(*first);
+  std::string joined{chunks.head.view()};
+  for (const auto& chunk : chunks.tail)
+    joined += chunk.view();
+  TROUPE_CHECK(joined == bytes.view(), "a message in chunks has the same bytes");
 }
 
 void election_notification(std::string_view input) {

@@ -104,6 +104,22 @@ std::vector<message> every_message() {
           {0, zab::committed_members{{zxid::of(3, 1), "server.1=a:2888\nversion=300000001"}}}};
 }
 
+zab::entries entries_of_sizes(const std::vector<std::size_t>& sizes) {
+  zab::entries all;
+  for (std::uint32_t i = 0; i < sizes.size(); ++i) {
+    const std::string body(sizes[i], static_cast<char>('a' + i));
+    all.txns.push_back({zxid::of(1, i + 1), blob{body}});
+  }
+  return all;
+}
+
+blob joined(const codec::chunked_message& chunks) {
+  std::string bytes{chunks.head.view()};
+  for (const auto& chunk : chunks.tail)
+    bytes += chunk.view();
+  return blob{bytes};
+}
+
 }  // namespace
 
 TEST_CASE("messages of the ensemble: every kind comes back as it was") {
@@ -141,24 +157,34 @@ TEST_CASE("messages of the ensemble: a batch of undo keeps every field", "[undo]
   CHECK((fields(got.steps.at(0)) == fields(step)));
 }
 
-TEST_CASE("messages of the ensemble: proposals for several learners are those of one") {
-  const zab::entries first{{{zxid::of(1, 2), blob{std::string(3000, 'a')}}}};
-  const zab::entries longer{{first.txns[0], {zxid::of(1, 3), blob{"b"}}}};
-  const zab::entries other{{{zxid::of(1, 2), blob{std::string(3000, 'c')}}}};
-  codec::step_encoder encoder;
-  for (const auto& one : std::vector<message>{{1, first},
-                                              {0x1122334455667788, first},
-                                              {2, zab::ping{1}},
-                                              {3, first},
-                                              {3, longer},
-                                              {4, longer},
-                                              {4, other},
-                                              {5, first},
-                                              {6, zab::entries{}}}) {
-    CHECK(encoder.encode(one) == codec::encode(one));
+TEST_CASE("messages of the ensemble: chunks have the bytes of the whole message") {
+  for (const auto& one : every_message())
+    CHECK(joined(codec::encode_in_chunks(one)) == codec::encode(one));
+  constexpr auto large = codec::min_shared_txn_bytes;
+  const std::vector<std::vector<std::size_t>> layouts{
+      {},      {0},        {3000, 1},      {0, 5, 0, 8},
+      {large}, {large, 0}, {large, large}, {7, large, 9, 16, large + 8, large + 3, large - 8}};
+  for (const auto& sizes : layouts) {
+    CAPTURE(sizes);
+    message sent{0x1122334455667788, entries_of_sizes(sizes)};
+    CHECK(bool{joined(codec::encode_in_chunks(sent)) == codec::encode(sent)});
+    sent.ensemble = zab::ensemble_tag{5, true};
+    sent.required_level = feature_level::v0_3;
+    sent.clock = zab::clock_reading{wall_time{1}, wall_time{2}};
+    CHECK(bool{joined(codec::encode_in_chunks(sent)) == codec::encode(sent)});
   }
-  encoder.forget();
-  CHECK(encoder.encode({7, first}) == codec::encode({7, first}));
+}
+
+TEST_CASE("messages of the ensemble: chunks share large transactions, and copy small ones") {
+  constexpr auto large = codec::min_shared_txn_bytes;
+  const auto sent = entries_of_sizes({8, large, 16, 24, large});
+  const auto chunks = codec::encode_in_chunks({1, sent});
+  CHECK(chunks.head.size() < 256);
+  REQUIRE(chunks.tail.size() == 3);
+  CHECK(bool{chunks.tail[0].view().data() == sent.txns[1].body.view().data()});
+  CHECK(chunks.tail[1].size() == 16 + 24);
+  CHECK(bool{chunks.tail[2].view().data() == sent.txns[4].body.view().data()});
+  CHECK(codec::encode_in_chunks({1, entries_of_sizes({large - 8, 8})}).tail.empty());
 }
 
 TEST_CASE("messages of the ensemble: writes for the leader are never too long together") {

@@ -308,6 +308,55 @@ TEST_CASE("peer link: a message may be longer than the silence, and than all tha
   CHECK_THAT(pair.dialer->why(), Contains("max_unsent_bytes (4000)"));
 }
 
+TEST_CASE("peer link: large chunks leave without a copy, in the frames of whole messages") {
+  pair_of_ends pair;
+  pair.dialer.limits.message_bytes = pair.acceptor.limits.message_bytes = 1 << 20;
+  pair.dialer.limits.unsent_bytes = 1 << 20;
+  pair.greet();
+  const std::string text(peer::output_queue::min_shared_bytes, 'x');
+  const blob large{text};
+  const std::vector<blob> heads{blob{"first"}, blob{"head"}, large, blob{"last"}};
+  const std::vector<std::vector<blob>> tails{{}, {large, large, blob{"end"}}};
+  pair.dialer->send(heads, {}, tails);
+
+  const texts messages{"first", "head" + text + text + "end", text, "last"};
+  std::string expected;
+  for (const auto& message : messages)
+    peer::put_frame(expected, peer::frame_kind::message, message);
+  const auto max_write = GENERATE(as<std::size_t>{}, 1000, 1 << 20);
+  std::string stream;
+  int shared_chunks = 0;
+  while (!pair.dialer->output().empty()) {
+    REQUIRE(pair.dialer->unsent_bytes() == expected.size() - stream.size());
+    const auto bytes = pair.dialer->output().substr(0, max_write);
+    if (bytes.data() == large.view().data()) ++shared_chunks;
+    stream += bytes;
+    pair.dialer->sent(bytes.size());
+  }
+  CHECK(shared_chunks == 3);
+  CHECK(bool{stream == expected});
+  pair.acceptor->receive(stream, {});
+  CHECK(bool{pair.acceptor.take() == messages});
+}
+
+TEST_CASE("peer link: shared chunks count towards the limits") {
+  constexpr auto size = peer::output_queue::min_shared_bytes;
+  pair_of_ends pair;
+  pair.dialer.limits.message_bytes = size + 4;
+  pair.greet();
+  const std::vector<std::vector<blob>> tails{blobs({std::string(size, 'x')})};
+  pair.dialer->send(blobs({"head"}), {}, tails);
+  REQUIRE(pair.dialer.is_up());
+  SECTION("of a message") {
+    pair.dialer->send(blobs({"head+"}), {}, tails);
+    CHECK_THAT(pair.dialer->why(), Contains("a message has " + std::to_string(size + 5)));
+  }
+  SECTION("of unsent bytes") {
+    pair.dialer->send(blobs({"head"}), {}, tails);
+    CHECK_THAT(pair.dialer->why(), Contains("max_unsent_bytes (4000)"));
+  }
+}
+
 TEST_CASE("peer link: an older version is sent no message that it does not take") {
   pair_of_ends pair;
   const bool older_accepts = GENERATE(true, false);

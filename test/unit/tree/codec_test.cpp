@@ -4,6 +4,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <troupe/base/membership.hpp>
+
+#include "actors/broadcast/codec/txn_origin.hpp"
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/core/snapshots/snapshot_loader.hpp"
 #include "test/unit/tree/generator.hpp"
@@ -56,6 +59,19 @@ TEST_CASE("tree: the frozen transaction decodes to what was written, and encodes
   CHECK(std::get<change::create_session>(txn.changes[6]).timeout == milliseconds{12});
   CHECK(std::get<change::close_session>(txn.changes[7]).cause == close_cause::administrator);
   CHECK(std::get<change::set_secret>(txn.changes[8]).secret == std::string("\0key", 4));
+}
+
+TEST_CASE("tree: the members are found in a transaction of any size", "[tree][codec]") {
+  const std::string text(GENERATE(as<std::size_t>{}, 10, 100'000), 'm');
+  const auto members_in = [&](std::string_view path) {
+    txn decided;
+    decided.kind = txn_kind::set_data;
+    decided.changes.emplace_back(
+        change::set_data{std::string{path}, blob{text}, config_stat_version});
+    return troupe::broadcast::codec::members_in(codec::encode(decided).body);
+  };
+  CHECK(bool{members_in(config_path) == text});
+  CHECK_FALSE(members_in("/other").has_value());
 }
 
 TEST_CASE("tree: the frozen answer decodes to what was written, and encodes the same",

@@ -42,6 +42,7 @@ struct membership {
 struct link_up {
   server_id peer;
   std::uint64_t link = 0;
+  bool takes_tails = false;  ///< The component understands `send::tails`.
 };
 
 /// Nothing of that link is delivered after this. What was sent and not seen to be answered may have
@@ -107,6 +108,9 @@ struct send {
   server_id to;
   std::uint64_t link = 0;
   std::vector<blob> messages;
+  /// The chunks of `tails[i]`, if it exists, continue `messages[i]`; the receiver gets one message.
+  /// Several messages can thus share large chunks. Only if `link_up::takes_tails`.
+  std::vector<std::vector<blob>> tails = {};
 };
 
 inline constexpr const char* name = "peer";
