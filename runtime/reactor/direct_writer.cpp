@@ -52,15 +52,20 @@ direct_writer::outcome direct_writer::write(std::uint64_t offset,
   if (fd_ < 0 || bytes.empty() || !knows_head || (offset + bytes.size()) % block != 0) return {};
   if (!room_) room_ = std::make_unique_for_overwrite<room>();
   std::size_t done = 0, filled = 0;
+  const std::byte* source = nullptr;
   for (; done < bytes.size(); done += filled - std::exchange(head, 0)) {
     filled = std::min(piece, head + bytes.size() - done);
-    std::memcpy(room_->bytes + head, bytes.data() + done, filled - head);
+    source = bytes.data() + done;
+    if (head != 0 || reinterpret_cast<std::uintptr_t>(source) % block != 0) {
+      std::memcpy(room_->bytes + head, source, filled - head);
+      source = room_->bytes;
+    }
     const auto at = offset + done - head;
-    const std::span blocks{room_->bytes, filled};
+    const std::span blocks{source, filled};
     const auto wrote = write_blocks(at, blocks);
     if (wrote.bytes < filled) return {done, wrote.error};
   }
-  std::memmove(room_->bytes, room_->bytes + filled - block, block);
+  std::memmove(room_->bytes, source + filled - block, block);
   kept_ = offset + done - block;
   return {done};
 }

@@ -35,6 +35,7 @@ public:
 
   /// Takes bytes that end with a block, and begin with one or within the last one of the call
   /// before. Then the beginning of that block is written again, as that call has left it.
+  /// A piece that begins with a block, both in the file and in memory, is written without a copy.
   outcome write(std::uint64_t offset, std::span<const std::byte> bytes);
   /// Takes the whole blocks of a range that begins with one.
   outcome write_zeros(std::uint64_t offset, std::uint64_t size);

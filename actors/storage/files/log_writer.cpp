@@ -16,6 +16,15 @@ namespace {
 constexpr std::uint64_t page = 4096;
 /// The memory of a larger batch is given back.
 constexpr std::size_t most_kept_bytes = 1024 * 1024;
+/// A smaller batch is not worth aligning.
+constexpr std::size_t min_aligned_batch_bytes = 256 * 1024;
+
+std::size_t max_size_in_log(const batch& all) noexcept {
+  std::size_t bytes = segment_header_size + mark_size + packed_batch_overhead;
+  for (const auto& txn : all.txns)
+    bytes += size_in_log(txn);
+  return bytes;
+}
 
 }  // namespace
 
@@ -24,12 +33,22 @@ log_writer::log_writer(sdk::disk& disk, std::uint64_t instance, position end, hi
     : disk_(disk), instance_(instance), direct_(direct), tail_(std::move(tail)),
       format_(std::move(format)), end_(end), last_(last) {}
 
+/// The buffer never grows while it is filled, because that would copy it. A large batch starts at
+/// the same offset of a page in memory as in the file, so a direct write needs no aligned copy.
+void log_writer::reset_buffer(std::uint64_t offset, std::size_t max_bytes) {
+  buffer_.clear();
+  buffer_.reserve(max_bytes + 2 * page);  // For the lead, and for the rest of the last page.
+  const auto address = reinterpret_cast<std::uintptr_t>(buffer_.data());
+  lead_ = direct_ && max_bytes >= min_aligned_batch_bytes ? (offset - address) % page : 0;
+  buffer_.resize(lead_);
+}
+
 void log_writer::begin_segment(const prepared_segment& next) {
   TROUPE_CHECK(next.number > end_.segment, "segment numbers only grow");
-  buffer_ = encode(segment_header{next.number, instance_, end_, last_.zxid, last_.hash,
-                                  format_.segment_version()});
+  buffer_ += encode(segment_header{next.number, instance_, end_, last_.zxid, last_.hash,
+                                   format_.segment_version()});
   if (format_.keys) {
-    auto key = format_.keys->make_data_key(buffer_, format_.random);
+    auto key = format_.keys->make_data_key(buffered(), format_.random);
     record_codec{instance_, next.number}.add_key(buffer_, key.envelope);
     packer_.emplace(std::move(key.cipher));
   } else if (format_.compress) {
@@ -47,7 +66,7 @@ void log_writer::add_transactions(const record_codec& codec, const std::vector<e
   }
   if (txns.empty()) return;
   // The writer leaves a segment after a failed write, so it uses no offset twice with one key.
-  const auto offset = end_.offset + buffer_.size();
+  const auto offset = end_.offset + buffered().size();
   const auto body = packer_->pack(txns, format_.compress, offset, counter_nonce(offset));
   codec.add_packed(buffer_, txns.back().zxid, body);
   packed_bytes_ = record_size(body.size());
@@ -56,7 +75,7 @@ void log_writer::add_transactions(const record_codec& codec, const std::vector<e
 sdk::io_result<written_batch> log_writer::commit(const batch& all) {
   TROUPE_CHECK(!batch_unfinished_, "a batch is written only after the last one has succeeded");
   batch_unfinished_ = true;
-  buffer_.clear();
+  reset_buffer(all.next ? 0 : end_.offset, max_size_in_log(all));
   const auto synced_through = end_;
   const auto last_before = last_;
   if (all.next) {
@@ -104,12 +123,12 @@ written_batch log_writer::refuse(const batch& all, std::string no_space) {
 /// need space too. They therefore stay in the log, and count as written once they are synced.
 sdk::io_result<std::size_t> log_writer::keep_written_records(const batch& all) {
   if (auto bad = file_->sync()) return *bad;
-  std::string found(buffer_.size(), '\0');
+  std::string found(buffered().size(), '\0');
   const auto got = file_->read_at(end_.offset, std::as_writable_bytes(std::span{found}));
   if (!got) return got.error();
   found.resize(*got);
   auto intact = static_cast<std::size_t>(
-      std::mismatch(found.begin(), found.end(), buffer_.begin()).first - found.begin());
+      std::mismatch(found.begin(), found.end(), buffered().begin()).first - found.begin());
   const auto keep = [&](std::size_t bytes) {
     if (bytes > intact) return false;
     intact -= bytes;
@@ -127,11 +146,11 @@ sdk::io_result<std::size_t> log_writer::keep_written_records(const batch& all) {
 }
 
 sdk::io_status log_writer::write_out() {
-  const auto end = end_.offset + buffer_.size();
+  const auto end = end_.offset + buffered().size();
   // A page that is not written whole would have to be read first, unless it is in the cache.
   const auto whole = std::min((end + page - 1) / page * page, capacity_);
   if (whole > end) buffer_.resize(buffer_.size() + (whole - end));
-  const auto bytes = std::as_bytes(std::span{buffer_});
+  const auto bytes = std::as_bytes(std::span{buffer_}.subspan(lead_));
   if (direct_) {
     if (auto bad = file_->write_through(end_.offset, bytes)) return bad;
   } else {
@@ -153,7 +172,7 @@ sdk::io_status log_writer::close(zxid committed) {
   TROUPE_CHECK(!batch_unfinished_, "a log is marked clean only after its last batch has succeeded");
   committed = std::min(committed, last_.zxid);
   if (file_) {
-    buffer_.clear();
+    reset_buffer(end_.offset, mark_size);
     record_codec{instance_, end_.segment}.add_mark(buffer_, end_, committed);
     if (auto bad = write_out()) return bad;
     if (tail_) {

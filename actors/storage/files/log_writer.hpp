@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include <troupe/base/txn.hpp>
 #include <troupe/sdk/disk.hpp>
@@ -42,6 +43,12 @@ public:
   sdk::io_status close(zxid committed);
 
 private:
+  /// Empties the buffer for at most `max_bytes` of records that go to `offset` in their segment.
+  void reset_buffer(std::uint64_t offset, std::size_t max_bytes);
+  /// The bytes to write.
+  [[nodiscard]] std::string_view buffered() const noexcept {
+    return std::string_view{buffer_}.substr(lead_);
+  }
   void begin_segment(const prepared_segment& next);
   void add_transactions(const record_codec& codec, const std::vector<encoded_txn>& txns);
   /// Writes what is in the buffer behind the end, and syncs. A failed sync is always EIO.
@@ -60,6 +67,7 @@ private:
   std::shared_ptr<sdk::file> file_;
   std::uint64_t capacity_ = 0;  ///< of the open segment
   std::string buffer_;
+  std::size_t lead_ = 0;           ///< Unused bytes at the start of `buffer_`.
   bool batch_unfinished_ = false;  ///< A `commit` is running, or has failed.
   /// Packs the batches of the open segment, with a data key that no other segment, start or attempt
   /// uses. Empty in format 1.

@@ -17,6 +17,7 @@
 
 #include <kj/io.h>
 
+#include <troupe/base/prng.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
 #include "actors/storage/files/log_writer.hpp"
@@ -221,6 +222,67 @@ TEST_CASE("the log is not in the system's cache, unless direct_writes is off", "
     next.next.reset();
   }
   CHECK(is_cached(real.full_path("log")) != (direct && can_pass_cache(real.full_path("probe"))));
+}
+
+TEST_CASE("large batches reach the log from aligned memory, with unchanged bytes", "[disk]") {
+  /// Notes whether each write has the same position within a page in memory as in the file.
+  struct observed_file final : sdk::file {
+    sdk::io_status write_through(std::uint64_t at, std::span<const std::byte> bytes) override {
+      is_aligned = reinterpret_cast<std::uintptr_t>(bytes.data()) % 4096 == at % 4096;
+      return real->write_through(at, bytes);
+    }
+    sdk::io_result<std::size_t> read_at(std::uint64_t at, std::span<std::byte> into) override {
+      return real->read_at(at, into);
+    }
+    sdk::io_status write_at(std::uint64_t at, std::span<const std::byte> bytes) override {
+      return real->write_at(at, bytes);
+    }
+    sdk::io_status write_zeros(std::uint64_t at, std::uint64_t bytes) override {
+      return real->write_zeros(at, bytes);
+    }
+    sdk::io_status write_back(std::uint64_t at, std::uint64_t bytes) override {
+      return real->write_back(at, bytes);
+    }
+    sdk::io_status sync() override { return real->sync(); }
+    sdk::io_status truncate(std::uint64_t bytes) override { return real->truncate(bytes); }
+    sdk::io_result<std::uint64_t> size() override { return real->size(); }
+
+    std::unique_ptr<sdk::file> real;
+    bool is_aligned = false;
+  };
+  constexpr std::size_t capacity = 4 << 20;
+  const temporary_directory directory;
+  reactor::posix_disk real{directory.path};
+  const auto file = std::make_shared<observed_file>();
+  auto opened = real.open("log", disk::mode::create);
+  REQUIRE(opened);
+  file->real = std::move(*opened);
+  REQUIRE_FALSE(file->write_zeros(0, capacity));
+
+  storage::log_writer writer{real, 7, {}, {}};
+  const storage::record_codec codec{7, 1};
+  auto expected = storage::encode(storage::segment_header{1, 7, {}, {}, 0});
+  storage::batch next;
+  next.next = storage::prepared_segment{1, capacity, file};
+  storage::position end;
+  std::uint32_t counter = 0;
+  prng random{1};
+  for (const std::size_t size : {600'000, 10, 1'200'001, 300'000, 10}) {
+    CAPTURE(size);
+    std::string body(size, '\0');
+    for (auto& byte : body)
+      byte = static_cast<char>(random());
+    next.txns = {{zxid::of(1, ++counter), blob{body}}};
+    const auto written = writer.commit(next);
+    REQUIRE(written);
+    if (size > 10) CHECK(file->is_aligned);
+    codec.add_mark(expected, std::exchange(end, written->end), {});
+    codec.add_transaction(expected, next.txns[0].zxid, body);
+    next.next.reset();
+  }
+  CHECK(end.offset == expected.size());
+  expected.resize(capacity);
+  CHECK(bool{read(*file, 0, capacity) == expected});
 }
 
 TEST_CASE("the real disk's errors say operation, path, reason and what to do", "[disk]") {
