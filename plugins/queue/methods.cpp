@@ -125,7 +125,7 @@ void put(sdk::txn& txn, const settings& options, Queues::PutParams::Reader param
     added.id = queue.new_id(all[i].getPriority());
     ids.set(i, added.id);
     if (!dedup_id.empty()) txn.remember(key, added.id, options.dedup_window);
-    queue.enqueue(added);
+    queue.enqueue(std::move(added));
   }
   txn.count(options.put, all.size() - results.getDuplicates());
   queue.note({.put = all.size() - results.getDuplicates()});

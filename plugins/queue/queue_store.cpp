@@ -324,14 +324,13 @@ void queue_store::remove_ready(message& found) {
 
 // ---------------------------------------------------------------- moves
 
-void queue_store::enqueue(const message& added) {
-  if (added.group.empty()) return schedule(added);
+void queue_store::enqueue(message added) {
+  if (added.group.empty()) return schedule(std::move(added));
   const auto marker = marker_of(added.group);
-  if (!txn_.find(marker)) {
-    txn_.put(marker, {});
-    return schedule(added);
-  }
-  write(parent(state::blocked) / (marker.name() + unique_suffix()), added, true);
+  if (txn_.find(marker))
+    return write(parent(state::blocked) / (marker.name() + unique_suffix()), added, true);
+  txn_.put(marker, {});
+  schedule(std::move(added));
 }
 
 void queue_store::store_with_timer(state in, message& stored, troupe::wall_time due) {
@@ -347,7 +346,8 @@ void queue_store::schedule(message due) {
   const auto ready = txn_.ensure(ready_parent());
   make_id_unique(ready, due);
   const std::string_view item = due.data;
-  txn_.create(existing_child(ready, due.id), options_.curator ? write_frame({&item, 1}) : due.data);
+  const auto frame = options_.curator ? write_frame({&item, 1}) : std::string{};
+  txn_.create(existing_child(ready, due.id), options_.curator ? std::string_view{frame} : item);
   bytes_written_ += item.size();
   due.timer.clear();
   if (due.deliveries > 0 || due.expires_at_ms != 0 || !due.group.empty() ||

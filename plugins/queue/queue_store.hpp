@@ -95,7 +95,7 @@ public:
   [[nodiscard]] std::optional<message> find(state in, std::string_view name);
 
   /// A message without a znode becomes ready, delayed or blocked.
-  void enqueue(const message& added);
+  void enqueue(message added);
   /// Removes a message that `find_ready` has just returned. Its id changes if more items remain.
   void remove_ready(message& found);
   void remove(state from, const message& found);

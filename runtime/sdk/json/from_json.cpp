@@ -14,6 +14,7 @@
 #include <kj/encoding.h>
 
 #include <troupe/sdk/component_type.hpp>
+#include <troupe/sdk/recipe_codec.hpp>
 
 #include "runtime/sdk/json/mapping.hpp"
 #include "runtime/sdk/json/parsed_params.hpp"
@@ -367,11 +368,10 @@ result<encoded_params, json_error> encode_params(const method_shape& method, std
     auto root = message.initRoot<DynamicStruct>(method.params.schema);
     filler.fill(root, method.params, params, method.has_wait);
     if (method.options) set_options(root, *method.options, request_id, wait_ms, is_retry);
-    const auto words = capnp::messageToFlatArray(message);
-    const auto bytes = words.asChars();
+    auto bytes = sdk::detail::flat_blob(message);
     if (bytes.size() > max_json_message_bytes)
       exceed_limit("bytes after encoding", max_json_message_bytes, bytes.size());
-    return encoded_params{blob{std::string_view{bytes.begin(), bytes.size()}}, wait_ms};
+    return encoded_params{std::move(bytes), wait_ms};
   } catch (const json_error& error) {
     return error;
   } catch (const kj::Exception& error) {

@@ -1,7 +1,7 @@
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
 
 #include <cstdint>
-#include <cstring>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,6 +9,8 @@
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 #include <recipe_link.capnp.h>
+
+#include <troupe/sdk/recipe_codec.hpp>
 
 #include "actors/gateway/rpc/codec/values.hpp"
 
@@ -145,16 +147,13 @@ std::optional<recipe_message> message_of(wire::RecipeMessage::Reader from) {
 blob encode(const recipe_message& message) {
   capnp::MallocMessageBuilder builder;
   std::visit([&](const auto& one) { put(builder.initRoot<wire::RecipeMessage>(), one); }, message);
-  const auto words = capnp::messageToFlatArray(builder);
-  const auto bytes = words.asChars();
-  return blob{std::string_view{bytes.begin(), bytes.size()}};
+  return sdk::detail::flat_blob(builder);
 }
 
 std::optional<recipe_message> decode(const blob& bytes) {
   const auto view = bytes.view();
   if (view.size() % sizeof(capnp::word) != 0) return std::nullopt;
-  auto words = kj::heapArray<capnp::word>(view.size() / sizeof(capnp::word));
-  if (!view.empty()) std::memcpy(words.begin(), view.data(), view.size());
+  const auto words = sdk::detail::words_of(bytes);
   std::optional<recipe_message> result;
   const auto failed = kj::runCatchingExceptions([&] {
     // Each byte may be looked at once or twice; more is an attack on time and memory.
@@ -169,11 +168,12 @@ std::optional<recipe_message> decode(const blob& bytes) {
 
 /// One more word behind the message, which readers of the message alone do not look at.
 blob with_wait(const blob& params, milliseconds waited) {
-  std::string bytes{params.view()};
   const auto number = static_cast<std::uint64_t>(waited.count());
-  for (unsigned i = 0; i < sizeof number; ++i)
-    bytes.push_back(static_cast<char>(number >> (8 * i)));
-  return blob{std::string_view{bytes}};
+  return blob::filled(params.size() + sizeof number, [&](std::span<char> bytes) {
+    const auto end = params.view().copy(bytes.data(), params.size());
+    for (unsigned i = 0; i < sizeof number; ++i)
+      bytes[end + i] = static_cast<char>(number >> (8 * i));
+  });
 }
 
 }  // namespace troupe::rpc::codec
