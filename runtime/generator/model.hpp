@@ -24,8 +24,9 @@ struct member_model {
   std::string type;
   std::string initial_value = {};  ///< What stands between the braces of its initialiser.
   std::string doc = {};
-  bool is_enum = false;  ///< The schema's type is an enum.
-  bool is_text = false;  ///< The schema's type is Text.
+  bool is_enum = false;        ///< The schema's type is an enum.
+  bool is_text = false;        ///< The schema's type is Text.
+  std::uint16_t added_in = 0;  ///< The value of `$Recipe.addedIn`.
 };
 
 struct struct_model {
@@ -55,9 +56,14 @@ struct plugin_model {
   std::vector<std::string> notes = {};  ///< What was skipped, and why.
 };
 
+/// The component of a request that names no mount. Each member may be empty.
+struct component_defaults {
+  std::string mount, name, type;
+};
+
 plugin_model translate(const schema_set& schemas, const std::string& name_space);
 
-std::string print_header(const plugin_model& plugin, const std::string& default_mount);
+std::string print_header(const plugin_model& plugin, const component_defaults& defaults);
 /// `header` is the file name by which the source includes the result of `print_header`.
 std::string print_codecs(const plugin_model& plugin, const std::string& header);
 

@@ -1,6 +1,7 @@
 #include "actors/gateway/http/api/recipe_catalog.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <string_view>
 #include <utility>
 
@@ -40,6 +41,18 @@ api_error mapping_error(const sdk::json_error& cause) {
   return error;
 }
 
+/// Returns how long the gateway lets a call wait.
+milliseconds checked_wait(std::int64_t wait_ms, bool may_be_unlimited) {
+  constexpr milliseconds unlimited = std::chrono::days{365};
+  const milliseconds wait{wait_ms};
+  if (may_be_unlimited) return wait_ms < 0 ? unlimited : std::min(wait, unlimited);
+  if (wait_ms >= 0 && wait <= api_limits::wait) return wait;
+  const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
+  const auto message = "wait_ms must be from 0 to " + std::to_string(limit) +
+                       " for this call; repeat the call to wait longer";
+  throw api_error{400, "invalid_value", message, {}, limit, 0, "wait_ms"};
+}
+
 }  // namespace
 
 bool recipe_catalog::serves(const api_request& request) {
@@ -61,7 +74,7 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
     });
   });
   for (const auto& recipe : mounts) {
-    // A recipe that has failed to start is listed without its schema.
+    // A recipe that is not running is listed without its schema.
     if (!recipe.recipe || components_.contains(recipe.component)) continue;
     components_[recipe.component] = std::make_shared<const entry>(
         entry{recipe.type, recipe.mount, sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
@@ -74,9 +87,10 @@ api_plan recipe_catalog::plan(const api_request& request, std::uint64_t random) 
   if (request.target.path.starts_with(call_prefix)) return plan_call(request, random);
   allow_methods(request, "GET, HEAD");
   return {role::api::list_mounts{}, [this, &request](const role::api::reply& reply) {
-            update(std::get<std::vector<role::recipe::mounted>>(reply.value));
+            const auto& mounts = std::get<std::vector<role::recipe::mounted>>(reply.value);
+            update(mounts);
             if (request.target.path.starts_with(console_pages_prefix)) return console_page(request);
-            return request.target.path == "/v1/recipes" ? listing() : openapi();
+            return request.target.path == "/v1/recipes" ? listing(mounts) : openapi();
           }};
 }
 
@@ -107,12 +121,10 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const auto params =
       schema.encode(method, request.body, request_id, has_key && request.headers.retry.has_value());
   if (!params) throw mapping_error(params.error());
-  if (params->wait_ms < 0 || params->wait_ms > api_limits::wait.count()) {
-    const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
-    throw api_error{400,      "invalid_value", "wait_ms must be from 0 to " + std::to_string(limit),
-                    {},       limit,           0,
-                    "wait_ms"};
-  }
+  // A session bounds the wait of a client that has vanished. The retry store keeps a result for
+  // the limited wait only, so a longer call could take effect twice.
+  const auto wait =
+      checked_wait(params->wait_ms, request.headers.session && !recipe.uses_retry_store);
   const auto scope = !has_key                  ? retry_scope::member
                      : request.headers.session ? retry_scope::session
                                                : retry_scope::caller;
@@ -131,7 +143,7 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                   return response;
                 },
                 {},
-                milliseconds{params->wait_ms}};
+                wait};
   plan.mount = recipe.mount;
   return plan;
 }
@@ -145,7 +157,7 @@ api_response recipe_catalog::console_page(const api_request& request) const {
                   "no running recipe has this page; /v1/recipes lists the running recipes"};
 }
 
-api_response recipe_catalog::listing() const {
+api_response recipe_catalog::listing(const std::vector<role::recipe::mounted>& mounts) const {
   auto recipes = json::array();
   for (const auto& [component, recipe] : components_) {
     recipes.push_back(
@@ -156,14 +168,20 @@ api_response recipe_catalog::listing() const {
          {"methods", json::parse(recipe->schema ? recipe->schema->methods_json() : "[]")}});
     if (recipe->console_page.size() > 0) recipes.back()["page"] = console_page_path(component);
   }
-  return json_response({{"recipes", std::move(recipes)}});
+  auto configured = json::array();
+  for (const auto& recipe : mounts)
+    configured.push_back(
+        {{"component", recipe.component}, {"type", recipe.type}, {"mount", recipe.mount}});
+  return json_response({{"recipes", std::move(recipes)}, {"configured", std::move(configured)}});
 }
 
 api_response recipe_catalog::openapi() const {
   auto document = builtin_openapi();
   document["info"]["version"] = troupe::version;
-  for (const auto& [component, recipe] : components_)
+  for (const auto& [component, recipe] : components_) {
     if (recipe->schema) document.update(json::parse(recipe->schema->openapi(component)), true);
+    document["x-troupe-types"][component] = recipe->type;
+  }
   return json_response(document);
 }
 

@@ -151,8 +151,7 @@ blob encode(const recipe_message& message) {
 }
 
 std::optional<recipe_message> decode(const blob& bytes) {
-  const auto view = bytes.view();
-  if (view.size() % sizeof(capnp::word) != 0) return std::nullopt;
+  if (bytes.size() % sizeof(capnp::word) != 0) return std::nullopt;
   const auto words = sdk::detail::words_of(bytes);
   std::optional<recipe_message> result;
   const auto failed = kj::runCatchingExceptions([&] {
