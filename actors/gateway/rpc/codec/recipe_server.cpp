@@ -1,6 +1,7 @@
 #include "actors/gateway/rpc/codec/recipe_server.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include <capnp/message.h>
@@ -94,10 +95,15 @@ private:
 
 /// Capabilities of the client itself stay here: recipes have no use for them.
 blob bytes_of(capnp::AnyPointer::Reader params) {
-  capnp::MallocMessageBuilder message{static_cast<unsigned>(params.targetSize().wordCount + 1)};
-  capnp::BuilderCapabilityTable left_out;
-  left_out.imbue(message.getRoot<capnp::AnyPointer>()).set(params);
-  return sdk::detail::flat_blob(message);
+  const std::size_t size = params.targetSize().wordCount + 1;  // With the root pointer.
+  return blob::filled((1 + size) * sizeof(capnp::word), [&](std::span<char> bytes) {
+    std::memset(bytes.data(), 0, bytes.size());
+    auto* const words = reinterpret_cast<std::uint64_t*>(bytes.data());
+    words[0] = std::uint64_t{size} << 32;  // The table of one segment.
+    capnp::FlatMessageBuilder message{{reinterpret_cast<capnp::word*>(words + 1), size}};
+    capnp::BuilderCapabilityTable left_out;
+    left_out.imbue(message.getRoot<capnp::AnyPointer>()).set(params);
+  });
 }
 
 /// Of the first parameter, if those are a call's options; else nothing, or a number that means
