@@ -3,18 +3,21 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <cstdint>
 #include <limits>
 #include <optional>
+#include <span>
 #include <utility>
+#include <vector>
 
 #include <absl/container/inlined_vector.h>
 #include <capnp/dynamic.h>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 #include <kj/encoding.h>
+#include <kj/io.h>
 
 #include <troupe/sdk/component_type.hpp>
-#include <troupe/sdk/recipe_codec.hpp>
 
 #include "runtime/sdk/json/mapping.hpp"
 #include "runtime/sdk/json/parsed_params.hpp"
@@ -97,6 +100,12 @@ public:
   DynamicList::Builder init_list(unsigned size) {
     return (index_ ? list_.init(*index_, size) : owner_.init(field_, size)).as<DynamicList>();
   }
+  /// Returns the first byte of a new `Text` or `Data`.
+  const void* init_bytes(unsigned size) {
+    auto made = index_ ? list_.init(*index_, size) : owner_.init(field_, size);
+    if (made.getType() == DynamicValue::TEXT) return made.as<capnp::Text>().begin();
+    return made.as<capnp::Data>().begin();
+  }
   DynamicStruct::Builder init_struct() {
     return (index_ ? list_[*index_] : owner_.init(field_)).as<DynamicStruct>();
   }
@@ -109,9 +118,41 @@ private:
   std::optional<unsigned> index_;  ///< Set for an element.
 };
 
+/// A long string that is not copied into the builder. Its place there stays blank.
+struct deferred_string {
+  const void* place;
+  std::string_view bytes;
+};
+
+/// Takes the segments of a builder, and writes each deferred string instead of its blank place.
+class splicing_output final : public kj::OutputStream {
+public:
+  /// `strings` has the order of allocation, which within a segment is the order of the places.
+  splicing_output(std::span<char> into, std::span<const deferred_string> strings)
+      : output_(kj::arrayPtr(into.data(), into.size()).asBytes()), strings_(strings) {}
+
+  using kj::OutputStream::write;
+  void write(const void* segment, std::size_t size) override {
+    const auto* const first = static_cast<const char*>(segment);
+    std::size_t done = 0;
+    for (const auto& [place, bytes] : strings_) {
+      const auto offset =
+          reinterpret_cast<std::uintptr_t>(place) - reinterpret_cast<std::uintptr_t>(segment);
+      if (offset >= size) continue;  // The place is in another segment.
+      output_.write(first + done, offset - done);
+      output_.write(bytes.data(), bytes.size());
+      done = offset + bytes.size();
+    }
+    output_.write(first + done, size - done);
+  }
+
+private:
+  kj::ArrayOutputStream output_;
+  std::span<const deferred_string> strings_;
+};
+
 /// Such a field stays unset, because a leader that does not know it does not know its default.
-bool repeats_default_text(const property& what, json_value value) {
-  const auto given = value_as<std::string_view>(value);
+bool repeats_default_text(const property& what, std::optional<std::string_view> given) {
   if (!given || !what.type().isText()) return false;
   const auto proto = what.path.back().getProto();
   const auto text = proto.getSlot().getDefaultValue().getText();
@@ -122,6 +163,8 @@ bool repeats_default_text(const property& what, json_value value) {
 /// Fills one message. Throws `json_error` at the first mistake.
 class message_filler {
 public:
+  explicit message_filler(const parsed_params& source) : source_(source) {}
+
   std::int64_t take_wait(member_list& params) {
     std::int64_t wait = 0;
     for (const std::string_view key : {"waitMs", wait_key}) {
@@ -150,7 +193,8 @@ public:
           invalid("this field conflicts with \"" + other->name + "\"; remove one of the two");
       given.push_back(found);
       const target field{owner_of(into, *found), found->path.back()};
-      if (!repeats_default_text(*found, value)) put(field, type, *found, value, is_base64);
+      if (!repeats_default_text(*found, source_.string_of(value)))
+        put(field, type, *found, value, is_base64);
       where_.resize(outer);
     }
     for (const auto& one : shape.properties) {
@@ -158,6 +202,18 @@ public:
       enter(one.name);
       invalid("this field is required");
     }
+  }
+
+  /// Returns the flat message. Only this has the long strings; the builder does not.
+  [[nodiscard]] blob finish(capnp::MessageBuilder& message) const {
+    const auto segments = message.getSegmentsForOutput();
+    const auto size = capnp::computeSerializedSizeInWords(segments) * sizeof(capnp::word);
+    if (size > max_json_message_bytes)
+      exceed_limit("bytes after encoding", max_json_message_bytes, size);
+    return blob::filled(size, [&](std::span<char> bytes) {
+      splicing_output output{bytes, deferred_};
+      capnp::writeMessage(output, segments);
+    });
   }
 
 private:
@@ -170,7 +226,7 @@ private:
   }
   [[noreturn]] void expected(const std::string& what) const { invalid("expected " + what); }
   [[nodiscard]] std::string_view string_of(json_value value) const {
-    if (const auto text = value_as<std::string_view>(value)) return *text;
+    if (const auto text = source_.string_of(value)) return *text;
     expected("a string");
   }
 
@@ -225,6 +281,8 @@ private:
     if (!type.isText() && !type.isData()) return into.set(scalar(type, what, value));
     const auto text = string_of(value);
     allocate(text.size() + sizeof(capnp::word));
+    if (text.size() >= min_referenced_string_bytes && (type.isText() || !is_base64))
+      return deferred_.push_back({into.init_bytes(static_cast<unsigned>(text.size())), text});
     if (type.isText()) return into.set(capnp::Text::Reader{text.data(), text.size()});
     const auto characters = kj::arrayPtr(text.data(), text.size());
     if (!is_base64) return into.set(capnp::Data::Reader{characters.asBytes()});
@@ -302,7 +360,7 @@ private:
       if (std::in_range<Integer>(*natural)) return static_cast<Integer>(*natural);
     } else if (const auto negative = value_as<std::int64_t>(value)) {
       if (std::in_range<Integer>(*negative)) return static_cast<Integer>(*negative);
-    } else if (const auto text = value_as<std::string_view>(value)) {
+    } else if (const auto text = source_.string_of(value)) {
       Integer number = 0;
       const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
       if (error == std::errc{} && end == text->data() + text->size()) return number;
@@ -312,7 +370,7 @@ private:
   }
 
   double real(json_value value, double largest) const {
-    if (const auto text = value_as<std::string_view>(value)) {
+    if (const auto text = source_.string_of(value)) {
       if (*text == "NaN") return std::numeric_limits<double>::quiet_NaN();
       if (*text == "Infinity") return std::numeric_limits<double>::infinity();
       if (*text == "-Infinity") return -std::numeric_limits<double>::infinity();
@@ -324,6 +382,8 @@ private:
     return *number;
   }
 
+  const parsed_params& source_;
+  std::vector<deferred_string> deferred_;
   std::string where_;          ///< The path of the current value, such as `locks[0].path`.
   std::size_t allocated_ = 0;  ///< An estimate of the message's size so far.
 };
@@ -361,17 +421,14 @@ result<encoded_params, json_error> encode_params(const method_shape& method, std
   try {
     const parsed_params parsed{text};
     auto params = members_of(parsed.root());
-    message_filler filler;
+    message_filler filler{parsed};
     const auto wait_ms = method.has_wait ? filler.take_wait(params) : 0;
     std::array<capnp::word, 128> scratch{};
     capnp::MallocMessageBuilder message{kj::arrayPtr(scratch.data(), scratch.size())};
     auto root = message.initRoot<DynamicStruct>(method.params.schema);
     filler.fill(root, method.params, params, method.has_wait);
     if (method.options) set_options(root, *method.options, request_id, wait_ms, is_retry);
-    auto bytes = sdk::detail::flat_blob(message);
-    if (bytes.size() > max_json_message_bytes)
-      exceed_limit("bytes after encoding", max_json_message_bytes, bytes.size());
-    return encoded_params{std::move(bytes), wait_ms};
+    return encoded_params{filler.finish(message), wait_ms};
   } catch (const json_error& error) {
     return error;
   } catch (const kj::Exception& error) {

@@ -1,9 +1,11 @@
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <random>
 #include <string>
+#include <vector>
 
 #include <capnp/serialize.h>
 #include <catch2/catch.hpp>
@@ -12,6 +14,7 @@
 
 #include <troupe/schemas/recipe.capnp.h>
 #include <troupe/sdk/embedded_schema.hpp>
+#include <troupe/sdk/recipe_codec.hpp>
 
 #include "test/clients/http/json/sample.hpp"
 
@@ -208,6 +211,59 @@ TEST_CASE("JSON parameters may have a byte order mark, and numbers of any length
         std::string{"a\0b\xf0\x9f\x98\x80", 7});
   CHECK(error_for(R"({"text":"\ud800"})").code == "invalid_json");
   CHECK(error_for(R"({"text":"\udc00"})").code == "invalid_json");
+}
+
+TEST_CASE("long strings give the bytes that Cap'n Proto's builder writes") {
+  const auto size = GENERATE(as<std::size_t>{}, 4095, 4096, 4099, 300'000);
+  const std::string text(size, 't'), data(size, 'd');
+  const std::vector<std::string> chunks{std::string(20'000, 'a'), "b", repeated("é\n", 3000),
+                                        repeated("€", size / 3), std::string(4096, 'c')};
+  const json params{{"text", text}, {"data", data}, {"chunks", chunks}};
+  const auto encoded = sample().encode(method("echo"), params.dump(), 1);
+  REQUIRE(encoded.ok());
+
+  capnp::FlatArrayMessageReader reader{sdk::detail::words_of(encoded->message)};
+  auto layout = reader.getRoot<capnp::AnyStruct>();
+  std::array<capnp::word, 128> scratch{};
+  capnp::MallocMessageBuilder builder{kj::arrayPtr(scratch.data(), scratch.size())};
+  auto root = builder.getRoot<capnp::AnyPointer>().initAsAnyStruct(
+      static_cast<unsigned>(layout.getDataSection().size() / sizeof(capnp::word)),
+      layout.getPointerSection().size());
+  const auto bytes_of = [](const std::string& bytes) {
+    return capnp::Data::Reader{kj::arrayPtr(bytes.data(), bytes.size()).asBytes()};
+  };
+  // The mapping sets the fields in the order of their names.
+  auto fields = root.getPointerSection();
+  auto list = fields[2].initAs<capnp::List<capnp::Data>>(static_cast<unsigned>(chunks.size()));
+  for (unsigned i = 0; i < chunks.size(); ++i)
+    list.set(i, bytes_of(chunks[i]));
+  fields[1].setAs<capnp::Data>(bytes_of(data));
+  fields[0].setAs<capnp::Text>(text.c_str());
+  CHECK(bool{encoded->message == sdk::detail::flat_blob(builder)});
+}
+
+TEST_CASE("a long string has the meaning of a short one") {
+  const auto zeros = repeated("0", 5000), quoted = '"' + zeros + '"';
+  CHECK(echoed(R"({"count":")" + zeros + R"(7"})")["count"] == 7);
+  CHECK(echoed(R"({"box":{"value":)" + quoted + "}}")["box"]["value"] == zeros);
+  CHECK(echoed(R"({"full_name":)" + quoted + "}")["full_name"] == zeros);
+  CHECK(echoed(R"({"data_base64":")" + repeated("YWJj", 2000) + "\"}")["data"] ==
+        repeated("abc", 2000));
+  CHECK(echoed("\xef\xbb\xbf{\"text\":" + quoted + "}")["text"] == zeros);
+  // The short string looks like the parser's placeholder for the long one.
+  const auto both = echoed(R"({"data":)" + quoted + R"(,"text":"\u00000"})");
+  CHECK(both["data"] == zeros);
+  CHECK(both["text"] == std::string{'\0', '0'});
+
+  CHECK_THAT(error_for("{" + quoted + " :1}").message, Contains("unknown field \"0000"));
+  CHECK_THAT(error_for(R"({"colour":)" + quoted + "}").message, Contains("unknown value \"0000"));
+  CHECK(error_for(R"({"text":)" + quoted + R"(,"text":""})").field == "text");
+  CHECK_THAT(error_for(R"({"text":)" + quoted + ",}").message, Contains("at byte 5012"));
+  CHECK(error_for(R"({"text":")" + zeros).code == "invalid_json");
+  for (const std::string invalid : {"\n", "\x1f", "\xff", "\xe2\x82", "\\x"}) {
+    CHECK(error_for(R"({"text":")" + invalid + zeros + "\"}").code == "invalid_json");
+    CHECK(error_for(R"({"text":")" + zeros + invalid + "\"}").code == "invalid_json");
+  }
 }
 
 TEST_CASE("the options of a JSON call come from the request id and wait_ms") {
