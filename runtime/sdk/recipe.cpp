@@ -21,10 +21,7 @@ void recipe_actor::on_exit() { driver_->exit(); }
 
 recipe_actor::resume_result recipe_actor::resume(adapter::run_context* unit,
                                                  std::size_t max_messages) {
-  auto result = resume_later;
-  for (std::size_t i = 0; i < max_messages && result == resume_later; ++i)
-    result = driver_->resume_once(unit);
-  return result;
+  return driver_->resume(unit, max_messages);
 }
 
 // ---------------------------------------------------------------- declarations

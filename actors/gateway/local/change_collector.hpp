@@ -1,6 +1,7 @@
 /// Joins a recipe's events of one transaction into one message.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -18,7 +19,8 @@ public:
   explicit change_collector(sender send) : send_(std::move(send)) {}
 
   void add(role::coordinator::event event) {
-    if (!events_.empty() && events_.back().zxid != event.zxid) flush();
+    const bool is_other_txn = !events_.empty() && events_.back().zxid != event.zxid;
+    if (is_other_txn || events_.size() == max_events) flush();
     events_.push_back(std::move(event));
   }
 
@@ -34,6 +36,9 @@ public:
   [[nodiscard]] bool empty() const noexcept { return events_.empty(); }
 
 private:
+  /// A recipe yields its thread only between messages, so a large transaction takes several.
+  static constexpr std::size_t max_events = 32;
+
   sender send_;
   std::vector<role::coordinator::event> events_;  ///< All have the same zxid.
 };

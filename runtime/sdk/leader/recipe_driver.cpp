@@ -94,10 +94,15 @@ caf::behavior recipe_driver::behavior() {
       [this](const role::component::report_status& m) { report_status(m.token); });
 }
 
-adapter::job::resume_result recipe_driver::resume_once(adapter::run_context* unit) {
-  message_scope_.emplace(*owner_, handler_kind::message, "a message");
-  const auto leave = kj::defer([this] { message_scope_.reset(); });
-  return actor_.pinned_actor::resume(unit, 1);
+adapter::job::resume_result recipe_driver::resume(adapter::run_context* unit,
+                                                  std::size_t max_messages) {
+  auto result = adapter::job::resume_later;
+  for (handled_ = 0; handled_ < max_messages && result == adapter::job::resume_later; ++handled_) {
+    message_scope_.emplace(*owner_, handler_kind::message, "a message");
+    const auto leave = kj::defer([this] { message_scope_.reset(); });
+    result = actor_.pinned_actor::resume(unit, 1);
+  }
+  return result;
 }
 
 void recipe_driver::exit() {
@@ -325,14 +330,13 @@ void recipe_driver::submit(std::shared_ptr<const decision> what,
 }
 
 void recipe_driver::on(role::coordinator::txn_applied& message) {
+  handled_ += message.events.size();
   message_scope_.reset();  // The watchdog limits each handler, and not their sum.
-  for (auto& change : message.events) {
-    on(change);
-    if (!actor_.alive()) return;  // A failed recipe takes no further message either.
-  }
-  if (!message.outcome) return;
-  const handler_scope running{*owner_, handler_kind::message, "a message"};
-  on(*message.outcome);
+  for (auto& change : message.events)
+    if (actor_.alive()) on(change);  // A failed recipe takes no further message either.
+  // The scope also covers `on_exit`, which follows a failure.
+  message_scope_.emplace(*owner_, handler_kind::message, "a message");
+  if (message.outcome && actor_.alive()) on(*message.outcome);
 }
 
 void recipe_driver::on(role::coordinator::event& message) {

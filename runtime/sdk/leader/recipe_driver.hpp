@@ -49,8 +49,8 @@ public:
   // For the actor.
 
   [[nodiscard]] caf::behavior behavior();
-  /// Runs one message in a `handler_scope`.
-  adapter::job::resume_result resume_once(adapter::run_context* unit);
+  /// Runs each message in a `handler_scope`. Each change in a message counts as a message too.
+  adapter::job::resume_result resume(adapter::run_context* unit, std::size_t max_messages);
   void exit();
 
   // For the recipe's code. `recipe_actor` describes them.
@@ -134,6 +134,7 @@ private:
   std::shared_ptr<const quarantine::recipe_gate> gate_;  ///< Null until the actor is attached.
   std::unique_ptr<quarantine::keeper> keeper_;           ///< Null without a fault board.
 
+  std::size_t handled_ = 0;  ///< The messages and changes of the running `resume`.
   std::optional<handler_scope> message_scope_;  ///< Set while a message is handled.
   call_identity asked_by_;                      ///< The call that the running code works on.
   /// The parameters of the call whose handler runs, until its first decision is weighed by them.

@@ -52,6 +52,37 @@ TEST_CASE("recipe: a hook that fails sees no later change of its transaction", "
   CHECK(changes == 1);
 }
 
+TEST_CASE("recipe: other actors run between the changes of a large transaction", "[recipe]") {
+  auto script = usual();
+  scripted_recipe* recipe = nullptr;
+  std::uint64_t waiting = 0;
+  script.methods[waits] = [&](auto& self, const auto& call) {
+    recipe = &self;
+    waiting = call.number;
+  };
+  script.methods[grows] = [](auto& self, const auto& call) {
+    self.decide(call, [mount = self.mount()](auto& tree) {
+      std::string last;
+      for (int i = 0; i < 900; ++i)
+        last = grow(tree, mount);
+      return last;
+    });
+  };
+  scripted_world w{script};
+  const auto bystander = w.begin(waits);
+  REQUIRE(w.ensemble.run_until([&] { return recipe != nullptr; }));
+  int changes = 0;
+  bool host_has_run = false;
+  w.script.on_change = [&](const auto&) {
+    if (++changes == 1) recipe->answer(waiting, {});
+    host_has_run = w.ensemble.host().ended(bystander);
+  };
+  CHECK(w.ask(grows).error == error_code::ok);
+  w.script.on_change = {};
+  CHECK(changes == 901);
+  CHECK(host_has_run);
+}
+
 TEST_CASE("recipe: what is refused, wrong or unknown is told", "[recipe]") {
   scripted_world w{usual()};
   const auto refused = w.ask(refuses);
