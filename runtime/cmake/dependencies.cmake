@@ -11,7 +11,9 @@ find_package(zstd REQUIRED)
 find_package(absl REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(simdjson REQUIRED)
-find_package(prometheus-cpp REQUIRED) # only its core: HTTP is KJ's here
+find_package(prometheus-cpp REQUIRED) # only its core: gateway.http serves the metrics
+# Only headers: the HTTP parser of Boost.Beast.
+find_path(BOOST_INCLUDE_DIR boost/beast/http/basic_parser.hpp REQUIRED)
 find_package(PkgConfig REQUIRED)
 # Cap'n Proto's own CMake config fails in a project without the C language.
 pkg_check_modules(CAPNP REQUIRED IMPORTED_TARGET capnp-rpc>=0.9 kj-http>=0.9 kj-tls>=0.9)

@@ -117,13 +117,9 @@ std::optional<peer_name> peer_of(kj::AsyncIoStream& socket) {
   return peer_name{"127.0.0.1", 0};
 }
 
-result<std::optional<std::uint32_t>> peer_owner_of(kj::AsyncIoStream& socket) {
+result<std::optional<std::uint32_t>> peer_owner_of(int descriptor, const peer_name& name) {
   using owner = std::optional<std::uint32_t>;
-  const int descriptor = socket.getFd().orDefault(-1);
-  if (descriptor < 0) {
-    const auto name = peer_of(socket);
-    return name && name->port == 0 ? owner{own_user_id()} : owner{};
-  }
+  if (descriptor < 0) return name.port == 0 ? owner{own_user_id()} : owner{};
   sockaddr_storage peer{}, own{};
   socklen_t peer_size = sizeof peer, own_size = sizeof own;
   if (::getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &peer_size) != 0 ||

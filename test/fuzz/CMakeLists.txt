@@ -58,6 +58,7 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/headers.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/api/json.cpp"
     "${PROJECT_SOURCE_DIR}/actors/gateway/http/public_url.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/gateway/http/target.cpp"
     "${PROJECT_SOURCE_DIR}/actors/tree/change_reader.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/observe/log.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/plugin/elf_file.cpp"
@@ -72,6 +73,7 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/sdk/replace_file.cpp")
   target_include_directories(fuzz_subjects PUBLIC "${PROJECT_SOURCE_DIR}"
                              "${PROJECT_SOURCE_DIR}/runtime/include" "${CMAKE_BINARY_DIR}/include")
+  target_include_directories(fuzz_subjects SYSTEM PRIVATE "${BOOST_INCLUDE_DIR}")
   target_link_libraries(fuzz_subjects PUBLIC troupe_client_schemas troupe_schemas
                                              troupe_dependencies ZLIB::ZLIB PkgConfig::SNAPPY
                                              troupe_plugin_defaults)

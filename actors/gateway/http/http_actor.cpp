@@ -7,12 +7,12 @@
 #include <troupe/roles/reload.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/gateway_auditor.hpp>
-#include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "actors/gateway/http/connection/responses.hpp"
 #include "actors/gateway/sessions/access_change.hpp"
 
 namespace troupe::http {
@@ -23,8 +23,6 @@ namespace {
 
 /// How long a stop waits for answers that are being sent.
 constexpr auto drain_time = 1s;
-/// How long a request with an unknown token waits for the leader's policy.
-constexpr auto sync_timeout = 3 * kj::SECONDS;
 /// This many connections may use the descriptors that the process reserves, so that monitoring
 /// still works when clients have taken all others.
 constexpr std::size_t privileged_connections = 64;
@@ -50,7 +48,6 @@ std::optional<api_settings> api_settings_of(const sdk::option_values& options, s
   return api_settings{{options.bytes("max_body_bytes"), options.bytes("max_data_bytes")},
                       std::move(hosts),
                       static_cast<std::size_t>(options.integer("max_connections")) * 3 / 4,
-                      options.duration("request_timeout"),
                       max_held_bytes_of(options, disk),
                       proxy.value_or(public_url{})};
 }
@@ -72,15 +69,11 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       api_settings_(api_settings_of(context.options, ports_.disk)),
       audit_(sdk::gateway_auditor::create(context)), access_(context.options, audit_),
       usage_(context, "http"),
-      allow_(header_builder_.add("Allow")), header_table_(header_builder_.build()),
       listener_(context, {.protocol = "http",
                           .where = address_,
                           .handshake_timeout = request_timeout_,
                           .dispensable = true}),
       metrics_(context.metrics) {
-  // These keep a foreign page from loading a znode as a script or an image.
-  api_headers_.add("X-Content-Type-Options", "nosniff");
-  api_headers_.add("Cross-Origin-Resource-Policy", "same-origin");
   connections_ = metrics_->gauge("troupe_http_connections", "Open connections of HTTP clients.");
   held_bytes_ = metrics_->gauge("troupe_http_held_bytes",
                                 "Bytes of request bodies and unsent output that count towards "
@@ -97,25 +90,34 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
   }
 }
 
+template <class Handler>
+void http_actor::deliver(std::uint64_t token, const Handler& handler) {
+  if (auto* const request = gateway_ ? gateway_->requests.find(token) : nullptr)
+    request->deliver([&] { handler(*request); });
+}
+
 caf::behavior http_actor::make_behavior() {
   return handlers<role::component::actor, role::overview::asker,
                   role::admin::asker, role::recipe::caller, role::api::client,
                   role::broadcast::asker, role::access::follower>(
       [this](role::access::changed& m) { take_policy(m); },
       [this](const role::access::synced& m) {
-        if (const auto found = syncs_.find(m.number); found != syncs_.end())
-          found->second->fulfill(bool{m.succeeded});
+        deliver(m.number, [&](request_record& request) { request.on_synced(m.succeeded); });
       },
-      [this](role::api::reply& m) { api_->host.on(m); },
-      [this](role::api::changes& m) { api_->host.on(m); },
+      [this](role::api::reply& m) {
+        deliver(m.number, [&](request_record& request) { request.on_reply(m); });
+      },
+      [this](const role::api::changes& m) {
+        deliver(m.number, [&](request_record& request) { request.on_changes(m); });
+      },
       [this](role::backup::reply& m) {
-        if (snapshots_) snapshots_->on(m);
+        deliver(m.token, [&](request_record& request) { request.on_backup(m); });
       },
-      [this](role::overview::report& m) { overview(m); },
+      [this](const role::overview::report& m) { take_overview(m); },
       [this](role::admin::answer& m) {
-        page_made(m.token, page{200, std::move(m.media_type), std::move(m.body)});
+        take_page(m.token, page{200, std::move(m.media_type), std::move(m.body)});
       },
-      [this](const role::recipe::answered& m) { page_made(m.call, recipe_page(m)); },
+      [this](const role::recipe::answered& m) { take_page(m.call, recipe_page(m)); },
       [this](const role::broadcast::inspection& m) {
         if (!gateways::quorum_probe::found_no_quorum(m)) return;
         clients_.clear();
@@ -140,59 +142,61 @@ void http_actor::on_exit() {
   quorum_probe_.stop();
   listener_.stop();
   clients_.clear();
+  gateway_.reset();
   api_.reset();
-  snapshots_.reset();
-  server_ = nullptr;
-  questions_.clear();
-  awaited_.clear();
-  policy_source_.reset();
+}
+
+void http_actor::take_page(std::uint64_t token, page made) {
+  deliver(token, [&](request_record& request) { request.on_page(made); });
+}
+
+void http_actor::take_overview(const role::overview::report& report) {
+  if (!gateway_) return;
+  for (auto& token : gateway_->overviews)
+    if (token == report.token) token.reset();
+  const auto is_waiting = [](const request_record& request) {
+    return request.state() == request_state::awaiting_overview;
+  };
+  for (const auto token : gateway_->requests.tokens_if(is_waiting))
+    deliver(token, [&](request_record& request) { request.on_overview(report); });
 }
 
 // ---------------------------------------------------------------- life
-
-/// Not in the constructor, which runs on the supervisor's reactor: KJ's server belongs to the event
-/// loop of the thread that makes it.
-void http_actor::make_server() {
-  kj::HttpServerSettings settings;
-  settings.headerTimeout = request_timeout_.count() * kj::NANOSECONDS;
-  settings.pipelineTimeout = idle_timeout_.count() * kj::NANOSECONDS;
-  settings.errorHandler = static_cast<kj::HttpServerErrorHandler&>(*this);
-  settings.callbacks = static_cast<kj::HttpServerCallbacks&>(*this);
-  server_ = kj::heap<kj::HttpServer>(
-      ports_.kj_timer, *header_table_,
-      [this](kj::AsyncIoStream&) {
-        return kj::Own<kj::HttpService>{accepting_, kj::NullDisposer::instance};
-      },
-      settings);
-}
 
 void http_actor::start() {
   // First, so that the native port is guarded even if this gateway cannot start.
   if (!access_.admins().empty())
     role::api::host{recipes_.pointer()}.send(role::api::set_admins{access_.admins()});
   if (auto error = access_.load_tokens(ports_.disk)) return fail(std::move(error->message));
-  make_server();
   // Requests are slower than one a nanosecond, so a restarted gateway reuses no number.
-  const auto first = static_cast<std::uint64_t>(now().since_start.count());
-  snapshots_ = std::make_unique<snapshot_route>(
-      snapshot_route::settings{
-          role::backup::receiver<role::backup::request>(recipes_.pointer()),
-          self<role::backup::client>(), first, request_timeout_,
-          api_settings_ ? std::optional{api_settings_->allowed_hosts} : std::nullopt},
-      ports_.kj_timer);
+  const auto first = static_cast<std::uint64_t>(ports_.clock.now().since_start.count());
+  const auto policy_source =
+      role::access::source_of(recipes_ ? recipes_.pointer() : admin_.pointer());
+  gateway_.emplace(gateway_context{.ports = ports_,
+                                   .access = access_,
+                                   .traffic = usage_.clients(),
+                                   .answers = answers_,
+                                   .self = self<handle<client_gone>>().pointer(),
+                                   .component = number_,
+                                   .admin = admin_,
+                                   .recipes = recipes_,
+                                   .overview = overview_,
+                                   .policy_source = policy_source,
+                                   .request_timeout = request_timeout_,
+                                   .idle_timeout = idle_timeout_,
+                                   .is_behind_proxy = proxy_.has_value(),
+                                   .max_list_entries = most_entries_,
+                                   .requests = request_table{first}});
   if (api_settings_) {
-    host_calls host{
-        role::api::host{recipes_.pointer()}, self<role::api::client>(), {number_, first}};
-    api_.emplace(*api_settings_, ports_, std::move(host), access_.bearer_challenge(), *metrics_);
+    gateway_->api = &api_.emplace(*api_settings_, ports_, *metrics_);
     role::reload::actor{overview_.pointer()}.send(
         role::reload::subscribe{number_, self<role::reload::listener>()});
   }
-  policy_source_ = role::access::source_of(recipes_ ? recipes_.pointer() : admin_.pointer());
   awaits_admins_ = !access_.local_admins().empty();
   resolve_local_admins();
-  if (!policy_source_) return listen_if_prepared();
+  if (!policy_source) return listen_if_prepared();
   awaits_policy_ = true;
-  policy_source_.send(role::access::follow{number_, self<role::access::follower>()});
+  policy_source.send(role::access::follow{number_, self<role::access::follower>()});
 }
 
 void http_actor::listen_if_prepared() {
@@ -228,7 +232,6 @@ void http_actor::take_local_admins(const local_user_ids& users) {
 void http_actor::take_policy(role::access::changed& message) {
   const gateways::access_change change{access_.state().policy, message.policy};
   access_.use(std::move(message));
-  if (api_) api_->bearer_challenge = access_.bearer_challenge();
   if (std::exchange(awaits_policy_, false)) listen_if_prepared();
   if (!change.is_restrictive()) return;
   for (const auto& [number, client] : clients_) {
@@ -236,16 +239,6 @@ void http_actor::take_policy(role::access::changed& message) {
     if (caller && change.loss_of(caller) != gateways::access_loss::none)
       self<handle<client_gone>>().send(client_gone{number});
   }
-}
-
-kj::Promise<bool> http_actor::sync_policy() {
-  if (!policy_source_) return true;
-  const auto number = next_number_++;
-  auto pair = kj::newPromiseAndFulfiller<bool>();
-  syncs_.emplace(number, kj::mv(pair.fulfiller));
-  policy_source_.send(role::access::sync{self<role::access::follower>(), number});
-  return pair.promise.exclusiveJoin(timer().afterDelay(sync_timeout).then([] { return false; }))
-      .attach(kj::defer([this, number] { syncs_.erase(number); }));
 }
 
 void http_actor::take_options(const sdk::option_values& options) {
@@ -264,18 +257,22 @@ void http_actor::take_options(const sdk::option_values& options) {
   std::erase_if(clients_, [](const auto& one) { return one.second->uses_withdrawn_token(); });
   most_clients_ = static_cast<std::size_t>(options.integer("max_connections"));
   most_entries_ = static_cast<std::size_t>(options.integer("max_list_entries"));
+  if (gateway_) gateway_->max_list_entries = most_entries_;
   if (!api_) return;
   const auto settings = api_settings_of(options, ports_.disk);
   api_->settings.limits = settings->limits;
   api_->waiting.set_limit(api_->settings.max_waiting = settings->max_waiting);
-  api_->bearer_challenge = access_.bearer_challenge();
 }
 
 void http_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   listener_.stop();
-  std::erase_if(clients_, [](const auto& one) { return !one.second->busy(); });
-  if (api_) api_->host.end_watches();
+  std::erase_if(clients_, [](const auto& one) { return !one.second->is_busy(); });
+  if (gateway_) {
+    gateway_->is_stopping = true;
+    for (const auto token : gateway_->requests.tokens_if([](const auto&) { return true; }))
+      deliver(token, [](request_record& request) { request.on_stop(); });
+  }
   // An actor can finish only while it handles a message.
   stop_timer_ = ports_.timers.after(drain_time, [this] {
     for (const auto& [number, client] : clients_)
@@ -333,7 +330,7 @@ bool http_actor::make_room(const kj::AsyncIoStream& socket) {
   closed_for_room_.add();
   auto longest = clients_.end();
   for (auto one = clients_.begin(); one != clients_.end(); ++one) {
-    if (one->second->busy()) continue;
+    if (one->second->is_busy()) continue;
     const bool longer =
         longest == clients_.end() || one->second->silent_since() < longest->second->silent_since();
     if (longer) longest = one;
@@ -346,12 +343,12 @@ bool http_actor::make_room(const kj::AsyncIoStream& socket) {
 /// An empty socket takes a short response at once, so the gateway does not wait for the write.
 void http_actor::refuse(kj::AsyncIoStream& socket) {
   if (!api_) return;
-  const auto response = closing_response({429, "throttled",
+  const auto response = closing_response(api_error{429, "throttled",
                                           "the server has reached max_connections of gateway.http "
                                           "or its limit of open files; retry later, or raise that "
                                           "limit", {},
                                           most_clients_, most_clients_ + 1},
-                                         date());
+                                         gateway_->date());
   const auto written = kj::evalNow([&] { return socket.write(response.data(), response.size()); });
 }
 
@@ -361,35 +358,8 @@ void http_actor::accepted(sdk::accepted_connection incoming) {
   const auto number = next_number_++;
   const auto gone = [this, number] { self<handle<client_gone>>().send(client_gone{number}); };
   listener_.on_revocation(incoming, gone);
-  auto client =
-      std::make_unique<http_client>(number, static_cast<client_owner&>(*this), request_timeout_,
-                                    client_identity{.address = std::move(incoming.peer.address),
-                                                    .certificate_subject = incoming.subject(),
-                                                    .certificate_ids = incoming.certificate_ids()});
-  auto& made = *clients_.emplace(number, std::move(client)).first->second;
-  accepting_ = &made;
-  made.serve(server_->listenHttp(made.adopt(kj::mv(socket)))
-                 .then([gone] { gone(); }, [gone](kj::Exception&&) { gone(); })
-                 .eagerlyEvaluate(nullptr));
-  accepting_ = nullptr;
-}
-
-const std::string& http_actor::date() {
-  const auto seconds = ports_.clock.wall().ms / 1000;
-  if (std::exchange(date_seconds_, seconds) != seconds) date_ = sdk::http_date(seconds);
-  return date_;
-}
-
-kj::HttpHeaders http_actor::new_headers(bool for_api) {
-  auto headers = for_api ? api_headers_.cloneShallow() : kj::HttpHeaders{*header_table_};
-  // The caller sends the headers within this turn of the event loop.
-  headers.set(kj::HttpHeaderId::DATE, kj::StringPtr{date().c_str()});
-  return headers;
-}
-
-void http_actor::answered(http_client& by, unsigned status) {
-  answers_[std::min<std::size_t>(status / 100, answers_.size() - 1)].add();
-  if (stopping_) self<handle<client_gone>>().send(client_gone{by.number()});
+  auto client = std::make_unique<http_connection>(number, *gateway_, kj::mv(incoming));
+  clients_.emplace(number, std::move(client)).first->second->advance();
 }
 
 void http_actor::report_status(std::uint64_t token) {

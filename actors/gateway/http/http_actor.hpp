@@ -1,5 +1,5 @@
-/// The actor of `gateway.http`: KJ's HTTP server on one side, the overview and the administrative
-/// commands on the other.
+/// The actor of `gateway.http`: it owns the port and the connections, and passes each answer of
+/// another component to its request.
 #pragma once
 
 #include <array>
@@ -12,7 +12,6 @@
 #include <vector>
 
 #include <kj/async-io.h>
-#include <kj/compat/http.h>
 
 #include <troupe/roles/admin.hpp>
 #include <troupe/roles/broadcast.hpp>
@@ -22,18 +21,11 @@
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/listener.hpp>
 
-#include "actors/gateway/http/core/target.hpp"
-#include "actors/gateway/http/http_client.hpp"
-#include "actors/gateway/http/pages.hpp"
+#include "actors/gateway/http/connection/http_connection.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"
 
 namespace troupe::http {
 
-/// To itself: this connection has ended. A message, because nothing of KJ's may be destroyed from
-/// inside its own callback.
-struct client_gone {
-  std::uint64_t number = 0;
-};
 /// To itself: nobody can connect any more, for this reason.
 struct listening_failed {
   std::string reason;
@@ -45,10 +37,7 @@ struct local_admins_resolved {
 };
 
 /// Serves HTTP on one address.
-class http_actor final : public sdk::pinned_actor,
-                         private client_owner,
-                         private kj::HttpServerErrorHandler,
-                         private kj::HttpServerCallbacks {
+class http_actor final : public sdk::pinned_actor {
 public:
   http_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context);
   /// KJ's objects are gone by then; only their types could throw.
@@ -59,16 +48,6 @@ public:
   const char* name() const override { return "gateway.http"; }
 
 private:
-  using page_fulfiller = kj::Own<kj::PromiseFulfiller<page>>;
-  /// Makes a page from an overview.
-  using page_maker = std::function<page(role::overview::report&)>;
-  struct question {
-    std::uint64_t number = 0;
-    page_maker make;
-    page_fulfiller fulfiller;
-  };
-
-  void make_server();
   void start();
   void stop();
   void take_options(const sdk::option_values& options);
@@ -76,7 +55,6 @@ private:
   void resolve_local_admins();
   void take_local_admins(const local_user_ids& users);
   void listen_if_prepared();
-  kj::Promise<bool> sync_policy() override;
   void finish_if_silent();
   void listen();
   void log_console_address() const;
@@ -85,48 +63,21 @@ private:
   void refuse(kj::AsyncIoStream& socket);
   void report_status(std::uint64_t token);
 
-  // http_requests.cpp
-  kj::Promise<page> ask(kj::HttpMethod method, kj::StringPtr url, identities caller) override;
-  kj::Promise<zookeeper_clients> ask_zookeeper_clients(bool privileged) override;
-  kj::Promise<page> ask_overview(bool metrics, page_maker make);
-  kj::Promise<page> ask_command(const target& what);
-  kj::Promise<page> ask_recipe(const target& what, identities caller);
-  kj::Promise<page> await_page(std::uint64_t number);
-  void overview(role::overview::report& report);
-  void page_made(std::uint64_t number, page made);
-  kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError error,
-                                              kj::HttpService::Response& response) override;
-  kj::Promise<void> handleApplicationError(kj::Exception error,
-                                           kj::Maybe<kj::HttpService::Response&> response) override;
-
-  void answered(http_client& by, unsigned status) override;
-  traffic_meter& traffic() override { return usage_.clients(); }
-  kj::Timer& timer() override { return ports_.kj_timer; }
-  monotonic_time now() override { return ports_.clock.now(); }
-  const std::string& date() override;
-  kj::HttpHeaders new_headers(bool for_api) override;
-  [[nodiscard]] bool is_behind_proxy() const override { return proxy_.has_value(); }
-  [[nodiscard]] kj::HttpHeaderId allow_header() const override { return allow_; }
-
-  void end_with_answer(bool ends) override { answer_is_last_ = ends; }
-  api_context* api() override { return api_ ? &*api_ : nullptr; }
-  snapshot_route& snapshots() override { return *snapshots_; }
-  [[nodiscard]] const access_control& access() const override { return access_; }
-  bool shouldClose() override { return answer_is_last_; }
+  /// Runs `handler` on the request with this token, if there still is one.
+  template <class Handler>
+  void deliver(std::uint64_t token, const Handler& handler);
+  void take_page(std::uint64_t token, page made);
+  void take_overview(const role::overview::report& report);
 
   const role::broadcast::actor broadcast_;
   const role::admin::actor admin_;
   const role::recipe::host recipes_;
   const role::overview::actor overview_;
-  /// The native gateway, or else the ZooKeeper gateway; empty if the deployment has neither.
-  role::access::source policy_source_;
   bool awaits_policy_ = false;  ///< The port opens when the first policy has arrived.
   bool awaits_admins_ = false;  ///< It also waits for the first lookup of `local_admins`.
   std::optional<std::uint32_t> lookup_lane_;
   /// A lookup that ends after the actor's exit finds this expired.
   std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
-  /// The callers of `sync_policy`, by the number of their request.
-  std::map<std::uint64_t, kj::Own<kj::PromiseFulfiller<bool>>> syncs_;
   sdk::ports& ports_;
   const std::string component_;
   const sdk::address address_;
@@ -138,33 +89,17 @@ private:
   const std::optional<api_settings> api_settings_;  ///< Empty unless the option `api` is set.
   /// Exists from the start to the exit, if the API is switched on. It outlives `clients_`.
   std::optional<api_context> api_;
-  std::unique_ptr<snapshot_route> snapshots_;  ///< Exists from the start to the exit.
 
   const std::shared_ptr<sdk::auditor> audit_;  ///< Null without an audit log.
   access_control access_;
   sdk::client_usage usage_;
   bool stopping_ = false;
-  bool answer_is_last_ = false;
   std::uint64_t next_number_ = 1;
-  std::string date_;               ///< The header Date for the second `date_seconds_`.
-  std::int64_t date_seconds_ = -1;
   sdk::timer stop_timer_;
   gateways::quorum_probe quorum_probe_{ports_.timers};
 
-  /// Questions by the number of the overview that will answer them; and the number of the overview
-  /// that is under way, without and with metrics: who asks meanwhile shares it.
-  std::map<std::uint64_t, std::vector<question>> questions_;
-  std::array<std::optional<std::uint64_t>, 2> under_way_;
-  std::map<std::uint64_t, page_fulfiller> awaited_;  ///< pages that others make, by number
-
-  kj::HttpHeaderTable::Builder header_builder_;
-  const kj::HttpHeaderId allow_;
-  const kj::Own<kj::HttpHeaderTable> header_table_;
-  /// Each response of the API starts with a copy, because KJ checks a header whenever it is added.
-  kj::HttpHeaders api_headers_{*header_table_};
-  kj::Own<kj::HttpServer> server_;
-  http_client* accepting_ = nullptr;  ///< whose connection the server is told of right now
-  std::map<std::uint64_t, std::unique_ptr<http_client>> clients_;
+  std::optional<gateway_context> gateway_;  ///< Exists from the start to the exit.
+  std::map<std::uint64_t, std::unique_ptr<http_connection>> clients_;
   sdk::listener listener_;
 
   const std::shared_ptr<sdk::metrics> metrics_;
@@ -175,6 +110,5 @@ private:
 
 }  // namespace troupe::http
 
-TROUPE_MESSAGE(troupe::http::client_gone)
 TROUPE_MESSAGE(troupe::http::listening_failed)
 TROUPE_MESSAGE(troupe::http::local_admins_resolved)

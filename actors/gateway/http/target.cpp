@@ -1,6 +1,8 @@
 /// Parses request targets with `kj::Url`. A core may not include KJ, so this file is outside it.
 #include "actors/gateway/http/core/target.hpp"
 
+#include <algorithm>
+
 #include <kj/compat/url.h>
 
 namespace troupe::http {
@@ -24,6 +26,10 @@ std::string with_leading_dots_escaped(std::string_view text) {
 }  // namespace
 
 std::optional<target> parse_target(std::string_view text) {
+  // Most targets are their own path, and KJ would allocate for each segment.
+  const auto is_special = [](char byte) { return byte == '%' || byte == '?' || byte == '#'; };
+  if (text.starts_with('/') && std::ranges::none_of(text, is_special))
+    return target{std::string{text}, {}};
   const auto without_fragment = with_leading_dots_escaped(text.substr(0, text.find('#')));
   const bool absolute = !text.starts_with('/');
   const auto parsed =

@@ -15,6 +15,7 @@ declare -A build_needs=(
   [libldns-dev]='<ldns/ldns.h>' [libsasl2-dev]='<sasl/sasl.h>' [libkrb5-dev]='<gssapi/gssapi.h>'
   [zlib1g-dev]='<zlib.h>' [libsnappy-dev]='<snappy.h>' [libre2-dev]='<re2/re2.h>'
   [libmimalloc-dev]='<mimalloc.h>' [libsimdjson-dev]='<simdjson.h>'
+  [libboost-dev]='<boost/beast/http/basic_parser.hpp>'
 )
 # Debian 13 has moved time zones such as US/Eastern to this package.
 if grep -qs '^VERSION_ID="13"$' /etc/os-release; then

@@ -52,8 +52,9 @@ for library in $libraries; do
   patchelf --set-rpath '$ORIGIN' "$tree/lib/${library##*/}"
 done
 
+# Boost is compiled in too, and its package's name has the version.
 # shellcheck disable=SC2086
-owners=$(owners_of $libraries | sort -u)
+owners=$(owners_of $libraries /usr/include/boost/version.hpp | sort -u)
 for owner in $owners "${compiled_in[@]}"; do
   install -D -m 644 "/usr/share/doc/$owner/copyright" "$licences/$owner.txt"
 done

@@ -185,6 +185,36 @@ TEST_CASE("http gateway: a client that asks for the end of the connection gets i
   CHECK_FALSE(other->ended);
 }
 
+TEST_CASE("http gateway: a page skips a short body, and a long one ends the connection") {
+  http_world world{8};
+  const auto post = [&](std::size_t size) {
+    return world.send("POST /health HTTP/1.1\r\nContent-Length: " + std::to_string(size) +
+                      "\r\n\r\n" + std::string(size, 'x') + "GET /health/live HTTP/1.1\r\n\r\n");
+  };
+  const auto small = post(1000), large = post(100'000);
+  world.sim.run_for(2s);
+  CHECK(small->received.starts_with("HTTP/1.1 405 "));
+  CHECK(small->received.ends_with("\"alive\"\n}\n"));
+  CHECK_FALSE(small->ended);
+  CHECK(large->received.find("alive") == std::string::npos);
+  CHECK(large->ended);
+}
+
+TEST_CASE("http gateway: a pipeline that needs several turns is answered, and then times out") {
+  http_world world{9};
+  std::string requests;
+  for (int i = 0; i < 200; ++i)
+    requests += "GET /health/live HTTP/1.1\r\n\r\n";
+  const auto idle = world.send(requests + "GET /nosuch HTTP/1.1\r\n\r\n\r\n");
+  const auto partial = world.send(requests + "GET /");
+  world.sim.run_for(20s);
+  CHECK(idle->received.find("HTTP/1.1 404 ") == partial->received.size());
+  CHECK(partial->ended);
+  CHECK_FALSE(idle->ended);
+  world.sim.run_for(20s);
+  CHECK(idle->ended);
+}
+
 TEST_CASE("http gateway: a stop does not wait for clients that keep their connections") {
   http_world world{4};
   const auto idle = world.send("GET /health/live HTTP/1.1\r\nHost: x\r\n\r\n");

@@ -4,7 +4,6 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "actors/gateway/http/client_socket.hpp"
 #include "test/unit/http/parser_properties.hpp"
 
 namespace troupe::http::test {
@@ -69,18 +68,6 @@ TEST_CASE("public_url: the origin is the one that a browser sends", "[http]") {
     CAPTURE(text);
     REQUIRE(is_normalised_or_refused(text));
   }
-}
-
-TEST_CASE("client socket: a body that arrives byte by byte fills no stack", "[http]") {
-  const auto request =
-      "PUT / HTTP/1.1\r\nContent-Length:100000\r\n\r\n" + std::string(100'000, 'x');
-  const auto input = "\r\n" + request;
-  kj::EventLoop loop;
-  kj::WaitScope scope{loop};
-  client_socket socket{kj::heap<scripted_stream>(input, 1), [] { return false; }, {}, {}};
-  std::string received(request.size(), '\0');
-  socket.read(received.data(), received.size()).wait(scope);
-  CHECK(received == request);
 }
 
 }  // namespace troupe::http::test

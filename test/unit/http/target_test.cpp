@@ -16,6 +16,13 @@ TEST_CASE("http target: path and arguments are taken apart and decoded") {
   CHECK(http::parse_target("/%00")->path == std::string("/\0", 2));
 }
 
+TEST_CASE("http target: a query does not change the path") {
+  for (const std::string path : {"/", "//", "/a/", "/a//b//", "/./..", "/a+b;c:\\\xff"}) {
+    CHECK(http::parse_target(path)->path == path);
+    CHECK(http::parse_target(path + "?a")->path == path);
+  }
+}
+
 TEST_CASE("http target: what cannot be decoded is refused") {
   for (const auto* bad : {"", "x", "http:///", "http://user@host/", "ftp://host/", "*", "/%", "/%1",
                           "/%zz", "/%+1", "/?a=%", "/?%g0=1"}) {

@@ -85,6 +85,13 @@ std::optional<std::string> basic_credentials(const api_headers& headers) {
   return credentials;
 }
 
+void translate_digest_authorization(api_headers& headers) {
+  const std::string scheme = "digest ";
+  if (headers.authorization && headers.authorization->starts_with(scheme))
+    headers.authorization =
+        "Basic " + absl::Base64Escape(headers.authorization->substr(scheme.size()));
+}
+
 std::string format_token(const role::api::session_token& token) {
   return std::to_string(token.session.value) + "." + std::to_string(token.timeout.count()) + "." +
          absl::WebSafeBase64Escape(token.password);

@@ -34,6 +34,9 @@ void check_json_content_type(const api_request& request);
 /// Returns `user:password` of HTTP Basic, or nothing without an Authorization header.
 std::optional<std::string> basic_credentials(const api_headers& headers);
 
+/// Rewrites ZooKeeper's `Authorization: digest USER:PASSWORD` as HTTP Basic.
+void translate_digest_authorization(api_headers& headers);
+
 std::string format_token(const role::api::session_token& token);
 /// Returns nothing without a Troupe-Session header.
 std::optional<role::api::session_token> session_of(const api_headers& headers);

@@ -1,17 +1,18 @@
 #include "actors/gateway/http/api/input_budget.hpp"
 
+#include <utility>
+
 #include <troupe/base/check.hpp>
 
 namespace troupe::http {
 
 input_budget::reservation::reservation(input_budget& budget, const std::string& client,
-                                       std::size_t bytes,
-                                       kj::Own<kj::PromiseFulfiller<void>> granted)
-    : budget_(budget), client_(budget.clients_.try_emplace(client).first), bytes_(bytes),
-      granted_(kj::mv(granted)) {
+                                       std::size_t bytes, std::function<void()> on_grant)
+    : budget_(budget), client_(budget.clients_.try_emplace(client).first), bytes_(bytes) {
   ++client_->second.reservations;
   budget_.waiting_.push_back(this);
   budget_.grant_waiting();
+  on_grant_ = std::move(on_grant);
 }
 
 input_budget::reservation::~reservation() noexcept {
@@ -37,7 +38,8 @@ void input_budget::grant_waiting() {
     waiting_.remove(next);
     held_ += next->bytes_;
     next->client_->second.bytes += next->bytes_;
-    next->granted_->fulfill();
+    next->is_granted_ = true;
+    if (next->on_grant_) next->on_grant_();
   }
 }
 

@@ -2,11 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <list>
 #include <map>
 #include <string>
-
-#include <kj/async.h>
 
 namespace troupe::http {
 
@@ -24,19 +23,23 @@ public:
   /// Holds its bytes, or its place in the queue, until it is destroyed.
   class reservation {
   public:
-    /// Fulfils `granted` when the bytes are reserved.
+    /// `on_grant` runs if the bytes are granted after construction. It must not call the budget.
     reservation(input_budget& budget, const std::string& client, std::size_t bytes,
-                kj::Own<kj::PromiseFulfiller<void>> granted);
+                std::function<void()> on_grant);
     ~reservation() noexcept;
     reservation(const reservation&) = delete;
     reservation& operator=(const reservation&) = delete;
+
+    [[nodiscard]] bool is_granted() const noexcept { return is_granted_; }
+    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
 
   private:
     friend class input_budget;
     input_budget& budget_;
     const client_map::iterator client_;
     const std::size_t bytes_;
-    kj::Own<kj::PromiseFulfiller<void>> granted_;
+    bool is_granted_ = false;
+    std::function<void()> on_grant_;
   };
 
   explicit input_budget(std::size_t limit) : limit_(limit) {}

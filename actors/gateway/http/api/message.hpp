@@ -11,6 +11,7 @@
 
 #include <troupe/roles/api.hpp>
 
+#include "actors/gateway/http/core/request_head.hpp"
 #include "actors/gateway/http/core/target.hpp"
 
 namespace troupe::http {
@@ -25,13 +26,6 @@ struct api_limits {
   static constexpr std::uint32_t page_names = 1000;
   static constexpr std::size_t key_bytes = 256;
   static constexpr milliseconds wait{300'000};
-};
-
-/// The values of the headers that the API reads.
-struct api_headers {
-  std::optional<std::string> host, origin, content_type, authorization, session, idempotency_key,
-      if_match, if_none_match, last_event_id, accept, requested_with, user_agent, content_range,
-      retry;
 };
 
 /// The identities of a request, from `access_control::identify`.

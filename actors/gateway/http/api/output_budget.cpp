@@ -6,49 +6,35 @@
 #include <troupe/sdk/pacer.hpp>
 
 namespace troupe::http {
-namespace {
 
-kj::Exception output_aborted() {
-  return {kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
-          kj::str("the unsent output exceeds half of max_held_bytes")};
-}
-
-}  // namespace
-
-output_budget::queue::queue(output_budget& budget)
-    : budget_(budget), position_(budget.queues_.insert(budget.queues_.end(), this)) {}
+output_budget::queue::queue(output_budget& budget, std::function<void()> on_abort)
+    : budget_(budget), position_(budget.queues_.insert(budget.queues_.end(), this)),
+      on_abort_(std::move(on_abort)) {}
 
 output_budget::queue::~queue() noexcept {
-  abort();
+  clear();
   budget_.queues_.erase(position_);
 }
 
 void output_budget::queue::push(batch payloads) {
-  if (aborted_) return;
   for (const auto& item : payloads)
     budget_.held_ += sizeof(shared_payload) + (item->receivers++ == 0 ? item->memory() : 0);
   entries_.push_back({std::move(payloads), ++budget_.pushes_});
   if (budget_.held_ > budget_.limit_) budget_.enforce_limit();
 }
 
-kj::Promise<void>
-output_budget::queue::send_next(const std::function<kj::Promise<void>(const batch&)>& write) {
-  TROUPE_CHECK(has_next(), "only queued output is written");
-  if (aborted_) return output_aborted();
-  return writing_.wrap(write(entries_.front().payloads)).then([this] {
-    if (!aborted_) pop();
-  });
+const output_budget::batch& output_budget::queue::front() const {
+  TROUPE_CHECK(!empty(), "only queued output is written");
+  return entries_.front().payloads;
 }
 
 void output_budget::queue::pop() {
-  for (const auto& item : entries_.front().payloads)
+  for (const auto& item : front())
     budget_.held_ -= sizeof(shared_payload) + (--item->receivers == 0 ? item->memory() : 0);
   entries_.pop_front();
 }
 
-void output_budget::queue::abort() {
-  aborted_ = true;
-  if (!writing_.isEmpty()) writing_.cancel(output_aborted());
+void output_budget::queue::clear() {
   while (!entries_.empty())
     pop();
 }
@@ -73,7 +59,8 @@ void output_budget::enforce_limit() {
   for (const auto& [cost, victim] : by_cost) {
     // The margin keeps the next push from ranking all queues again.
     if (held_ <= limit_ - limit_ / 8) return;
-    victim->abort();
+    victim->clear();
+    victim->on_abort_();
     aborts_.add();
   }
 }

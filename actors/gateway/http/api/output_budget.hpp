@@ -8,8 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include <kj/async.h>
-
 #include "actors/gateway/http/api/encoding_cache.hpp"
 
 namespace troupe::http {
@@ -24,18 +22,18 @@ public:
   /// The unsent output of one request. It must not outlive the budget.
   class queue {
   public:
-    explicit queue(output_budget& budget);
+    /// `on_abort` runs when the budget has emptied the queue. It must not call the budget.
+    queue(output_budget& budget, std::function<void()> on_abort);
     ~queue() noexcept;
     queue(const queue&) = delete;
     queue& operator=(const queue&) = delete;
 
     /// May abort any queue, including this one.
     void push(batch payloads);
-    /// Whether `send_next` has a batch to send or an abort to report.
-    [[nodiscard]] bool has_next() const noexcept { return aborted_ || !entries_.empty(); }
-    /// Passes the oldest batch to `write`, and removes it afterwards. An abort cancels the write,
-    /// and the promise fails as if the client had disconnected.
-    kj::Promise<void> send_next(const std::function<kj::Promise<void>(const batch&)>& write);
+    [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
+    /// The oldest batch.
+    [[nodiscard]] const batch& front() const;
+    void pop();
 
   private:
     friend class output_budget;
@@ -44,16 +42,14 @@ public:
       std::uint64_t number = 0;  ///< The value of `output_budget::pushes_` after its push.
     };
 
-    void pop();
-    void abort();
+    void clear();
     /// Its share of the memory times the age of its oldest batch. Zero if it holds little.
     [[nodiscard]] double cost() const;
 
     output_budget& budget_;
     const std::list<queue*>::iterator position_;
     std::list<entry> entries_;
-    bool aborted_ = false;
-    kj::Canceler writing_;
+    const std::function<void()> on_abort_;
   };
 
   output_budget(std::size_t limit, sdk::counter aborts)

@@ -134,7 +134,7 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
 }
 
 void allow_methods(const api_request& request, std::string_view methods) {
-  // KJ accepts only known methods, and none of them is a part of an allowed one.
+  // The parser accepts only known methods, and none of them is a part of an allowed one.
   if (methods.find(request.method) != methods.npos) return;
   api_error error{405, "method_not_allowed",
                   "this route allows only the methods " + std::string{methods}};

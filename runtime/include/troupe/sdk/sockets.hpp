@@ -24,8 +24,9 @@ std::optional<peer_name> peer_of(kj::AsyncIoStream& socket);
 
 /// Returns the id of the user that owns the other end of a connection within this machine, or
 /// nothing if no process holds that end any more. It does not block, and fails if the kernel cannot
-/// be asked. On a network without addresses, the owner is `own_user_id`.
-result<std::optional<std::uint32_t>> peer_owner_of(kj::AsyncIoStream& socket);
+/// be asked. On a network without addresses, `descriptor` is negative, and the owner is
+/// `own_user_id`. `name` is the result of `peer_of`.
+result<std::optional<std::uint32_t>> peer_owner_of(int descriptor, const peer_name& name);
 
 /// The effective user id of this process.
 std::uint32_t own_user_id();

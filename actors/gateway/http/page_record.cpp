@@ -1,0 +1,134 @@
+#include "actors/gateway/http/page_record.hpp"
+
+#include <string_view>
+#include <utility>
+
+#include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/http/backup_record.hpp"
+#include "actors/gateway/http/console/assets.hpp"
+#include "actors/gateway/http/zookeeper_series.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr std::string_view zookeeper_metrics_path = "/metrics/zookeeper";
+
+/// Other unknown commands get status 200, as in ZooKeeper. A script would take that for success.
+bool is_restore_command(std::string_view path) {
+  return path == "/commands/restore" || path == "/commands/rest";
+}
+
+}  // namespace
+
+result<identities, page> guard_page(connection_identity& identity, api_request& request) {
+  if (is_snapshot_path(request.target.path)) {
+    translate_digest_authorization(request.headers);
+    identity.check_loopback_privilege();
+  }
+  const auto caller = identity.admit_to_page(request);
+  if (caller) return *caller;
+  auto error = caller.error();
+  identity.explain_denial(error);
+  auto refusal = error_page(error.status, error.detail);
+  refusal.for_script = request.headers.requested_with.has_value();
+  return refusal;
+}
+
+page_record::page_record(connection_parts& connection, request_head& head,
+                         std::optional<target> requested)
+    : request_record(connection, head, std::move(requested).value_or(target{})) {}
+
+void page_record::route() {
+  // A parsed path is never empty.
+  if (request_.target.path.empty())
+    return send_page(error_page(400, "invalid URL; begin the path with /, and write % as %25"));
+  if (gateway_.api && is_browser_at_root(request_))
+    return send_page({302, "text/plain", "The console is at /ui/\n", "ui/"});
+  const auto caller = guard_page(connection_.identity, request_);
+  if (!caller) return send_page(caller.error());
+  if (request_.method != "GET" && request_.method != "HEAD") {
+    return send_page(error_page(405, "only GET and HEAD are allowed, except below /v1 if the "
+                                     "option api of gateway.http is true"));
+  }
+  connection_.timeout.set(page_timeout);
+  if (is_recipe_page(request_.target.path)) return ask_recipe(*caller);
+  serve_own_page();
+}
+
+void page_record::serve_own_page() {
+  const auto& path = request_.target.path;
+  if (path == "/") return ask_overview(false, index_page);
+  if (path == "/health/live") return send_page(live_page());
+  if (path == "/health" || path == "/health/ready") {
+    const auto probe = path == "/health" ? health_probe::everything : health_probe::readiness;
+    return ask_overview(false, [this, probe](const auto& all) {
+      return health_page(all, probe, gateway_.is_stopping);
+    });
+  }
+  if (path == "/status") return ask_overview(false, status_page);
+  if (path == "/metrics")
+    return ask_overview(true, [](const auto& all) { return metrics_page(all.metrics); });
+  if (path == zookeeper_metrics_path)
+    return ask_command({"/commands/monitor", {{for_metrics, ""}}});
+  if (is_restore_command(path)) {
+    return send_page(error_page(501,
+                                "restore is not supported over HTTP; stop the server and use "
+                                "'troupe backup restore', as docs/operate/backup.md describes"));
+  }
+  std::erase_if(request_.target.arguments,
+                [](const auto& argument) { return argument.first == for_metrics; });
+  ask_command(request_.target);
+}
+
+void page_record::ask_overview(bool with_metrics, page_maker make) {
+  auto& in_progress = gateway_.overviews[with_metrics];
+  if (!in_progress) {
+    in_progress = gateway_.requests.new_token();
+    gateway_.overview.send(
+        role::overview::request{role::overview::asker{gateway_.self}, *in_progress, with_metrics});
+  }
+  overview_ = *in_progress;
+  make_ = std::move(make);
+  new_token();
+  enter(request_state::awaiting_overview);
+}
+
+void page_record::ask_command(const target& command) {
+  if (!gateway_.admin) {
+    return send_page(error_page(
+        404, "this page needs a gateway.zookeeper component; add one to the deployment"));
+  }
+  send_command(command);
+  enter(request_state::awaiting_page);
+}
+
+/// A path without a page of the gateway may be below a recipe's mount.
+void page_record::ask_recipe(identities caller) {
+  if (!gateway_.recipes) return send_page(nothing_page());
+  role::recipe::show message{role::recipe::caller{gateway_.self}, new_token(), request_.target.path,
+                             std::move(caller)};
+  for (const auto& [name, value] : request_.target.arguments)
+    if (value.empty() || value == "true") message.flags.push_back(name);
+  gateway_.recipes.send(std::move(message));
+  enter(request_state::awaiting_page);
+}
+
+void page_record::on_page(page& made) {
+  if (state() != request_state::awaiting_page) return;
+  if (request_.target.path != zookeeper_metrics_path) return send_page(std::move(made));
+  auto shown = zookeeper_metrics_page(made);
+  if (shown.status != 200) return send_page(std::move(shown));
+  ask_overview(true, [series = std::move(shown.body)](const auto& all) {
+    return metrics_page(series + zookeeper_series(all.metrics));
+  });
+}
+
+void page_record::on_overview(const role::overview::report& report) {
+  if (report.token == overview_) send_page(make_(report));
+}
+
+void page_record::on_timeout() {
+  send_page(error_page(504, "timed out: a component did not answer; check /health and the log"));
+}
+
+}  // namespace troupe::http
