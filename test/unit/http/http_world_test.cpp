@@ -50,6 +50,7 @@ sdk::component_type mirror_type() {
 
 /// What came back on one connection until it closed, or until nothing happened any more.
 struct exchange {
+  std::string sent;
   std::string received;
   bool ended = false;
   kj::Own<kj::AsyncIoStream> stream;
@@ -84,11 +85,12 @@ struct http_world {
   std::unique_ptr<exchange> send(std::string text) {
     auto made = std::make_unique<exchange>();
     auto& one = *made;
+    one.sent = std::move(text);
     one.task = sim.network()
                    .connect("client", "host", 2180)
-                   .then([&one, text = std::move(text)](kj::Own<kj::AsyncIoStream>&& stream) {
+                   .then([&one](kj::Own<kj::AsyncIoStream>&& stream) {
                      one.stream = kj::mv(stream);
-                     return one.stream->write(text.data(), text.size());
+                     return one.stream->write(one.sent.data(), one.sent.size());
                    })
                    .then([&one] { return one.read(); })
                    .eagerlyEvaluate([&one](kj::Exception&&) { one.ended = true; });
