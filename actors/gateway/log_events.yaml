@@ -60,7 +60,7 @@ sections:
       action: Send requests to a [session](../use/actors.md).
 
 indirect:
-  rpc/gateway_accept.cpp:
-    'tell\(\w+_,': warning
+  rpc/link_table.cpp:
+    'log_left_out\(\w+_,': warning
   zookeeper/gateway_accept.cpp:
     'tell\(\w+_,': warning

@@ -272,7 +272,7 @@ void call_router::received(server_id from, recipe_message&& message) {
 call_record* call_router::host(server_id from, std::uint64_t number, const std::string& mount,
                                recipe_capability target) {
   const auto origin = member_origin(from, number);
-  // A gateway that has restarted on a living link uses its numbers again.
+  // A member's input must not break the table's invariant that each origin names one call.
   forget(calls_.number_of(origin));
   auto refusal = peers_.leads()
                      ? mounts_.refusal(mount, target)

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <utility>
 
-#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
@@ -16,7 +15,6 @@
 
 namespace troupe::rpc {
 
-namespace log = sdk::log;
 using namespace std::chrono_literals;
 
 namespace {
@@ -24,10 +22,8 @@ namespace {
 /// How long a stop waits for the answers to calls that were taken, and for clients to take them.
 /// Less than the supervisor waits for this component.
 constexpr auto drain_time = 5s;
-/// The token of `ask_why_not_serving`. The tokens of `find_leader` begin at 1.
+/// The token of `ask_why_not_serving`. The tokens of `recipe_channel` begin at 1.
 constexpr std::uint64_t reason_token = 0;
-/// Of one link at a time, so that others have room as well.
-constexpr std::size_t most_read_bytes = 64 * 1024;
 /// Cap'n Proto readers accept messages of 64 MiB. The rest is for errors and the results of writes.
 constexpr std::uint64_t max_readable_reply_bytes = 60 << 20;
 
@@ -63,14 +59,10 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       tree_(context.wire<role::tree::actor>("tree")),
       sessions_(context.wire<role::session::actor>("session")),
-      peers_(context.wire<role::peer::actor>("peer")), failures_(context.overview.pointer()),
+      failures_(context.overview.pointer()),
       ports_(context.ports), address_(context.options.address("listen")),
       accepts_connections_(context.options.boolean("accept_connections")),
       component_(context.name),
-      file_limit_(sdk::file_limit()),
-      max_connections_(static_cast<std::size_t>(context.options.integer("max_connections"))),
-      max_connections_per_address_(
-          static_cast<std::size_t>(context.options.integer("max_connections_per_address"))),
       audit_(sdk::gateway_auditor::create(context)),
       limits_(limits_of(context.options, ports_.disk, audit_)), faults_(context.deployment.faults),
       // Requests are slower than one a nanosecond, so a restarted gateway, which has the same lane,
@@ -79,9 +71,14 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
              context.options.bytes("max_reply_bytes"), audit_.get()},
             static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
             [this] { schedule_turn(); }),
+      recipe_channel_(context, desk_.server(), audit_,
+                      {[this] { return self<role::recipe::caller>().pointer(); },
+                       [this] { links_.all_changed(); }}),
       sender_(context, [this] { desk_.admit_backlog(); }), metrics_(context.metrics),
       usage_(context, "native"),
       leader_wait_(component_, context.options, ports_.timers, [this] { turn_clients_away(); }),
+      links_(context, {limits_, desk_, recipe_channel_.router(), backups_, session_admin_, reloads_,
+                       *pacer_, usage_.clients(), [this] { schedule_turn(); }}),
       listener_(context, {.protocol = "native",
                           .where = address_,
                           .handshake_timeout = context.options.duration("handshake_timeout"),
@@ -100,9 +97,9 @@ caf::behavior gateway_actor::make_behavior() {
         api_.on(m);
         start_ticking();
       },
-      [this](role::recipe::answered& m) { recipes_->on(m); },
-      [this](role::recipe::invoke& m) { start_embedded_call(*recipes_, m); },
-      [this](const role::peer::received& m) { received(m); },
+      [this](role::recipe::answered& m) { recipes_.on(m); },
+      [this](role::recipe::invoke& m) { start_embedded_call(recipes_, m); },
+      [this](const role::peer::received& m) { recipe_channel_.on(m); },
       [this](role::tree::output& m) { m.policy ? take_policy(m) : take_output(m); },
       [this](const role::access::follow& m) { followers_.add(m); },
       [this](const role::access::sync& m) { desk_.sync(gateways::policy_followers::answer_to(m)); },
@@ -113,17 +110,20 @@ caf::behavior gateway_actor::make_behavior() {
       [this](role::tree::changes& m) { take(m); },
       [](const role::tree::inspection&) { /* never asked for */ },
       [](const role::session::inspection&) { /* never asked for */ },
-      [this](const role::recipe::mounted& m) { mounted(m); },
-      [this](role::failures::changed& m) { recipes_->set_failed(std::move(m), component_); },
-      [this](const role::recipe::show& m) { request_page(*recipes_, m); },
-      [this](const role::recipe::cancel& m) { cancel_embedded_call(*recipes_, m); },
+      [this](const role::recipe::mounted& m) {
+        if (audit_) audit_->on(m);
+        recipe_channel_.on(m);
+      },
+      [this](role::failures::changed& m) { recipes_.set_failed(std::move(m), component_); },
+      [this](const role::recipe::show& m) { request_page(recipes_, m); },
+      [this](const role::recipe::cancel& m) { cancel_embedded_call(recipes_, m); },
       [this](const role::recipe::list_mounts& m) {
-        m.from.send(role::recipe::mounts_listed{m.number, recipes_->mounts().list()});
+        m.from.send(role::recipe::mounts_listed{m.number, recipes_.mounts().list()});
       },
       [this](const role::broadcast::inspection& m) { inspected(m); },
       [](const role::peer::membership&) { /* the leader is known by its number */ },
-      [this](const role::peer::link_up& m) { recipes_->link_up(m.peer, m.link); },
-      [this](const role::peer::link_down& m) { recipes_->link_down(m.peer, m.link); },
+      [this](const role::peer::link_up& m) { recipes_.link_up(m.peer, m.link); },
+      [this](const role::peer::link_down& m) { recipes_.link_down(m.peer, m.link); },
       [this](role::api::set_admins& m) {
         tree_.send(role::tree::set_admins{m.admins});
         desk_.set_admins(std::move(m.admins));
@@ -146,9 +146,9 @@ caf::behavior gateway_actor::make_behavior() {
             role::clients::answer{m.round, number_, session_admin_.clients_in(m.sessions)});
       },
       [this](role::reload::finished& m) { reloads_.on(m); },
-      [this](const role::reload::mount_removed& m) { unmounted(m.mount); },
+      [this](const role::reload::mount_removed& m) { recipe_channel_.unmount(m.mount); },
       [this](const sdk::reconfigure& m) { take_options(m.options); },
-      [this](const recipes_again&) { recipes_->retry(); },
+      [this](const recipes_again&) { recipes_.retry(); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
@@ -159,7 +159,6 @@ void gateway_actor::on_exit() {
   timer_.reset();
   leader_wait_.stop();
   quorum_probe_.stop();
-  retry_.reset();
   sender_.stop();
   listener_.stop();
   links_.clear();
@@ -169,7 +168,7 @@ void gateway_actor::on_exit() {
   backups_.stop();
   session_admin_.stop();
   reloads_.stop();
-  recipes_->close();
+  recipe_channel_.close();
   pacer_.reset();
   stream_slice_.reset();
   if (audit_) audit_->abandon_writes();
@@ -192,18 +191,50 @@ void gateway_actor::start() {
   backups_.start(self<role::backup::client>(),
                  role::backup::receiver<role::backup::open>(tree_.pointer()));
   // Also without recipes: members that have some must hear that this one has none.
-  attach_to_peers();
+  recipe_channel_.attach();
   if (accepts_connections_)
     listen();
   else
     report_ready();
 }
 
+void gateway_actor::listen() {
+  listener_.start({
+      .ready = [this] { report_ready(); },
+      .failed =
+          [this](std::string reason) {
+            self<handle<listening_failed>>().send(listening_failed{std::move(reason)});
+          },
+      .accepted = [this](sdk::accepted_connection incoming) { accepted(kj::mv(incoming)); },
+      .accept_failed = [this] { links_.count_failed_accept(); },
+      .handshake_failed =
+          [this](const sdk::peer_name& peer) {
+            if (audit_) audit_->handshake_failed(audit_protocol::native, peer.address);
+          },
+      .revocations_loaded =
+          [this](tls::certificate_set revoked) {
+            tree_.send(role::tree::set_revoked_certificates{number_, std::move(revoked)});
+          },
+  });
+}
+
+void gateway_actor::accepted(sdk::accepted_connection incoming) {
+  if (!links_.admit(incoming)) return;
+  if (audit_)
+    audit_->certificate(audit_protocol::native, incoming.peer.address, incoming.subject());
+  listener_.on_revocation(incoming, [this, number = links_.next_number()] {
+    links_.end(number, std::string{sdk::certificate_revoked} + "; issue a new one", true);
+  });
+  links_.add(kj::mv(incoming));
+  if (leader_wait_.current() != sdk::leader_wait::stage::patient) ask_why_not_serving();
+  start_ticking();
+}
+
 void gateway_actor::stop() {
   if (std::exchange(stopping_, true)) return;
   stopped_at_ = ports_.clock.now();
   listener_.stop();
-  for (const auto& [number, one] : links_)
+  for (const auto& [number, one] : links_.all())
     one->drain();
   quorum_probe_.start(broadcast_, self<role::broadcast::asker>());
   schedule_turn();
@@ -212,17 +243,14 @@ void gateway_actor::stop() {
 void gateway_actor::take_options(const sdk::option_values& options) {
   limits_ = limits_of(options, ports_.disk, audit_);
   followers_.publish(limits_.logins, limits_.super_digest);
-  max_connections_ = static_cast<std::size_t>(options.integer("max_connections"));
-  max_connections_per_address_ =
-      static_cast<std::size_t>(options.integer("max_connections_per_address"));
-  all_links_changed();  // A paused link may be below its limits now.
+  links_.take_options(options);
 }
 
 void gateway_actor::take_output(role::tree::output& message) {
   if (audit_) audit_->on(message);
-  end_http_calls(*recipes_, message);
+  end_http_calls(recipes_, message);
   take(message);
-  recipes_->applied_is(desk_.applied());
+  recipes_.applied_is(desk_.applied());
 }
 
 /// Connections end after the replies, so that a caller learns that it has revoked its own token.
@@ -233,32 +261,30 @@ void gateway_actor::take_policy(role::tree::output& message) {
   if (!change.is_restrictive()) return;
   api_.end_after(change);
   session_admin_.close_sessions_after(change);
-  for (const auto& [number, loss] : desk_.losses(change)) {
-    if (const auto found = links_.find(number); found != links_.end())
-      found->second->end(to_string(loss), loss != gateways::access_loss::enabled);
-  }
+  for (const auto& [number, loss] : desk_.losses(change))
+    links_.end(number, to_string(loss), loss != gateways::access_loss::enabled);
 }
 
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {
-  if (desk_.server().serving) first_unserved_link_ = next_link_;
+  if (desk_.server().serving) first_unserved_link_ = links_.next_number();
   leader_wait_.update(message.serving);
   if (audit_ && message.replaced) audit_->abandon_writes();
   take(message);
   if (message.replaced) session_admin_.forget_http_clients();
   if (message.serving && message.replaced) api_.abort_all("this member has loaded a snapshot");
-  recipes_->applied_is(desk_.applied());
-  find_leader();
-  for (const auto& [number, one] : links_) {
+  recipes_.applied_is(desk_.applied());
+  recipe_channel_.find_leader();
+  for (const auto& [number, one] : links_.all()) {
     // Outcomes may never come, and watches are gone. Clients begin anew, with the same sessions.
     if (message.serving && message.replaced)
       one->end("this server has replaced its tree with a snapshot", false);
-    link_changed(*one);  // its calls waited
+    links_.link_changed(*one);  // its calls waited
   }
 }
 
 void gateway_actor::turn_clients_away() {
   const bool all = leader_wait_.current() == sdk::leader_wait::stage::closing;
-  for (const auto& [number, one] : links_) {
+  for (const auto& [number, one] : links_.all()) {
     if (number >= first_unserved_link_)
       ask_why_not_serving();
     else if (all)
@@ -274,34 +300,18 @@ void gateway_actor::ask_why_not_serving() {
 
 void gateway_actor::inspected(const role::broadcast::inspection& message) {
   if (gateways::quorum_probe::found_no_quorum(message)) {
-    for (const auto& [number, one] : links_)
+    for (const auto& [number, one] : links_.all())
       one->end("the server is stopping without a quorum", false);
     return;
   }
-  if (message.token != reason_token) return leader_told(message);
+  if (message.token != reason_token) return recipe_channel_.on(message);
   awaits_reason_ = false;
   if (leader_wait_.current() == sdk::leader_wait::stage::patient) return;
   // Only the broadcast of an ensemble gives a reason.
   const auto awaited = message.waiting_for.empty() ? "its startup to end" : message.waiting_for;
-  for (auto next = links_.lower_bound(first_unserved_link_); next != links_.end(); ++next)
+  const auto& links = links_.all();
+  for (auto next = links.lower_bound(first_unserved_link_); next != links.end(); ++next)
     next->second->turn_away(awaited);
-}
-
-void gateway_actor::link_changed(link& one) {
-  if (std::exchange(one.marked, true)) return;
-  changed_.push_back(&one);
-  schedule_turn();
-}
-
-std::span<char> gateway_actor::read_buffer() {
-  const auto left = std::span{read_buffer_}.subspan(read_bytes_);
-  return left.first(std::min(left.size(), most_read_bytes));
-}
-
-void gateway_actor::received(std::size_t bytes) {
-  constexpr std::size_t word = sizeof(std::uint64_t);
-  counters_.bytes_received += bytes;
-  read_bytes_ += (bytes + word - 1) / word * word;
 }
 
 void gateway_actor::schedule_turn() {
@@ -311,44 +321,11 @@ void gateway_actor::schedule_turn() {
 
 void gateway_actor::take_turn() {
   turn_scheduled_ = false;
-  // What is read from now on must not take the place of what this turn looks at.
-  read_buffer_.swap(last_read_buffer_);
-  read_bytes_ = 0;
   desk_.at(ports_.clock.now());
   if (desk_.has_turn()) tell_others();
-  in_turn_.clear();
-  in_turn_.swap(changed_);
-  write_together(in_turn_);
-  std::size_t had_room = 0;
-  for (auto* const one : in_turn_) {
-    one->marked = false;
-    const bool has_room = read_buffer().size() == most_read_bytes;
-    advance(*one);
-    if (has_room) had_room = changed_.size();
-  }
-  // Who found less room to read than others is the first in the next turn, or could wait for ever.
-  std::rotate(changed_.begin(), changed_.begin() + static_cast<std::ptrdiff_t>(had_room),
-              changed_.end());
-  if (counters_.held_bytes > limits_.held_bytes) end_largest();
+  links_.take_turn();
   if (desk_.has_turn()) tell_others();
-  if (stopping_ && links_.empty()) finish();
-}
-
-/// Answers of many links leave in one system call.
-void gateway_actor::write_together(const std::vector<link*>& those) {
-  writes_.clear();
-  writers_.clear();
-  for (auto* const one : those) {
-    const auto bytes = one->sendable();
-    if (bytes.empty()) continue;
-    writes_.push_back({&one->socket(), bytes, {}});
-    writers_.push_back(one);
-  }
-  sdk::write_all(ports_, writes_);
-  for (std::size_t i = 0; i < writes_.size(); ++i) {
-    writers_[i]->wrote(writes_[i].outcome);
-    writers_[i]->write();  // what is left
-  }
+  if (stopping_ && links_.all().empty()) finish();
 }
 
 void gateway_actor::tell_others() {
@@ -375,77 +352,19 @@ void gateway_actor::schedule_stream_slice() {
   });
 }
 
-void gateway_actor::advance(link& one) {
-  one.advance();
-  if (one.done()) return remove(one);
-  const auto held = one.held();
-  counters_.held_bytes += held - one.counted;
-  one.counted = held;
-}
-
-void gateway_actor::remove(link& gone) {
-  // From now on it is marked, so that nothing it does at its end brings it back into the list.
-  if (std::exchange(gone.marked, true)) std::erase(changed_, &gone);
-  const auto found = links_.find(gone.number());
-  const auto until_the_end = std::move(found->second);
-  links_.erase(found);
-  counters_.held_bytes -= gone.counted;
-  log_closing(gone);
-  gone.report_traffic(usage_.clients(), ports_.clock.now());
-  if (gone.warns()) ++counters_.ended_for_cause;
-  const auto held = per_address_.find(gone.address());
-  if (--held->second == 0) per_address_.erase(held);
-}
-
-void gateway_actor::end_largest() {
-  const auto held = [](const auto& one) {
-    // One that is ending already goes as soon as it can; to end it once more would help nobody.
-    return one.second->why().empty() ? one.second->counted : 0;
-  };
-  const auto largest =
-      std::max_element(links_.begin(), links_.end(),
-                       [&](const auto& a, const auto& b) { return held(a) < held(b); });
-  if (largest == links_.end() || held(*largest) == 0) return;
-  largest->second->end(
-      "all connections together exceed max_held_bytes (" + std::to_string(limits_.held_bytes) +
-          "), and this one holds the most: " + std::to_string(largest->second->counted) +
-          " bytes; make the client send less at once or read faster, or raise that option",
-      true);
-}
-
-void gateway_actor::log_closing(const link& one) {
-  const auto left_out = one.warns() ? closings_.take(ports_.clock.now()) : std::nullopt;
-  const auto level = left_out ? log::level::warning : log::level::debug;
-  if (!log::writes(level)) return;
-  log::write(level, "connection_closed",
-             {{"component", component_},
-              {"peer", one.peer()},
-              {"reason", one.why()},
-              {"left_out", left_out.value_or(0)}});
-}
-
 void gateway_actor::start_ticking() {
-  if (timer_ || (links_.empty() && api_.idle())) return;
+  if (timer_ || (links_.all().empty() && api_.idle())) return;
   timer_ = ports_.timers.after(500ms, [this] { tick(); });
 }
 
 void gateway_actor::tick() {
   timer_.reset();
   const auto now = ports_.clock.now();
-  tell_left_out();
   desk_.at(now);
-  desk_.tick(under_pressure());
-  recipes_->tick();
+  desk_.tick(links_.under_pressure());
+  recipes_.tick();
   api_.tick(now);
-  const bool late = stopping_ && now - stopped_at_ > drain_time;
-  std::vector<link*> given_up;
-  for (const auto& [number, one] : links_) {
-    one->tick(now);
-    one->report_traffic(usage_.clients(), now);
-    if (late) given_up.push_back(one.get());
-  }
-  for (auto* const one : given_up)
-    remove(*one);
+  links_.tick(now, stopping_ && now - stopped_at_ > drain_time);
   schedule_turn();
   start_ticking();
 }
@@ -460,30 +379,30 @@ void gateway_actor::request_members() {
 }
 
 void gateway_actor::report_status(std::uint64_t token) {
-  usage_.publish(&recipes_->traffic());
+  usage_.publish(&recipes_.traffic());
   const auto& desk = desk_.totals();
-  counters_.connections = links_.size();
-  metrics_.publish(counters_, desk, desk_.sessions(), desk_.following());
+  const auto& counters = links_.counters();
+  metrics_.publish(counters, desk, desk_.sessions(), desk_.following());
   auto facts = listener_.with_tls_status(
       {{"listen", accepts_connections_ ? sdk::to_string(address_) : "none"},
        {"port", std::to_string(listener_.bound().port)},
        {"serving", desk_.serving() ? "true" : "false"},
-       {"connections", std::to_string(links_.size())},
+       {"connections", std::to_string(counters.connections)},
        {"sessions", std::to_string(desk_.sessions())},
        {"outstanding_operations", std::to_string(desk.outstanding)},
-       {"held_bytes", std::to_string(counters_.held_bytes)},
+       {"held_bytes", std::to_string(counters.held_bytes)},
        {"batches", std::to_string(desk.batches)},
        {"reads", std::to_string(desk.reads)},
        {"writes", std::to_string(desk.writes)},
        {"events", std::to_string(desk.events)},
        {"streams", std::to_string(desk_.following().size())},
        {"api_requests", std::to_string(api_.size())},
-       {"recipe_calls", std::to_string(recipes_->calls().own_calls())},
-       {"recipe_calls_of_others", std::to_string(recipes_->calls().hosted_calls())},
-       {"bytes_received", std::to_string(counters_.bytes_received)},
-       {"connections_refused", std::to_string(counters_.refused)},
-       {"accepts_failed", std::to_string(counters_.accepts_failed)},
-       {"ended_for_cause", std::to_string(counters_.ended_for_cause)}});
+       {"recipe_calls", std::to_string(recipes_.calls().own_calls())},
+       {"recipe_calls_of_others", std::to_string(recipes_.calls().hosted_calls())},
+       {"bytes_received", std::to_string(counters.bytes_received)},
+       {"connections_refused", std::to_string(counters.refused)},
+       {"accepts_failed", std::to_string(counters.accepts_failed)},
+       {"ended_for_cause", std::to_string(counters.ended_for_cause)}});
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 

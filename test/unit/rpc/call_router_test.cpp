@@ -406,7 +406,7 @@ TEST_CASE("recipe calls: a member's call is answered after its cancellation, and
   const auto number = [&] { return m.router.calls().number_of({caller_kind::member, 2, 5}); };
   m.router.received(server_id{2}, call);
   role::recipe::answered stale{number(), error_code::no_auth, {}, {}, {}};
-  m.router.received(server_id{2}, call);  // The member's gateway has restarted.
+  m.router.received(server_id{2}, call);  // A faulty member reuses the number.
   m.router.on(stale);
   m.router.received(server_id{2}, remote_cancel{5});
   role::recipe::answered granted{number(), error_code::ok, {}, {}, {11}};
