@@ -18,7 +18,6 @@ import (
 	"regexp"
 	"runtime/debug"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -53,8 +52,8 @@ type Client struct {
 	ctx        context.Context // Ends with Close.
 	cancel     context.CancelFunc
 	shared     *renewedSession
-	sessions   sync.Map                          // Its keys are the sessions that Close must end.
-	lockMounts atomic.Pointer[map[string]string] // Components by mount; nil before the first lock.
+	sessions   sync.Map // Its keys are the sessions that Close must end.
+	components components
 }
 
 // Connect opens a session. ctx limits only the connecting.

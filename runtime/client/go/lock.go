@@ -3,9 +3,7 @@ package troupe
 import (
 	"context"
 	"errors"
-	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -226,47 +224,5 @@ func (l *Lock) awaitLoss() {
 		if errors.Is(err, errNotHeld) || !sleep(l.ctx, lossPoll) {
 			return
 		}
-	}
-}
-
-// findLock returns the component and the whole path of a lock.
-func (c *Client) findLock(ctx context.Context, name string) (component, path string, err error) {
-	for isFresh := false; ; isFresh = true {
-		var known []string
-		if mounts := c.lockMounts.Load(); mounts != nil {
-			for mount, component := range *mounts {
-				if strings.HasPrefix(name, mount+"/") {
-					return component, name, nil
-				} else if len(*mounts) == 1 && !strings.HasPrefix(name, "/") {
-					return component, mount + "/" + name, nil
-				}
-				known = append(known, mount)
-			}
-		}
-		if isFresh && len(known) == 0 {
-			return "", "", newError(&Error{Code: "unknown_recipe"},
-				"the server runs no recipe.lock; add one to its deployment file, as in configs/single.yaml")
-		} else if isFresh {
-			return "", "", newError(&Error{Code: "bad_path"},
-				"the lock %q must be a path below one of the server's lock mounts %v", name, known)
-		}
-		var list struct {
-			Recipes []struct {
-				Component string `json:"component"`
-				Type      string `json:"type"`
-				Mount     string `json:"mount"`
-			} `json:"recipes"`
-		}
-		call := api.Call{Method: http.MethodGet, Target: "/v1/recipes"}
-		if _, err := c.send(ctx, request{Call: call}, &list); err != nil {
-			return "", "", err
-		}
-		mounts := map[string]string{}
-		for _, recipe := range list.Recipes {
-			if recipe.Type == "recipe.lock" {
-				mounts[recipe.Mount] = recipe.Component
-			}
-		}
-		c.lockMounts.Store(&mounts)
 	}
 }

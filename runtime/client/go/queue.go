@@ -15,7 +15,7 @@ type Message = api.QueuesMessage
 // Queue is a work queue. Change its fields before its first use. api.Queues has the other methods.
 type Queue struct {
 	Name       string
-	Component  string        // By default "queues".
+	Component  string        // If it is empty, the client finds the component.
 	Visibility time.Duration // For which Consume hides a message at a time; by default 30 s.
 	RetryDelay time.Duration // Before a failed message is delivered again; by default 1 s.
 
@@ -24,7 +24,7 @@ type Queue struct {
 
 // Queue returns a work queue. The first put creates it.
 func (c *Client) Queue(name string) *Queue {
-	return &Queue{name, "queues", 30 * time.Second, time.Second, c}
+	return &Queue{name, "", 30 * time.Second, time.Second, c}
 }
 
 // Put adds a message and returns its id.

@@ -15,13 +15,13 @@ type Instance = api.ServicesRegisterParams
 // Service is a service of the discovery recipe. api.Services lists, picks and drains instances.
 type Service struct {
 	Name      string
-	Component string // By default "services".
+	Component string // If it is empty, the client finds the component.
 
 	client *Client
 }
 
 // Service returns a service. The first registration creates it.
-func (c *Client) Service(name string) *Service { return &Service{name, "services", c} }
+func (c *Client) Service(name string) *Service { return &Service{name, "", c} }
 
 // Registration keeps an instance registered, in a session of its own.
 type Registration struct {

@@ -93,6 +93,10 @@ func (s *Session) Err() error {
 
 // Invoke sends a call of the package api in this session, and fails once the session is lost.
 func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
+	call, err := s.client.withComponent(ctx, call)
+	if err != nil {
+		return nil, err
+	}
 	answer, err := s.send(ctx, request{Call: call})
 	if err != nil {
 		return nil, err

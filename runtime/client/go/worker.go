@@ -19,7 +19,7 @@ type WorkerOptions struct {
 	Labels    []string
 	Jobs      []string // If set, the worker takes only these jobs. A name may end in *.
 	Slots     int      // The number of tasks that run at once; by default 1.
-	Component string   // By default "tasks".
+	Component string   // If it is empty, the client finds the scheduler.
 
 	// SecretsDir has one file for each secret. Without it, the worker takes no task with secrets.
 	SecretsDir string
@@ -46,7 +46,7 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 		}
 		options.SecretsDir = directory
 	}
-	options.Slots, options.Component = orDefault(options.Slots, 1), orDefault(options.Component, "tasks")
+	options.Slots = orDefault(options.Slots, 1)
 	// A lost session would keep the worker's name, and get new tasks, until it expires.
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
 		name:  fmt.Sprintf("%s-%d-%.6s", hostName(), os.Getpid(), randomID()),

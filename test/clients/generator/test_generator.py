@@ -32,6 +32,7 @@ ODD_NAMES = ["class", "self", "list", "str", "wait", "value", "params", "caller"
 INT, TEXT = {"type": "integer"}, {"type": "string"}
 UINT, BASE64 = TEXT | {"format": "uint64"}, TEXT | {"format": "byte"}
 VOID = {"type": "object", "nullable": True}
+ERROR = {"type": "object", "x-troupe-codes": ["sold_out", *ODD_NAMES]}
 
 
 def array(items):
@@ -50,7 +51,8 @@ def operation(params, results):
     return {"post": {
         "description": ODD_TEXT,
         "requestBody": {"content": {"application/json": {"schema": params}}},
-        "responses": {"200": {"content": {"application/json": {"schema": results}}}}}}
+        "responses": {"200": {"content": {"application/json": {"schema": results}}},
+                      "default": {"content": {"application/problem+json": {"schema": ERROR}}}}}}
 
 
 def odd_document():
@@ -79,7 +81,8 @@ def odd_document():
         schemas |= {name: random_struct() for name in names}
         paths |= {f"/v1/recipes/{component}/{name}": operation(random_struct(), random_struct())
                   for name in rng.sample(ODD_NAMES, 8) if name}
-    return {"paths": paths, "components": {"schemas": schemas}}
+    return {"paths": paths, "components": {"schemas": schemas},
+            "x-troupe-types": {"odd": "recipe.odd", "2 é": 'q"\\', "list": "x", "List": "x"}}
 
 
 REQUEST = {"token": 2**64 - 1, "signed": -2**63, "priority": 0, "flag": False, "class": "é",

@@ -23,6 +23,7 @@ type Call struct {
 	NeedsSession bool          // The route fails without a session.
 	Keyed        bool          // The route takes an Idempotency-Key, which makes a retry safe.
 	Wait         time.Duration // How long the server may wait before it answers.
+	RecipeType   string        // If set, the client finds the component; Target has the default.
 }
 
 // A Caller sends a call to an ensemble, and returns the body of the successful response.
@@ -40,6 +41,13 @@ func Ptr[T any](value T) *T { return &value }
 func Recipe(component, method string, needsSession bool) Call {
 	target := "/v1/recipes/" + url.PathEscape(component) + "/" + url.PathEscape(method)
 	return Call{Method: "POST", Target: target, NeedsSession: needsSession, Keyed: true}
+}
+
+// DefaultRecipe is Recipe for a caller that names no component.
+func DefaultRecipe(defaultName, recipeType, method string, needsSession bool) Call {
+	call := Recipe(defaultName, method, needsSession)
+	call.RecipeType = recipeType
+	return call
 }
 
 // Send calls a route and decodes its result. The fields of params fill the {names} in the route's

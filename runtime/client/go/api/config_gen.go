@@ -7,41 +7,48 @@ import "context"
 // Config calls the recipe of the component `config`.
 type Config struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewConfig sends the calls through caller.
 func NewConfig(caller Caller) Config {
-	return Config{caller, "config"}
+	return Config{caller, ""}
+}
+
+func (c Config) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("config", "recipe.config", method, needsSession)
 }
 
 // Abort: Ends the rollout. All subscribers get the current revision again, which the call returns.
 func (c Config) Abort(ctx context.Context, p ConfigAbortParams) (ConfigAbortResult, error) {
-	return Send[ConfigAbortResult](ctx, c.Caller, Recipe(c.Component, "abort", false), p)
+	return Send[ConfigAbortResult](ctx, c.Caller, c.route("abort", false), p)
 }
 
 // Acknowledge: Records the revision that a subscriber has applied (0: none), until the end of the
 // session.
 func (c Config) Acknowledge(ctx context.Context, p ConfigAcknowledgeParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "acknowledge", true), p)
+	return Do(ctx, c.Caller, c.route("acknowledge", true), p)
 }
 
 // Delete: Deletes a key's znode. `purge` also deletes its history and its schema.
 func (c Config) Delete(ctx context.Context, p ConfigDeleteParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete", false), p)
+	return Do(ctx, c.Caller, c.route("delete", false), p)
 }
 
 // Get: Returns `revision`, or else the revision that applies to the subscriber. While that is
 // `known_revision`, the call waits, and returns no data.
 func (c Config) Get(ctx context.Context, p ConfigGetParams) (ConfigGetResult, error) {
-	return Send[ConfigGetResult](ctx, c.Caller, Recipe(c.Component, "get", false), p)
+	return Send[ConfigGetResult](ctx, c.Caller, c.route("get", false), p)
 }
 
 // History: Returns up to 100 revisions following the number `after`, oldest first. `hidden` counts
 // those from before a deletion that the caller may not read. Unless `next` is zero, pass it as
 // `after` to continue.
 func (c Config) History(ctx context.Context, p ConfigHistoryParams) (ConfigHistoryResult, error) {
-	return Send[ConfigHistoryResult](ctx, c.Caller, Recipe(c.Component, "history", false), p)
+	return Send[ConfigHistoryResult](ctx, c.Caller, c.route("history", false), p)
 }
 
 // List: Returns the next 200 readable keys below `prefix`, with up to 1 MiB of data, from one state
@@ -49,56 +56,56 @@ func (c Config) History(ctx context.Context, p ConfigHistoryParams) (ConfigHisto
 // are keys which the caller may not read. `corrupt` names the keys that have no value because their
 // stored record is not valid.
 func (c Config) List(ctx context.Context, p ConfigListParams) (ConfigListResult, error) {
-	return Send[ConfigListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[ConfigListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Promote: Makes the staged revision the current one.
 func (c Config) Promote(ctx context.Context, p ConfigPromoteParams) (ConfigPromoteResult, error) {
-	return Send[ConfigPromoteResult](ctx, c.Caller, Recipe(c.Component, "promote", false), p)
+	return Send[ConfigPromoteResult](ctx, c.Caller, c.route("promote", false), p)
 }
 
 // Release: Sets up to 200 keys in one transaction, or none of them.
 func (c Config) Release(ctx context.Context, p ConfigReleaseParams) (ConfigReleaseResult, error) {
-	return Send[ConfigReleaseResult](ctx, c.Caller, Recipe(c.Component, "release", false), p)
+	return Send[ConfigReleaseResult](ctx, c.Caller, c.route("release", false), p)
 }
 
 // Retarget: Replaces the rollout's target. Here and in `promote` and `abort`, a `revision` other
 // than zero must be the staged one.
 func (c Config) Retarget(ctx context.Context, p ConfigRetargetParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "retarget", false), p)
+	return Do(ctx, c.Caller, c.route("retarget", false), p)
 }
 
 // Rollback: Adds a revision with the value of an earlier one.
 func (c Config) Rollback(ctx context.Context, p ConfigRollbackParams) (ConfigRollbackResult, error) {
-	return Send[ConfigRollbackResult](ctx, c.Caller, Recipe(c.Component, "rollback", false), p)
+	return Send[ConfigRollbackResult](ctx, c.Caller, c.route("rollback", false), p)
 }
 
 // Set: Gives a key a new value.
 func (c Config) Set(ctx context.Context, p ConfigSetParams) (ConfigSetResult, error) {
-	return Send[ConfigSetResult](ctx, c.Caller, Recipe(c.Component, "set", false), p)
+	return Send[ConfigSetResult](ctx, c.Caller, c.route("set", false), p)
 }
 
 // SetSchema: Requires the key's values to match a JSON Schema. An empty text removes the schema.
 // `warnings` names the keywords that check nothing and look like mistakes, such as a misspelt one.
 func (c Config) SetSchema(ctx context.Context, p ConfigSetSchemaParams) (ConfigSetSchemaResult, error) {
-	return Send[ConfigSetSchemaResult](ctx, c.Caller, Recipe(c.Component, "set_schema", false), p)
+	return Send[ConfigSetSchemaResult](ctx, c.Caller, c.route("set_schema", false), p)
 }
 
 // Stage: Starts a rollout: only the targeted subscribers get the new value, and the znode is
 // unchanged.
 func (c Config) Stage(ctx context.Context, p ConfigStageParams) (ConfigStageResult, error) {
-	return Send[ConfigStageResult](ctx, c.Caller, Recipe(c.Component, "stage", false), p)
+	return Send[ConfigStageResult](ctx, c.Caller, c.route("stage", false), p)
 }
 
 // Status: Returns the rollout, the schema and the subscribers. `reverted_write` is the reason why a
 // direct write was undone since the last revision.
 func (c Config) Status(ctx context.Context, p ConfigStatusParams) (ConfigStatusResult, error) {
-	return Send[ConfigStatusResult](ctx, c.Caller, Recipe(c.Component, "status", false), p)
+	return Send[ConfigStatusResult](ctx, c.Caller, c.route("status", false), p)
 }
 
 // Unsubscribe: Removes the session's subscriber from `status`.
 func (c Config) Unsubscribe(ctx context.Context, p ConfigUnsubscribeParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "unsubscribe", true), p)
+	return Do(ctx, c.Caller, c.route("unsubscribe", true), p)
 }
 
 type ConfigAbortParams struct {

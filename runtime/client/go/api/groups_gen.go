@@ -7,76 +7,83 @@ import "context"
 // Groups calls the recipe of the component `groups`.
 type Groups struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewGroups sends the calls through caller.
 func NewGroups(caller Caller) Groups {
-	return Groups{caller, "groups"}
+	return Groups{caller, ""}
+}
+
+func (c Groups) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("groups", "recipe.group", method, needsSession)
 }
 
 // Assignment: Returns a member's partitions. With the `etag` of an earlier result, it waits until
 // they differ. Fails with `fenced` if this incarnation is no longer a member.
 func (c Groups) Assignment(ctx context.Context, p GroupsAssignmentParams) (GroupsAssignmentResult, error) {
-	return Send[GroupsAssignmentResult](ctx, c.Caller, Recipe(c.Component, "assignment", false), p)
+	return Send[GroupsAssignmentResult](ctx, c.Caller, c.route("assignment", false), p)
 }
 
 // Configure: Sets the number of partitions, and for how long changes of the members are collected
 // into one view. An omitted value stays as it is. It creates a missing group.
 func (c Groups) Configure(ctx context.Context, p GroupsConfigureParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "configure", false), p)
+	return Do(ctx, c.Caller, c.route("configure", false), p)
 }
 
 // Delete: Deletes a group that has no members, with its views and its configuration.
 func (c Groups) Delete(ctx context.Context, p GroupsDeleteParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete", false), p)
+	return Do(ctx, c.Caller, c.route("delete", false), p)
 }
 
 // Describe: Returns the members of the current view and the joining ones, with their data and
 // partitions.
 func (c Groups) Describe(ctx context.Context, p GroupsDescribeParams) (GroupsDescribeResult, error) {
-	return Send[GroupsDescribeResult](ctx, c.Caller, Recipe(c.Component, "describe", false), p)
+	return Send[GroupsDescribeResult](ctx, c.Caller, c.route("describe", false), p)
 }
 
 // Join: Makes the caller a member until `leave` or the end of its session, and creates a missing
 // group. It waits while the name `member` is taken; `joined` is false if the wait is over first.
 func (c Groups) Join(ctx context.Context, p GroupsJoinParams) (GroupsJoinResult, error) {
-	return Send[GroupsJoinResult](ctx, c.Caller, Recipe(c.Component, "join", true), p)
+	return Send[GroupsJoinResult](ctx, c.Caller, c.route("join", true), p)
 }
 
 // Leave: Ends the caller's membership as `left`. Stop the work on all partitions first. A stale
 // incarnation changes nothing.
 func (c Groups) Leave(ctx context.Context, p GroupsLeaveParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "leave", true), p)
+	return Do(ctx, c.Caller, c.route("leave", true), p)
 }
 
 // List: Returns up to 20 groups that the caller may read, following the name `after`. Unless `next`
 // is empty, pass it as `after` to continue.
 func (c Groups) List(ctx context.Context, p GroupsListParams) (GroupsListResult, error) {
-	return Send[GroupsListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[GroupsListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Release: Hands partitions of the caller to their next owners. A stale token changes nothing.
 // Fails with `fenced` if this incarnation is no longer a member.
 func (c Groups) Release(ctx context.Context, p GroupsReleaseParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "release", true), p)
+	return Do(ctx, c.Caller, c.route("release", true), p)
 }
 
 // Remove: Ends a membership as `removed`, and fences the member's partitions without its `release`.
 func (c Groups) Remove(ctx context.Context, p GroupsRemoveParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "remove", false), p)
+	return Do(ctx, c.Caller, c.route("remove", false), p)
 }
 
 // Verify: Fails with `fenced` unless `token` is that of the partition's current owner.
 func (c Groups) Verify(ctx context.Context, p GroupsVerifyParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "verify", false), p)
+	return Do(ctx, c.Caller, c.route("verify", false), p)
 }
 
 // Views: Returns the views after the number `after`, or none when the wait is over. Without
 // `after`, it returns the current view. `missed` counts the requested views that are no longer
 // kept.
 func (c Groups) Views(ctx context.Context, p GroupsViewsParams) (GroupsViewsResult, error) {
-	return Send[GroupsViewsResult](ctx, c.Caller, Recipe(c.Component, "views", false), p)
+	return Send[GroupsViewsResult](ctx, c.Caller, c.route("views", false), p)
 }
 
 type GroupsAssignmentParams struct {

@@ -7,34 +7,41 @@ import "context"
 // Locks calls the recipe of the component `locks`.
 type Locks struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewLocks sends the calls through caller.
 func NewLocks(caller Caller) Locks {
-	return Locks{caller, "locks"}
+	return Locks{caller, ""}
+}
+
+func (c Locks) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("locks", "recipe.lock", method, needsSession)
 }
 
 // Acquire: Takes all of these locks, or none. A party that holds a lock gets it again with the same
 // token.
 func (c Locks) Acquire(ctx context.Context, p LocksAcquireParams) (LocksAcquireResult, error) {
-	return Send[LocksAcquireResult](ctx, c.Caller, Recipe(c.Component, "acquire", true), p)
+	return Send[LocksAcquireResult](ctx, c.Caller, c.route("acquire", true), p)
 }
 
 // AcquirePermits: Takes `count` permits of a semaphore that has `permits` in total.
 func (c Locks) AcquirePermits(ctx context.Context, p LocksAcquirePermitsParams) (LocksAcquirePermitsResult, error) {
-	return Send[LocksAcquirePermitsResult](ctx, c.Caller, Recipe(c.Component, "acquire_permits", true), p)
+	return Send[LocksAcquirePermitsResult](ctx, c.Caller, c.route("acquire_permits", true), p)
 }
 
 // AwaitRevoke: Waits until the holder is asked to release the lock. Fails as soon as the lock is
 // not held any more, so it also reports the loss of a lock.
 func (c Locks) AwaitRevoke(ctx context.Context, p LocksAwaitRevokeParams) (LocksAwaitRevokeResult, error) {
-	return Send[LocksAwaitRevokeResult](ctx, c.Caller, Recipe(c.Component, "await_revoke", true), p)
+	return Send[LocksAwaitRevokeResult](ctx, c.Caller, c.route("await_revoke", true), p)
 }
 
 // Claims: Lists the holders and waiters of a lock, in order.
 func (c Locks) Claims(ctx context.Context, p LocksClaimsParams) (LocksClaimsResult, error) {
-	return Send[LocksClaimsResult](ctx, c.Caller, Recipe(c.Component, "claims", false), p)
+	return Send[LocksClaimsResult](ctx, c.Caller, c.route("claims", false), p)
 }
 
 // List: Lists the locks and semaphores in use at and below `path`, or in the whole mount, that the
@@ -43,52 +50,52 @@ func (c Locks) Claims(ctx context.Context, p LocksClaimsParams) (LocksClaimsResu
 // page is incomplete: either locks follow, or one has more than about 3,000 claims and is listed
 // with a `problem` instead of them.
 func (c Locks) List(ctx context.Context, p LocksListParams) (LocksListResult, error) {
-	return Send[LocksListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[LocksListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Observe: Waits for an election's first term after the one with the token `after`, or for data of
 // that term that is newer than `version`. With `after` zero, returns the current term. A caller
 // that passes its last result sees every term.
 func (c Locks) Observe(ctx context.Context, p LocksObserveParams) (LocksObserveResult, error) {
-	return Send[LocksObserveResult](ctx, c.Caller, Recipe(c.Component, "observe", false), p)
+	return Send[LocksObserveResult](ctx, c.Caller, c.route("observe", false), p)
 }
 
 // Proclaim: Sets the data of the holder's znode, such as the address of a leader.
 func (c Locks) Proclaim(ctx context.Context, p LocksProclaimParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "proclaim", true), p)
+	return Do(ctx, c.Caller, c.route("proclaim", true), p)
 }
 
 // Release: Releases a lock of this session. Repeating the call is no error.
 func (c Locks) Release(ctx context.Context, p LocksReleaseParams) (LocksReleaseResult, error) {
-	return Send[LocksReleaseResult](ctx, c.Caller, Recipe(c.Component, "release", true), p)
+	return Send[LocksReleaseResult](ctx, c.Caller, c.route("release", true), p)
 }
 
 // ReleasePermits: Releases the permits that this session took with this token.
 func (c Locks) ReleasePermits(ctx context.Context, p LocksReleasePermitsParams) (LocksReleasePermitsResult, error) {
-	return Send[LocksReleasePermitsResult](ctx, c.Caller, Recipe(c.Component, "release_permits", true), p)
+	return Send[LocksReleasePermitsResult](ctx, c.Caller, c.route("release_permits", true), p)
 }
 
 // Resize: Sets the total number of a semaphore's permits. Taken permits stay taken. Fails if the
 // znode holds anything but such a number.
 func (c Locks) Resize(ctx context.Context, p LocksResizeParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "resize", false), p)
+	return Do(ctx, c.Caller, c.route("resize", false), p)
 }
 
 // Revoke: Asks the holder to release the lock. With `force`, takes the lock away when the call's
 // wait is over.
 func (c Locks) Revoke(ctx context.Context, p LocksRevokeParams) (LocksRevokeResult, error) {
-	return Send[LocksRevokeResult](ctx, c.Caller, Recipe(c.Component, "revoke", false), p)
+	return Send[LocksRevokeResult](ctx, c.Caller, c.route("revoke", false), p)
 }
 
 // SignToken: Returns the sole holder's token with a signature that an external store can verify.
 func (c Locks) SignToken(ctx context.Context, p LocksSignTokenParams) (LocksSignTokenResult, error) {
-	return Send[LocksSignTokenResult](ctx, c.Caller, Recipe(c.Component, "sign_token", true), p)
+	return Send[LocksSignTokenResult](ctx, c.Caller, c.route("sign_token", true), p)
 }
 
 // Transfer: Hands a lock to another party, with a new token and ahead of all waiters. A leader uses
 // it to resign in favour of a candidate.
 func (c Locks) Transfer(ctx context.Context, p LocksTransferParams) (LocksTransferResult, error) {
-	return Send[LocksTransferResult](ctx, c.Caller, Recipe(c.Component, "transfer", true), p)
+	return Send[LocksTransferResult](ctx, c.Caller, c.route("transfer", true), p)
 }
 
 type LocksAcquireParams struct {

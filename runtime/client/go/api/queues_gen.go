@@ -7,90 +7,97 @@ import "context"
 // Queues calls the recipe of the component `queues`.
 type Queues struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewQueues sends the calls through caller.
 func NewQueues(caller Caller) Queues {
-	return Queues{caller, "queues"}
+	return Queues{caller, ""}
+}
+
+func (c Queues) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("queues", "recipe.queue", method, needsSession)
 }
 
 // Ack: Deletes messages that were handled. A stale `receipt` fails with `fenced`. Stale elements of
 // `receipts` are returned, and the others take effect.
 func (c Queues) Ack(ctx context.Context, p QueuesAckParams) (QueuesAckResult, error) {
-	return Send[QueuesAckResult](ctx, c.Caller, Recipe(c.Component, "ack", false), p)
+	return Send[QueuesAckResult](ctx, c.Caller, c.route("ack", false), p)
 }
 
 // Activity: Returns a queue's traffic in the complete intervals of the last five minutes, oldest
 // first, and up to 100 consumers that have called in that time. A change of leader resets both
 // lists.
 func (c Queues) Activity(ctx context.Context, p QueuesActivityParams) (QueuesActivityResult, error) {
-	return Send[QueuesActivityResult](ctx, c.Caller, Recipe(c.Component, "activity", false), p)
+	return Send[QueuesActivityResult](ctx, c.Caller, c.route("activity", false), p)
 }
 
 // Delete: Deletes a queue that has no messages and no dead letters.
 func (c Queues) Delete(ctx context.Context, p QueuesDeleteParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete", false), p)
+	return Do(ctx, c.Caller, c.route("delete", false), p)
 }
 
 // Extend: Restarts the visibility timeout of a message. The receipt stays valid. A message that was
 // taken with `release_with_session` moves to the caller's session, so a consumer that has lost its
 // session keeps the message by calling this at once in the new one.
 func (c Queues) Extend(ctx context.Context, p QueuesExtendParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "extend", false), p)
+	return Do(ctx, c.Caller, c.route("extend", false), p)
 }
 
 // InFlight: Returns messages that were taken and not yet acknowledged, following the id `after`,
 // without their receipts. Unless `next` is empty, pass it as `after` to continue.
 func (c Queues) InFlight(ctx context.Context, p QueuesInFlightParams) (QueuesInFlightResult, error) {
-	return Send[QueuesInFlightResult](ctx, c.Caller, Recipe(c.Component, "in_flight", false), p)
+	return Send[QueuesInFlightResult](ctx, c.Caller, c.route("in_flight", false), p)
 }
 
 // List: Returns up to 100 queues that the caller may read, following the name `after`. Unless
 // `next` is empty, pass it as `after` to continue.
 func (c Queues) List(ctx context.Context, p QueuesListParams) (QueuesListResult, error) {
-	return Send[QueuesListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[QueuesListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Nack: Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, the
 // message becomes a dead letter instead.
 func (c Queues) Nack(ctx context.Context, p QueuesNackParams) (QueuesNackResult, error) {
-	return Send[QueuesNackResult](ctx, c.Caller, Recipe(c.Component, "nack", false), p)
+	return Send[QueuesNackResult](ctx, c.Caller, c.route("nack", false), p)
 }
 
 // Peek: Returns ready messages, or dead letters, following the id `after`. It changes nothing.
 // Unless `next` is empty, pass it as `after` to continue.
 func (c Queues) Peek(ctx context.Context, p QueuesPeekParams) (QueuesPeekResult, error) {
-	return Send[QueuesPeekResult](ctx, c.Caller, Recipe(c.Component, "peek", false), p)
+	return Send[QueuesPeekResult](ctx, c.Caller, c.route("peek", false), p)
 }
 
 // Purge: Deletes the ready, delayed and blocked messages, or the dead letters, and returns their
 // number. A long queue is purged in the background; later messages are kept.
 func (c Queues) Purge(ctx context.Context, p QueuesPurgeParams) (QueuesPurgeResult, error) {
-	return Send[QueuesPurgeResult](ctx, c.Caller, Recipe(c.Component, "purge", false), p)
+	return Send[QueuesPurgeResult](ctx, c.Caller, c.route("purge", false), p)
 }
 
 // Put: Adds one message, or all of `messages` atomically, and creates the queue if it is missing. A
 // duplicate gets the id of the first message.
 func (c Queues) Put(ctx context.Context, p QueuesPutParams) (QueuesPutResult, error) {
-	return Send[QueuesPutResult](ctx, c.Caller, Recipe(c.Component, "put", false), p)
+	return Send[QueuesPutResult](ctx, c.Caller, c.route("put", false), p)
 }
 
 // Redrive: Returns dead letters to the queue, with their delivery count at zero and without a TTL.
 func (c Queues) Redrive(ctx context.Context, p QueuesRedriveParams) (QueuesRedriveResult, error) {
-	return Send[QueuesRedriveResult](ctx, c.Caller, Recipe(c.Component, "redrive", false), p)
+	return Send[QueuesRedriveResult](ctx, c.Caller, c.route("redrive", false), p)
 }
 
 // Stats: Counts the messages of a queue.
 func (c Queues) Stats(ctx context.Context, p QueuesStatsParams) (QueuesStatsResult, error) {
-	return Send[QueuesStatsResult](ctx, c.Caller, Recipe(c.Component, "stats", false), p)
+	return Send[QueuesStatsResult](ctx, c.Caller, c.route("stats", false), p)
 }
 
 // Take: Returns up to `max` messages, or none when the wait is over. A message is delivered again
 // unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
 // `release_with_session`, the end of the caller's session ends that time early.
 func (c Queues) Take(ctx context.Context, p QueuesTakeParams) (QueuesTakeResult, error) {
-	return Send[QueuesTakeResult](ctx, c.Caller, Recipe(c.Component, "take", false), p)
+	return Send[QueuesTakeResult](ctx, c.Caller, c.route("take", false), p)
 }
 
 type QueuesAckParams struct {

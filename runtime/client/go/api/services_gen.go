@@ -7,39 +7,46 @@ import "context"
 // Services calls the recipe of the component `services`.
 type Services struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewServices sends the calls through caller.
 func NewServices(caller Caller) Services {
-	return Services{caller, "services"}
+	return Services{caller, ""}
+}
+
+func (c Services) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("services", "recipe.discovery", method, needsSession)
 }
 
 // Delete: Deletes a service that has no instances.
 func (c Services) Delete(ctx context.Context, p ServicesDeleteParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete", false), p)
+	return Do(ctx, c.Caller, c.route("delete", false), p)
 }
 
 // Deregister: Removes an instance. With `token`, it leaves a later registration of the same id
 // alone.
 func (c Services) Deregister(ctx context.Context, p ServicesDeregisterParams) (ServicesDeregisterResult, error) {
-	return Send[ServicesDeregisterResult](ctx, c.Caller, Recipe(c.Component, "deregister", false), p)
+	return Send[ServicesDeregisterResult](ctx, c.Caller, c.route("deregister", false), p)
 }
 
 // Drain: Takes an instance out of the traffic, or with `draining` false puts it back.
 func (c Services) Drain(ctx context.Context, p ServicesDrainParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "drain", false), p)
+	return Do(ctx, c.Caller, c.route("drain", false), p)
 }
 
 // Get: Returns one instance.
 func (c Services) Get(ctx context.Context, p ServicesGetParams) (ServicesGetResult, error) {
-	return Send[ServicesGetResult](ctx, c.Caller, Recipe(c.Component, "get", false), p)
+	return Send[ServicesGetResult](ctx, c.Caller, c.route("get", false), p)
 }
 
 // Heartbeat: Renews an instance's TTL, and passes its `ttl` check. Fails with `no_node` after the
 // expiry.
 func (c Services) Heartbeat(ctx context.Context, p ServicesHeartbeatParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "heartbeat", false), p)
+	return Do(ctx, c.Caller, c.route("heartbeat", false), p)
 }
 
 // List: Returns a service's instances. With the `version` of an earlier answer, it waits for a
@@ -48,13 +55,13 @@ func (c Services) Heartbeat(ctx context.Context, p ServicesHeartbeatParams) erro
 // with `next` as `after` and without `version`, and keep the first page's version. `next` is empty
 // on the last page.
 func (c Services) List(ctx context.Context, p ServicesListParams) (ServicesListResult, error) {
-	return Send[ServicesListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[ServicesListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Pick: Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably
 // in `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
 func (c Services) Pick(ctx context.Context, p ServicesPickParams) (ServicesPickResult, error) {
-	return Send[ServicesPickResult](ctx, c.Caller, Recipe(c.Component, "pick", false), p)
+	return Send[ServicesPickResult](ctx, c.Caller, c.route("pick", false), p)
 }
 
 // Register: Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for
@@ -62,24 +69,24 @@ func (c Services) Pick(ctx context.Context, p ServicesPickParams) (ServicesPickR
 // `tcp`, `http:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister` ends that,
 // and a healthy instance stays healthy if its address, port and check are unchanged.
 func (c Services) Register(ctx context.Context, p ServicesRegisterParams) (ServicesRegisterResult, error) {
-	return Send[ServicesRegisterResult](ctx, c.Caller, Recipe(c.Component, "register", false), p)
+	return Send[ServicesRegisterResult](ctx, c.Caller, c.route("register", false), p)
 }
 
 // ReportFailure: Counts a failed request. Repeated failures eject the instance for a while, unless
 // more than half of the healthy instances would then be ejected.
 func (c Services) ReportFailure(ctx context.Context, p ServicesReportFailureParams) (ServicesReportFailureResult, error) {
-	return Send[ServicesReportFailureResult](ctx, c.Caller, Recipe(c.Component, "report_failure", false), p)
+	return Send[ServicesReportFailureResult](ctx, c.Caller, c.route("report_failure", false), p)
 }
 
 // Services: Returns up to 100 services that the caller may read, following the name `after`. Unless
 // `next` is empty, pass it as `after` to continue.
 func (c Services) Services(ctx context.Context, p ServicesServicesParams) (ServicesServicesResult, error) {
-	return Send[ServicesServicesResult](ctx, c.Caller, Recipe(c.Component, "services", false), p)
+	return Send[ServicesServicesResult](ctx, c.Caller, c.route("services", false), p)
 }
 
 // Update: Sets the weight, the reported load, or both.
 func (c Services) Update(ctx context.Context, p ServicesUpdateParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "update", false), p)
+	return Do(ctx, c.Caller, c.route("update", false), p)
 }
 
 type ServicesDeleteParams struct {

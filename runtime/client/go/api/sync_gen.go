@@ -7,162 +7,169 @@ import "context"
 // Sync calls the recipe of the component `sync`.
 type Sync struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewSync sends the calls through caller.
 func NewSync(caller Caller) Sync {
-	return Sync{caller, "sync"}
+	return Sync{caller, ""}
+}
+
+func (c Sync) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("sync", "recipe.sync", method, needsSession)
 }
 
 // Acquire: Waits until a bucket has `tokens`, and takes them. If `granted` is false, it has taken
 // none.
 func (c Sync) Acquire(ctx context.Context, p SyncAcquireParams) (SyncAcquireResult, error) {
-	return Send[SyncAcquireResult](ctx, c.Caller, Recipe(c.Component, "acquire", false), p)
+	return Send[SyncAcquireResult](ctx, c.Caller, c.route("acquire", false), p)
 }
 
 // Add: Adds `delta` atomically. `overflow` handles a sum outside `min`, `max` or the encoding's
 // range: fail with `limit_exceeded`, stop at the bound, or continue at the other bound.
 func (c Sync) Add(ctx context.Context, p SyncAddParams) (SyncAddResult, error) {
-	return Send[SyncAddResult](ctx, c.Caller, Recipe(c.Component, "add", false), p)
+	return Send[SyncAddResult](ctx, c.Caller, c.route("add", false), p)
 }
 
 // CompareAndSet: Replaces a counter's value only if it is `expected`.
 func (c Sync) CompareAndSet(ctx context.Context, p SyncCompareAndSetParams) (SyncCompareAndSetResult, error) {
-	return Send[SyncCompareAndSetResult](ctx, c.Caller, Recipe(c.Component, "compare_and_set", false), p)
+	return Send[SyncCompareAndSetResult](ctx, c.Caller, c.route("compare_and_set", false), p)
 }
 
 // CountDown: Subtracts one from a latch that is above zero, and returns the remaining count.
 func (c Sync) CountDown(ctx context.Context, p SyncCountDownParams) (SyncCountDownResult, error) {
-	return Send[SyncCountDownResult](ctx, c.Caller, Recipe(c.Component, "count_down", false), p)
+	return Send[SyncCountDownResult](ctx, c.Caller, c.route("count_down", false), p)
 }
 
 // CreateLatch: Creates a latch that opens after `count` calls of `count_down`.
 func (c Sync) CreateLatch(ctx context.Context, p SyncCreateLatchParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "create_latch", false), p)
+	return Do(ctx, c.Caller, c.route("create_latch", false), p)
 }
 
 // DeleteCounter: Deletes a counter with its encoding.
 func (c Sync) DeleteCounter(ctx context.Context, p SyncDeleteCounterParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete_counter", false), p)
+	return Do(ctx, c.Caller, c.route("delete_counter", false), p)
 }
 
 // DeleteDoubleBarrier: Deletes a double barrier that has no members.
 func (c Sync) DeleteDoubleBarrier(ctx context.Context, p SyncDeleteDoubleBarrierParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete_double_barrier", false), p)
+	return Do(ctx, c.Caller, c.route("delete_double_barrier", false), p)
 }
 
 // DeleteLatch: Deletes a latch. Its waiting calls fail with `no_node`.
 func (c Sync) DeleteLatch(ctx context.Context, p SyncDeleteLatchParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete_latch", false), p)
+	return Do(ctx, c.Caller, c.route("delete_latch", false), p)
 }
 
 // DeleteRateLimit: Deletes a rate limit. Its waiting calls fail with `no_node`.
 func (c Sync) DeleteRateLimit(ctx context.Context, p SyncDeleteRateLimitParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete_rate_limit", false), p)
+	return Do(ctx, c.Caller, c.route("delete_rate_limit", false), p)
 }
 
 // Enter: Joins a double barrier, and waits until it has `parties` members. If `entered` is false,
 // call `enter` again or `withdraw`. Members that share a session need different `member` names.
 func (c Sync) Enter(ctx context.Context, p SyncEnterParams) (SyncEnterResult, error) {
-	return Send[SyncEnterResult](ctx, c.Caller, Recipe(c.Component, "enter", true), p)
+	return Send[SyncEnterResult](ctx, c.Caller, c.route("enter", true), p)
 }
 
 // GetCounter: Returns a counter's value. A missing or empty znode is zero.
 func (c Sync) GetCounter(ctx context.Context, p SyncGetCounterParams) (SyncGetCounterResult, error) {
-	return Send[SyncGetCounterResult](ctx, c.Caller, Recipe(c.Component, "get_counter", false), p)
+	return Send[SyncGetCounterResult](ctx, c.Caller, c.route("get_counter", false), p)
 }
 
 // GetDoubleBarrier: Describes the latest generation. `members` counts the members that have entered
 // and not left, or that wait to enter.
 func (c Sync) GetDoubleBarrier(ctx context.Context, p SyncGetDoubleBarrierParams) (SyncGetDoubleBarrierResult, error) {
-	return Send[SyncGetDoubleBarrierResult](ctx, c.Caller, Recipe(c.Component, "get_double_barrier", false), p)
+	return Send[SyncGetDoubleBarrierResult](ctx, c.Caller, c.route("get_double_barrier", false), p)
 }
 
 // GetRateLimit: Returns a bucket's rate and its whole tokens.
 func (c Sync) GetRateLimit(ctx context.Context, p SyncGetRateLimitParams) (SyncGetRateLimitResult, error) {
-	return Send[SyncGetRateLimitResult](ctx, c.Caller, Recipe(c.Component, "get_rate_limit", false), p)
+	return Send[SyncGetRateLimitResult](ctx, c.Caller, c.route("get_rate_limit", false), p)
 }
 
 // Leave: Ends the member's part in a generation, and waits for all other members. If `left` is
 // false, call it again. `broken` says that a member has withdrawn or lost its session instead of
 // leaving.
 func (c Sync) Leave(ctx context.Context, p SyncLeaveParams) (SyncLeaveResult, error) {
-	return Send[SyncLeaveResult](ctx, c.Caller, Recipe(c.Component, "leave", true), p)
+	return Send[SyncLeaveResult](ctx, c.Caller, c.route("leave", true), p)
 }
 
 // ListBarriers: Returns up to 100 closed barriers that the caller may read, following the name
 // `after`. Unless `next` is empty, pass it as `after` to continue.
 func (c Sync) ListBarriers(ctx context.Context, p SyncListBarriersParams) (SyncListBarriersResult, error) {
-	return Send[SyncListBarriersResult](ctx, c.Caller, Recipe(c.Component, "list_barriers", false), p)
+	return Send[SyncListBarriersResult](ctx, c.Caller, c.route("list_barriers", false), p)
 }
 
 // ListCounters: Returns up to 100 counters that the caller may read, following the name `after`.
 // Unless `next` is empty, pass it as `after` to continue.
 func (c Sync) ListCounters(ctx context.Context, p SyncListCountersParams) (SyncListCountersResult, error) {
-	return Send[SyncListCountersResult](ctx, c.Caller, Recipe(c.Component, "list_counters", false), p)
+	return Send[SyncListCountersResult](ctx, c.Caller, c.route("list_counters", false), p)
 }
 
 // ListDoubleBarriers: Returns up to 100 double barriers that the caller may read, following the
 // name `after`. Unless `next` is empty, pass it as `after` to continue.
 func (c Sync) ListDoubleBarriers(ctx context.Context, p SyncListDoubleBarriersParams) (SyncListDoubleBarriersResult, error) {
-	return Send[SyncListDoubleBarriersResult](ctx, c.Caller, Recipe(c.Component, "list_double_barriers", false), p)
+	return Send[SyncListDoubleBarriersResult](ctx, c.Caller, c.route("list_double_barriers", false), p)
 }
 
 // ListLatches: Returns up to 100 latches that the caller may read, following the name `after`.
 // Unless `next` is empty, pass it as `after` to continue.
 func (c Sync) ListLatches(ctx context.Context, p SyncListLatchesParams) (SyncListLatchesResult, error) {
-	return Send[SyncListLatchesResult](ctx, c.Caller, Recipe(c.Component, "list_latches", false), p)
+	return Send[SyncListLatchesResult](ctx, c.Caller, c.route("list_latches", false), p)
 }
 
 // ListRateLimits: Returns up to 100 rate limits that the caller may read, following the name
 // `after`. Unless `next` is empty, pass it as `after` to continue.
 func (c Sync) ListRateLimits(ctx context.Context, p SyncListRateLimitsParams) (SyncListRateLimitsResult, error) {
-	return Send[SyncListRateLimitsResult](ctx, c.Caller, Recipe(c.Component, "list_rate_limits", false), p)
+	return Send[SyncListRateLimitsResult](ctx, c.Caller, c.route("list_rate_limits", false), p)
 }
 
 // RemoveBarrier: Opens a barrier. `removed` is false if it was already open.
 func (c Sync) RemoveBarrier(ctx context.Context, p SyncRemoveBarrierParams) (SyncRemoveBarrierResult, error) {
-	return Send[SyncRemoveBarrierResult](ctx, c.Caller, Recipe(c.Component, "remove_barrier", false), p)
+	return Send[SyncRemoveBarrierResult](ctx, c.Caller, c.route("remove_barrier", false), p)
 }
 
 // Reserve: Adds `count` to a counter, and returns the reserved block of ids, from `first` to
 // `last`.
 func (c Sync) Reserve(ctx context.Context, p SyncReserveParams) (SyncReserveResult, error) {
-	return Send[SyncReserveResult](ctx, c.Caller, Recipe(c.Component, "reserve", false), p)
+	return Send[SyncReserveResult](ctx, c.Caller, c.route("reserve", false), p)
 }
 
 // SetBarrier: Closes a barrier. `created` is false if it was already closed.
 func (c Sync) SetBarrier(ctx context.Context, p SyncSetBarrierParams) (SyncSetBarrierResult, error) {
-	return Send[SyncSetBarrierResult](ctx, c.Caller, Recipe(c.Component, "set_barrier", false), p)
+	return Send[SyncSetBarrierResult](ctx, c.Caller, c.route("set_barrier", false), p)
 }
 
 // SetCounter: Replaces a counter's value.
 func (c Sync) SetCounter(ctx context.Context, p SyncSetCounterParams) (SyncSetCounterResult, error) {
-	return Send[SyncSetCounterResult](ctx, c.Caller, Recipe(c.Component, "set_counter", false), p)
+	return Send[SyncSetCounterResult](ctx, c.Caller, c.route("set_counter", false), p)
 }
 
 // SetRateLimit: Creates a full token bucket, or changes the rate of one, which keeps its whole
 // tokens.
 func (c Sync) SetRateLimit(ctx context.Context, p SyncSetRateLimitParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "set_rate_limit", false), p)
+	return Do(ctx, c.Caller, c.route("set_rate_limit", false), p)
 }
 
 // WaitBarrier: Waits until a barrier is open. With the `instance` of an earlier result, the barrier
 // also counts as open if it was removed and set again since then.
 func (c Sync) WaitBarrier(ctx context.Context, p SyncWaitBarrierParams) (SyncWaitBarrierResult, error) {
-	return Send[SyncWaitBarrierResult](ctx, c.Caller, Recipe(c.Component, "wait_barrier", false), p)
+	return Send[SyncWaitBarrierResult](ctx, c.Caller, c.route("wait_barrier", false), p)
 }
 
 // WaitLatch: Waits until a latch's count is zero, and returns the count. With the `instance` of an
 // earlier result, it fails with `no_node` if the latch was deleted and created again since then.
 func (c Sync) WaitLatch(ctx context.Context, p SyncWaitLatchParams) (SyncWaitLatchResult, error) {
-	return Send[SyncWaitLatchResult](ctx, c.Caller, Recipe(c.Component, "wait_latch", false), p)
+	return Send[SyncWaitLatchResult](ctx, c.Caller, c.route("wait_latch", false), p)
 }
 
 // Withdraw: Removes a member from a double barrier. If it had entered, its generation is broken.
 func (c Sync) Withdraw(ctx context.Context, p SyncWithdrawParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "withdraw", true), p)
+	return Do(ctx, c.Caller, c.route("withdraw", true), p)
 }
 
 type SyncAcquireParams struct {

@@ -7,76 +7,83 @@ import "context"
 // Tasks calls the recipe of the component `tasks`.
 type Tasks struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewTasks sends the calls through caller.
 func NewTasks(caller Caller) Tasks {
-	return Tasks{caller, "tasks"}
+	return Tasks{caller, ""}
+}
+
+func (c Tasks) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("tasks", "recipe.scheduler", method, needsSession)
 }
 
 // AppendLogs: Adds output to the logs of up to 64 of the worker's attempts, with up to 256 KiB in
 // all. Call it at most once a second, and before the report that ends an attempt. Repeating a chunk
 // changes nothing. The server drops a chunk that it has no room for.
 func (c Tasks) AppendLogs(ctx context.Context, p TasksAppendLogsParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "append_logs", true), p)
+	return Do(ctx, c.Caller, c.route("append_logs", true), p)
 }
 
 // Backfill: Starts a run for each fire time in a range, with a limit on the runs that are active at
 // once.
 func (c Tasks) Backfill(ctx context.Context, p TasksBackfillParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "backfill", false), p)
+	return Do(ctx, c.Caller, c.route("backfill", false), p)
 }
 
 // CheckBackfill: Returns the number of fire times in a range, and those of their runs that exist,
 // which a backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further
 // ones.
 func (c Tasks) CheckBackfill(ctx context.Context, p TasksCheckBackfillParams) (TasksCheckBackfillResult, error) {
-	return Send[TasksCheckBackfillResult](ctx, c.Caller, Recipe(c.Component, "check_backfill", false), p)
+	return Send[TasksCheckBackfillResult](ctx, c.Caller, c.route("check_backfill", false), p)
 }
 
 // CheckJob: Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs
 // that the caller is going to define first.
 func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "check_job", false), p)
+	return Do(ctx, c.Caller, c.route("check_job", false), p)
 }
 
 // Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
 // the action does not need them. Returns the number of affected tasks, after the last batch of a
 // large run.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
-	return Send[TasksControlResult](ctx, c.Caller, Recipe(c.Component, "control", false), p)
+	return Send[TasksControlResult](ctx, c.Caller, c.route("control", false), p)
 }
 
 // DefineJob: Creates a job, or replaces its definition for later runs. An identical one changes
 // nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as
 // false. A leader of release 0.2.0 drops each task's `result`.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
-	return Send[TasksDefineJobResult](ctx, c.Caller, Recipe(c.Component, "define_job", false), p)
+	return Send[TasksDefineJobResult](ctx, c.Caller, c.route("define_job", false), p)
 }
 
 // DeletePool: Removes a pool's limit and pause. Fails while the pool has assigned or waiting tasks.
 // For the pool without a name, it removes only the limit, at any time.
 func (c Tasks) DeletePool(ctx context.Context, p TasksDeletePoolParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete_pool", false), p)
+	return Do(ctx, c.Caller, c.route("delete_pool", false), p)
 }
 
 // DescribeJob: Returns a job with its 100 newest runs, and the current definition or that of
 // `revision`.
 func (c Tasks) DescribeJob(ctx context.Context, p TasksDescribeJobParams) (TasksDescribeJobResult, error) {
-	return Send[TasksDescribeJobResult](ctx, c.Caller, Recipe(c.Component, "describe_job", false), p)
+	return Send[TasksDescribeJobResult](ctx, c.Caller, c.route("describe_job", false), p)
 }
 
 // DescribeRun: Returns a run with its tasks and attempts, as text and as fields. For an empty
 // `run`, or a fire time without a run, there is only the text, which explains the job's state.
 func (c Tasks) DescribeRun(ctx context.Context, p TasksDescribeRunParams) (TasksDescribeRunResult, error) {
-	return Send[TasksDescribeRunResult](ctx, c.Caller, Recipe(c.Component, "describe_run", false), p)
+	return Send[TasksDescribeRunResult](ctx, c.Caller, c.route("describe_run", false), p)
 }
 
 // DescribeTask: Returns a task's inputs and its result. Fails once the run has moved to the
 // history.
 func (c Tasks) DescribeTask(ctx context.Context, p TasksDescribeTaskParams) (TasksDescribeTaskResult, error) {
-	return Send[TasksDescribeTaskResult](ctx, c.Caller, Recipe(c.Component, "describe_task", false), p)
+	return Send[TasksDescribeTaskResult](ctx, c.Caller, c.route("describe_task", false), p)
 }
 
 // ListJobs: Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass
@@ -84,33 +91,33 @@ func (c Tasks) DescribeTask(ctx context.Context, p TasksDescribeTaskParams) (Tas
 // that contain it, in any case; a page can then be empty although it is not the last. Likewise,
 // `failing` selects the jobs whose newest finished run has failed.
 func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJobsResult, error) {
-	return Send[TasksListJobsResult](ctx, c.Caller, Recipe(c.Component, "list_jobs", false), p)
+	return Send[TasksListJobsResult](ctx, c.Caller, c.route("list_jobs", false), p)
 }
 
 // ListRuns: Lists the runs whose fire time is in a range: first the recent ones, then the history
 // from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as
 // `after` to continue.
 func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRunsResult, error) {
-	return Send[TasksListRunsResult](ctx, c.Caller, Recipe(c.Component, "list_runs", false), p)
+	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
 
 // ListWorkers: Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after`
 // for more.
 func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (TasksListWorkersResult, error) {
-	return Send[TasksListWorkersResult](ctx, c.Caller, Recipe(c.Component, "list_workers", false), p)
+	return Send[TasksListWorkersResult](ctx, c.Caller, c.route("list_workers", false), p)
 }
 
 // Poll: Returns all assignments of the worker, as soon as their names differ from `known` or the
 // wait times out.
 func (c Tasks) Poll(ctx context.Context, p TasksPollParams) (TasksPollResult, error) {
-	return Send[TasksPollResult](ctx, c.Caller, Recipe(c.Component, "poll", true), p)
+	return Send[TasksPollResult](ctx, c.Caller, c.route("poll", true), p)
 }
 
 // ReadLog: Returns the stored end of an attempt's stdout and stderr, from the byte `offset` on.
 // Attempt 0 is the newest one. To follow a log, call again twice a second with the returned
 // `attempt`, and with `next_offset` as `offset`, until `complete` is true.
 func (c Tasks) ReadLog(ctx context.Context, p TasksReadLogParams) (TasksReadLogResult, error) {
-	return Send[TasksReadLogResult](ctx, c.Caller, Recipe(c.Component, "read_log", false), p)
+	return Send[TasksReadLogResult](ctx, c.Caller, c.route("read_log", false), p)
 }
 
 // Register: Makes this session the named worker until the session ends. Call it again to change the
@@ -118,13 +125,13 @@ func (c Tasks) ReadLog(ctx context.Context, p TasksReadLogParams) (TasksReadLogR
 // random secret of the worker's process. With the same key, a new session takes the name from a
 // lost one at once.
 func (c Tasks) Register(ctx context.Context, p TasksRegisterParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "register", true), p)
+	return Do(ctx, c.Caller, c.route("register", true), p)
 }
 
 // Report: Reports the progress or the end of up to 256 assignments. Returns one reply for each
 // report.
 func (c Tasks) Report(ctx context.Context, p TasksReportParams) (TasksReportResult, error) {
-	return Send[TasksReportResult](ctx, c.Caller, Recipe(c.Component, "report", true), p)
+	return Send[TasksReportResult](ctx, c.Caller, c.route("report", true), p)
 }
 
 // Rerun: Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after
@@ -132,25 +139,25 @@ func (c Tasks) Report(ctx context.Context, p TasksReportParams) (TasksReportResu
 // graph. Returns the number of tasks, the revision that the run uses, and the job's current
 // revision.
 func (c Tasks) Rerun(ctx context.Context, p TasksRerunParams) (TasksRerunResult, error) {
-	return Send[TasksRerunResult](ctx, c.Caller, Recipe(c.Component, "rerun", false), p)
+	return Send[TasksRerunResult](ctx, c.Caller, c.route("rerun", false), p)
 }
 
 // RunOnce: Claims a numbered slot of a name. `mine` is true only for the first session that asks
 // for this slot or a later one.
 func (c Tasks) RunOnce(ctx context.Context, p TasksRunOnceParams) (TasksRunOnceResult, error) {
-	return Send[TasksRunOnceResult](ctx, c.Caller, Recipe(c.Component, "run_once", true), p)
+	return Send[TasksRunOnceResult](ctx, c.Caller, c.route("run_once", true), p)
 }
 
 // SetPool: Limits or pauses the tasks of a pool. The pool without a name contains all tasks.
 func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "set_pool", false), p)
+	return Do(ctx, c.Caller, c.route("set_pool", false), p)
 }
 
 // StartRun: Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
 // same key starts no second run until its run is deleted or has been over for `keep_runs`. The key
 // is free earlier if the job has over 4,000 runs.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
-	return Send[TasksStartRunResult](ctx, c.Caller, Recipe(c.Component, "start_run", false), p)
+	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
 
 type TasksAppendLogsParams struct {

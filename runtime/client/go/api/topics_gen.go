@@ -7,39 +7,46 @@ import "context"
 // Topics calls the recipe of the component `topics`.
 type Topics struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewTopics sends the calls through caller.
 func NewTopics(caller Caller) Topics {
-	return Topics{caller, "topics"}
+	return Topics{caller, ""}
+}
+
+func (c Topics) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("topics", "recipe.topic", method, needsSession)
 }
 
 // Commit: Moves the cursor forward to `offset`, the first message that is not handled yet. Fails
 // with `fenced` unless `token` is that of the active consumer.
 func (c Topics) Commit(ctx context.Context, p TopicsCommitParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "commit", false), p)
+	return Do(ctx, c.Caller, c.route("commit", false), p)
 }
 
 // Configure: Replaces a topic's retention, and creates the topic if it is missing.
 func (c Topics) Configure(ctx context.Context, p TopicsConfigureParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "configure", false), p)
+	return Do(ctx, c.Caller, c.route("configure", false), p)
 }
 
 // Delete: Deletes a topic with its messages and groups.
 func (c Topics) Delete(ctx context.Context, p TopicsDeleteParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete", false), p)
+	return Do(ctx, c.Caller, c.route("delete", false), p)
 }
 
 // DeleteGroup: Deletes a group's cursor, and fences its consumer.
 func (c Topics) DeleteGroup(ctx context.Context, p TopicsDeleteGroupParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete_group", false), p)
+	return Do(ctx, c.Caller, c.route("delete_group", false), p)
 }
 
 // Fetch: Returns messages from the group's cursor, or from `offset`, and does not move the cursor.
 // Fails with `fenced` unless `token` is that of the active consumer.
 func (c Topics) Fetch(ctx context.Context, p TopicsFetchParams) (TopicsFetchResult, error) {
-	return Send[TopicsFetchResult](ctx, c.Caller, Recipe(c.Component, "fetch", false), p)
+	return Send[TopicsFetchResult](ctx, c.Caller, c.route("fetch", false), p)
 }
 
 // Join: Makes the caller the group's active consumer, until `leave` or the end of its session. It
@@ -47,24 +54,24 @@ func (c Topics) Fetch(ctx context.Context, p TopicsFetchParams) (TopicsFetchResu
 // is over first. `from` places the cursor of a new group. Each consumer of a session needs its own
 // name.
 func (c Topics) Join(ctx context.Context, p TopicsJoinParams) (TopicsJoinResult, error) {
-	return Send[TopicsJoinResult](ctx, c.Caller, Recipe(c.Component, "join", true), p)
+	return Send[TopicsJoinResult](ctx, c.Caller, c.route("join", true), p)
 }
 
 // Leave: Lets the next consumer become active. A stale token changes nothing.
 func (c Topics) Leave(ctx context.Context, p TopicsLeaveParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "leave", false), p)
+	return Do(ctx, c.Caller, c.route("leave", false), p)
 }
 
 // List: Returns up to 100 topics that the caller may read, following the name `after`. Unless
 // `next` is empty, pass it as `after` to continue.
 func (c Topics) List(ctx context.Context, p TopicsListParams) (TopicsListResult, error) {
-	return Send[TopicsListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[TopicsListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Publish: Appends one message, or all of `messages` atomically, and creates the topic if it is
 // missing. A duplicate gets the offset of the first message.
 func (c Topics) Publish(ctx context.Context, p TopicsPublishParams) (TopicsPublishResult, error) {
-	return Send[TopicsPublishResult](ctx, c.Caller, Recipe(c.Component, "publish", false), p)
+	return Send[TopicsPublishResult](ctx, c.Caller, c.route("publish", false), p)
 }
 
 // Read: Returns messages without a group, or none when the wait is over. Without `offset`, it
@@ -73,18 +80,18 @@ func (c Topics) Publish(ctx context.Context, p TopicsPublishParams) (TopicsPubli
 // message of the new generation. The generation of a missing topic is zero, and zero matches every
 // topic.
 func (c Topics) Read(ctx context.Context, p TopicsReadParams) (TopicsReadResult, error) {
-	return Send[TopicsReadResult](ctx, c.Caller, Recipe(c.Component, "read", false), p)
+	return Send[TopicsReadResult](ctx, c.Caller, c.route("read", false), p)
 }
 
 // Seek: Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first message
 // at or after `time_ms`. It creates a missing group, and fences the active consumer.
 func (c Topics) Seek(ctx context.Context, p TopicsSeekParams) (TopicsSeekResult, error) {
-	return Send[TopicsSeekResult](ctx, c.Caller, Recipe(c.Component, "seek", false), p)
+	return Send[TopicsSeekResult](ctx, c.Caller, c.route("seek", false), p)
 }
 
 // Stats: Returns the size of a topic, its retention, and each group's lag.
 func (c Topics) Stats(ctx context.Context, p TopicsStatsParams) (TopicsStatsResult, error) {
-	return Send[TopicsStatsResult](ctx, c.Caller, Recipe(c.Component, "stats", false), p)
+	return Send[TopicsStatsResult](ctx, c.Caller, c.route("stats", false), p)
 }
 
 type TopicsCommitParams struct {

@@ -7,60 +7,67 @@ import "context"
 // Triggers calls the recipe of the component `triggers`.
 type Triggers struct {
 	Caller    Caller
-	Component string
+	Component string // If it is empty, the client finds the component.
 }
 
 // NewTriggers sends the calls through caller.
 func NewTriggers(caller Caller) Triggers {
-	return Triggers{caller, "triggers"}
+	return Triggers{caller, ""}
+}
+
+func (c Triggers) route(method string, needsSession bool) Call {
+	if c.Component != "" {
+		return Recipe(c.Component, method, needsSession)
+	}
+	return DefaultRecipe("triggers", "recipe.trigger", method, needsSession)
 }
 
 // DeadLetters: Returns up to 20 events whose action has failed `max_attempts` times, following the
 // id `after`. Unless `next` is empty, pass it as `after` to continue.
 func (c Triggers) DeadLetters(ctx context.Context, p TriggersDeadLettersParams) (TriggersDeadLettersResult, error) {
-	return Send[TriggersDeadLettersResult](ctx, c.Caller, Recipe(c.Component, "dead_letters", false), p)
+	return Send[TriggersDeadLettersResult](ctx, c.Caller, c.route("dead_letters", false), p)
 }
 
 // Define: Creates or replaces a rule. The rule reads and acts with the caller's identities.
 func (c Triggers) Define(ctx context.Context, p TriggersDefineParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "define", false), p)
+	return Do(ctx, c.Caller, c.route("define", false), p)
 }
 
 // Delete: Deletes a rule with its events.
 func (c Triggers) Delete(ctx context.Context, p TriggersDeleteParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "delete", false), p)
+	return Do(ctx, c.Caller, c.route("delete", false), p)
 }
 
 // Describe: Returns a rule and its counts.
 func (c Triggers) Describe(ctx context.Context, p TriggersDescribeParams) (TriggersDescribeResult, error) {
-	return Send[TriggersDescribeResult](ctx, c.Caller, Recipe(c.Component, "describe", false), p)
+	return Send[TriggersDescribeResult](ctx, c.Caller, c.route("describe", false), p)
 }
 
 // List: Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and
 // its last error. Unless `next` is empty, pass it as `after` to get the next page.
 func (c Triggers) List(ctx context.Context, p TriggersListParams) (TriggersListResult, error) {
-	return Send[TriggersListResult](ctx, c.Caller, Recipe(c.Component, "list", false), p)
+	return Send[TriggersListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
 // Pause: Stops a rule's actions. Its events are kept.
 func (c Triggers) Pause(ctx context.Context, p TriggersPauseParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "pause", false), p)
+	return Do(ctx, c.Caller, c.route("pause", false), p)
 }
 
 // Purge: Deletes a rule's pending events, or its dead letters.
 func (c Triggers) Purge(ctx context.Context, p TriggersPurgeParams) (TriggersPurgeResult, error) {
-	return Send[TriggersPurgeResult](ctx, c.Caller, Recipe(c.Component, "purge", false), p)
+	return Send[TriggersPurgeResult](ctx, c.Caller, c.route("purge", false), p)
 }
 
 // Redrive: Makes up to 100 dead letters pending again, with their old ids.
 func (c Triggers) Redrive(ctx context.Context, p TriggersRedriveParams) (TriggersRedriveResult, error) {
-	return Send[TriggersRedriveResult](ctx, c.Caller, Recipe(c.Component, "redrive", false), p)
+	return Send[TriggersRedriveResult](ctx, c.Caller, c.route("redrive", false), p)
 }
 
 // Resume: Continues a rule's actions at once, also after a loop or a failure. If the caller owns
 // the rule, the rule takes the caller's current credentials, such as a new token.
 func (c Triggers) Resume(ctx context.Context, p TriggersResumeParams) error {
-	return Do(ctx, c.Caller, Recipe(c.Component, "resume", false), p)
+	return Do(ctx, c.Caller, c.route("resume", false), p)
 }
 
 type TriggersDeadLettersParams struct {

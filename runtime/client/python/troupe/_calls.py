@@ -2,10 +2,10 @@
 
 from collections.abc import Callable
 
+from ._core.components import Component, name_of
 from ._session import Session
+from ._threads import run
 from ._values import Json
-
-Component = str | Callable[[], str]  # A name, or a function that asks the server for it.
 
 
 class Calls:
@@ -18,7 +18,7 @@ class Calls:
         self._subject = subject
 
     def __call__(self, method: str, /, **parameters: object) -> Json:
-        component = self._component if isinstance(self._component, str) else self._component()
+        component = run(name_of(self._component))
         return self._session().call(component, method, {**self._subject, **parameters}).json()
 
     def in_session(self, session: Session) -> "Calls":

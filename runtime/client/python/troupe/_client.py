@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Literal
 
 from ._config import Config
-from ._core import client, locks, watch
+from ._core import client, components, locks, watch
 from ._core.mirror import Mirror, OnChange
 from ._core.terms import Term
 from ._groups import Group
@@ -77,6 +77,8 @@ class Client:
 
     def __init__(self, core: client.Client) -> None:
         self._core = core
+        self._choose = core._components.choose
+        self._find_lock = core._components.find_lock
         self._sessions = Sessions(core._sessions)
         self._sessions.shared()
 
@@ -130,18 +132,16 @@ class Client:
         another thread calls `on_lost`, and leaving raises LockLost. The lock is not re-entrant.
 
         A `timeout` of 0 tries once; without one, the wait lasts as long as the session. An `async`
-        `on_lost` runs in the event loop that entered the block, or else in a new one. If the server
-        has several lock mounts, `name` must be a whole path. A signal that interrupts an acquire or
-        a release closes the session, so that the lock cannot stay held.
+        `on_lost` runs in the event loop that entered the block, or else in a new one. A signal that
+        interrupts an acquire or a release closes the session, so that the lock cannot stay held.
         """
-        claim = locks.Claim(*run(self._core._find_lock(name)), kind, to_bytes(data), timeout,
-                            on_lost)
+        claim = locks.Claim(*run(self._find_lock(name)), kind, to_bytes(data), timeout, on_lost)
         return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
 
     def semaphore(self, name: str, permits: int, *, count: int = 1, timeout: float | None = None,
                   data: bytes | str = b"", on_lost: Callable[[], object] | None = None) -> Lock:
         """Holds `count` of a semaphore's `permits` during a `with` block, as `lock` does."""
-        claim = locks.Claim(*run(self._core._find_lock(name)), "", to_bytes(data), timeout,
+        claim = locks.Claim(*run(self._find_lock(name)), "", to_bytes(data), timeout,
                             on_lost, permits, count)
         return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
 
@@ -153,7 +153,7 @@ class Client:
         The candidate has a session of its own. Without `timeout`, it waits across outages. Setting
         `stop` makes a standby raise Stopped, and makes the leader's `lost` true.
         """
-        claim = locks.Claim(*run(self._core._find_lock(name)), "leader", to_bytes(value), timeout,
+        claim = locks.Claim(*run(self._find_lock(name)), "leader", to_bytes(value), timeout,
                             on_lost)
         return Lock(functools.partial(locks.lead, self._sessions.core, claim, stop))
 
@@ -167,47 +167,46 @@ class Client:
             return
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
-               recipe: str = "tasks", secrets_dir: str | os.PathLike[str] | None = None,
+               recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                ) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
         a `secrets_dir` takes tasks that have secrets.
         """
-        return lambda function: Worker(self._sessions.core, recipe, function, slots, labels, jobs,
-                                       secrets_dir)
+        component = self._choose(recipe, components.TASKS)
+        return lambda function: Worker(self._sessions.core, component, function, slots, labels,
+                                       jobs, secrets_dir)
 
-    def queue(self, name: str, *, recipe: str = "queues") -> Queue:
+    def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""
         return Queue(self._core.queue(name, recipe=recipe))
 
-    def topic(self, name: str, *, recipe: str = "topics") -> Topic:
+    def topic(self, name: str, *, recipe: str | None = None) -> Topic:
         """Returns a topic of the component `recipe`. The first publish creates it."""
-        return Topic(self._sessions, recipe, name)
+        return Topic(self._sessions, self._choose(recipe, components.TOPICS), name)
 
-    def group(self, name: str, *, recipe: str = "groups") -> Group:
+    def group(self, name: str, *, recipe: str | None = None) -> Group:
         """Returns a group of the component `recipe`. The first member creates it."""
-        return Group(self._sessions, recipe, name)
+        return Group(self._sessions, self._choose(recipe, components.GROUPS), name)
 
-    def config(self, *, recipe: str = "config") -> Config:
+    def config(self, *, recipe: str | None = None) -> Config:
         """Returns the configuration values of the component `recipe`."""
-        return Config(self._sessions, recipe)
+        return Config(self._sessions, self._choose(recipe, components.CONFIG))
 
-    def service(self, name: str, *, recipe: str = "services") -> Service:
+    def service(self, name: str, *, recipe: str | None = None) -> Service:
         """Returns a service of the component `recipe`. The first registration creates it."""
         return Service(self._core.service(name, recipe=recipe))
 
     @property
     def triggers(self) -> Triggers:
         """The trigger rules. Among several components, `triggers(recipe=NAME)` selects one."""
-        return Triggers(self._sessions.shared,
-                        lambda: run(self._core._find_component("recipe.trigger", "triggers")))
+        return Triggers(self._sessions.shared, self._choose(None, components.TRIGGERS))
 
     @property
     def sync(self) -> Sync:
         """Barriers, latches, counters and rate limits. `sync(recipe=NAME)` selects a component."""
-        return Sync(self._sessions.shared,
-                    lambda: run(self._core._find_component("recipe.sync", "sync")))
+        return Sync(self._sessions.shared, self._choose(None, components.SYNC))
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

@@ -7,6 +7,7 @@ from collections.abc import Generator, Mapping, Sequence
 
 from ._calls import Calls
 from ._core.calls import POLL_S, milliseconds
+from ._core.components import Component
 from ._core.runner import is_set
 from ._errors import Error, NoNode, Stopped
 from ._log import log
@@ -62,7 +63,7 @@ class Config:
     `expect=0` requires that the key has no value.
     """
 
-    def __init__(self, sessions: Sessions, component: str) -> None:
+    def __init__(self, sessions: Sessions, component: Component) -> None:
         self._sessions = sessions
         self._call = Calls(sessions.shared, component)
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from ._calls import Calls
 from ._core.calls import POLL_S, milliseconds, polls
+from ._core.components import Component
 from ._core.runner import is_set
 from ._errors import Fenced, NodeExists, OutcomeUnknown, SessionExpired, Stopped
 from ._lifecycle import INTERRUPTIONS, Intent
@@ -157,7 +158,7 @@ class Membership:
 class Group:
     """Made by `Client.group`. Durations are seconds."""
 
-    def __init__(self, sessions: Sessions, component: str, name: str) -> None:
+    def __init__(self, sessions: Sessions, component: Component, name: str) -> None:
         self.name = name
         self._sessions = sessions
         self._call = Calls(sessions.shared, component, group=name)

@@ -6,8 +6,9 @@ import uuid
 from collections.abc import Callable, Iterator
 from typing import Literal
 
-from ._calls import Calls, Component
+from ._calls import Calls
 from ._core.calls import milliseconds, polls
+from ._core.components import Component
 from ._core.session import MAX_WAIT_MS
 from ._errors import Error
 from ._session import Session

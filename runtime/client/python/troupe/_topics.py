@@ -11,6 +11,7 @@ from typing import Literal
 
 from ._calls import Calls
 from ._core.calls import POLL_S, batch, milliseconds, polls
+from ._core.components import Component
 from ._core.runner import is_set
 from ._errors import Error, Fenced, SessionExpired, Stopped
 from ._lifecycle import Intent
@@ -186,7 +187,7 @@ class Consumer:
 class Topic:
     """Made by `Client.topic`. Durations are seconds."""
 
-    def __init__(self, sessions: Sessions, component: str, name: str) -> None:
+    def __init__(self, sessions: Sessions, component: Component, name: str) -> None:
         self.name = name
         self._sessions = sessions
         self._call = Calls(sessions.shared, component, topic=name)

@@ -6,7 +6,8 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import Literal
 
-from ._calls import Calls, Component
+from ._calls import Calls
+from ._core.components import Component
 from ._session import Session
 from ._values import Json
 

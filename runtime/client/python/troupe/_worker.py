@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, cast
 
 from ._core import worker
+from ._core.components import Component
 from ._core.session import Sessions
 from ._threads import blocking, run
 
@@ -51,7 +52,7 @@ TaskFunction = Callable[[Task], Any]
 class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
-    def __init__(self, sessions: Sessions, component: str, function: TaskFunction,
+    def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
                  secrets_dir: str | os.PathLike[str] | None = None) -> None:
         self._function = function

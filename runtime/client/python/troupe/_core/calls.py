@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 
 from .._values import Json, to_bytes
+from .components import Component, name_of
 from .session import Session
 
 # A long wait is a series of polls, because a repeated call waits again from the start.
@@ -14,7 +15,7 @@ POLL_S = 1.0
 class Calls:
     """Calls the methods of one recipe for one queue or service."""
 
-    def __init__(self, session: Callable[[], Awaitable[Session]], component: str,
+    def __init__(self, session: Callable[[], Awaitable[Session]], component: Component,
                  **subject: str) -> None:
         self._session = session
         self._component = component
@@ -26,7 +27,8 @@ class Calls:
     async def in_session(self, session: Session, method: str, parameters: Json,
                          key: str | None = None) -> Json:
         """Raises SessionExpired once this session is lost. The default `key` is a new one."""
-        response = await session._call(self._component, method, self._subject | parameters, key)
+        component = await name_of(self._component)
+        response = await session._call(component, method, self._subject | parameters, key)
         return response.json()
 
 

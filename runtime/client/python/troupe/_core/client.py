@@ -3,12 +3,13 @@
 import uuid
 from collections.abc import Sequence
 
-from .._errors import Error, NoNode
+from .._errors import NoNode
 from .._lifecycle import Limits
 from .._login import Login
 from .._tls import File, new_context
 from .._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
 from ..api import Call
+from .components import QUEUES, SERVICES, Components
 from .port import Port
 from .queues import Queue, Unclaimed
 from .registrations import Registrations
@@ -35,21 +36,15 @@ def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | 
     return transport, Limits(session_timeout, max_outage)
 
 
-def _not_mounted(recipe_type: str) -> Error:
-    return Error(f"the server has no component of the type {recipe_type}; add one to its "
-                 "deployment file", {"code": "unknown_recipe"})
-
-
 class Client:
-    """The tree, the search for components, and the entry points to queues and services."""
+    """The tree, and the entry points to elections, queues and services."""
 
     def __init__(self, transport: Transport, limits: Limits) -> None:
         self._transport = transport
         self._sessions = Sessions(transport, limits)
         self._registrations = Registrations(self._sessions)
         self._unclaimed: list[Unclaimed] = []
-        self._lock_mounts: dict[str, str] = {}  # Components by mount; read at the first use.
-        self._components: dict[str, str] = {}  # By the recipe's type; read at the first use.
+        self._components = Components(transport)
 
     async def get(self, path: str) -> Znode:
         """Reads a znode's data."""
@@ -127,8 +122,8 @@ class Client:
 
     async def invoke(self, call: Call) -> bytes:
         """Sends a call of the generated classes in `troupe.api`, and returns its response."""
-        is_read = call.method == "GET"
-        request = Request(call.method, call.target, call.body, JSON_CONTENT if call.body else {},
+        is_read, target = call.method == "GET", await self._components.target_of(call)
+        request = Request(call.method, target, call.body, JSON_CONTENT if call.body else {},
                           call.wait, is_write=not is_read, is_repeatable=is_read or call.keyed)
         if call.target == "/v1/txn":
             return (await self._write(request)).body
@@ -139,54 +134,21 @@ class Client:
 
     async def leader(self, name: str) -> bytes | None:
         """Returns the value of an election's leader, or None if there is no leader."""
-        component, path = await self._find_lock(name)
+        component, path = await self._components.find_lock(name)
         claims = (await self._call(component, "claims", {"path": path}))["claims"]
         return next((bytes_in(claim, "data") for claim in claims
                      if claim["holds"] and not claim["ghost"]), None)
 
     def observe(self, name: str) -> Terms:
         """Returns an iterator over an election's current term, and each new term or value."""
-        return Terms(self._sessions, self._find_lock, name)
+        return Terms(self._sessions, self._components.find_lock, name)
 
-    async def _find_lock(self, name: str) -> tuple[str, str]:
-        """Returns the component and the whole path of a lock."""
-        # A reload of the server may have added the mount.
-        is_below_unknown = name.startswith("/") and not any(
-            name.startswith(f"{mount}/") for mount in self._lock_mounts)
-        if not self._lock_mounts or is_below_unknown:
-            self._lock_mounts = await self._mounts_of("recipe.lock")
-        for mount, component in self._lock_mounts.items():
-            if name.startswith(f"{mount}/"):
-                return component, name
-            if len(self._lock_mounts) == 1 and not name.startswith("/"):
-                return component, f"{mount}/{name}"
-        if not self._lock_mounts:
-            raise _not_mounted("recipe.lock")
-        raise Error(f"the lock {name!r} must be a path below {' or '.join(self._lock_mounts)}",
-                    {"code": "bad_path"})
-
-    async def _mounts_of(self, recipe_type: str) -> dict[str, str]:
-        """Returns the components of one type by their mounts."""
-        return {recipe["mount"]: recipe["component"]
-                for recipe in (await self._get("/v1/recipes")).json()["recipes"]
-                if recipe["type"] == recipe_type}
-
-    async def _find_component(self, recipe_type: str, usual_name: str) -> str:
-        """Returns the only component of a type or, among several, the one with the usual name."""
-        if recipe_type not in self._components:
-            names = sorted((await self._mounts_of(recipe_type)).values())
-            if not names:
-                raise _not_mounted(recipe_type)
-            if len(names) > 1 and usual_name not in names:
-                raise Error(f"the server mounts {recipe_type} as {' and '.join(names)}; choose one "
-                            f"with client.{usual_name}(recipe=NAME)", {"code": "unknown_recipe"})
-            self._components[recipe_type] = names[0] if len(names) == 1 else usual_name
-        return self._components[recipe_type]
-
-    def queue(self, name: str, *, recipe: str = "queues") -> Queue:
+    def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""
-        return Queue(self._sessions, recipe, name, self._unclaimed)
+        component = self._components.choose(recipe, QUEUES)
+        return Queue(self._sessions, component, name, self._unclaimed)
 
-    def service(self, name: str, *, recipe: str = "services") -> Service:
+    def service(self, name: str, *, recipe: str | None = None) -> Service:
         """Returns a service of the component `recipe`. The first registration creates it."""
-        return Service(self._sessions, self._registrations, recipe, name)
+        component = self._components.choose(recipe, SERVICES)
+        return Service(self._sessions, self._registrations, component, name)

@@ -15,6 +15,7 @@ from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
 from .._values import Json, bytes_in
 from .calls import POLL_S, Calls, batch, milliseconds, polls
+from .components import Component
 from .port import Event
 from .runner import Runner, is_set
 from .session import Session, Sessions
@@ -81,7 +82,7 @@ class Unclaimed:
 class Queue:
     """Made by `Client.queue`. Durations are seconds."""
 
-    def __init__(self, sessions: Sessions, component: str, name: str,
+    def __init__(self, sessions: Sessions, component: Component, name: str,
                  unclaimed: list[Unclaimed]) -> None:
         self.name = name
         self._sessions = sessions

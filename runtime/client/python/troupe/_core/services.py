@@ -9,6 +9,7 @@ from .._log import log
 from .._picker import Instance, Picker, Strategy
 from .._values import Json
 from .calls import POLL_S, Calls, milliseconds
+from .components import Component, name_of
 from .registrations import InstanceKey, Registrations
 from .runner import Runner
 from .session import Sessions
@@ -136,7 +137,7 @@ class Balancer:
 class Service:
     """Made by `Client.service`. Durations are seconds."""
 
-    def __init__(self, sessions: Sessions, registrations: Registrations, component: str,
+    def __init__(self, sessions: Sessions, registrations: Registrations, component: Component,
                  name: str) -> None:
         self.name = name
         self._sessions = sessions
@@ -157,12 +158,12 @@ class Service:
                    "check": check, "interval_ms": milliseconds(interval)}
         # A caller that is cancelled never learns an id that the server has chosen.
         return await self._sessions.port.shielded(
-            self._registrations.register(self._component, self.name, request),
+            self._registrations.register(await name_of(self._component), self.name, request),
             undo=None if instance_id else self.deregister)
 
     async def deregister(self, instance_id: str) -> bool:
         """Removes an instance. Returns False if there is none."""
-        await self._registrations.forget(InstanceKey(self._component, self.name, instance_id))
+        await self._registrations.forget(await self._key(instance_id))
         return bool((await self._call("deregister", id=instance_id))["removed"])
 
     async def heartbeat(self, instance_id: str) -> None:
@@ -174,8 +175,7 @@ class Service:
         """Sets the weight, the reported load, or both."""
         await self._call("update", id=instance_id, weight=weight, load=load)
         if weight is not None:
-            self._registrations.set_weight(InstanceKey(self._component, self.name, instance_id),
-                                           weight)
+            self._registrations.set_weight(await self._key(instance_id), weight)
 
     async def drain(self, instance_id: str, draining: bool = True) -> None:
         """Takes an instance out of the traffic, or puts it back."""
@@ -207,3 +207,6 @@ class Service:
     async def delete(self) -> None:
         """Deletes the service, which must have no instances."""
         await self._call("delete")
+
+    async def _key(self, instance_id: str) -> InstanceKey:
+        return InstanceKey(await name_of(self._component), self.name, instance_id)

@@ -20,6 +20,7 @@ from .._log import log
 from .._secrets import Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
 from .._values import Json, bytes_in, to_bytes
+from .components import Component, name_of
 from .port import Mutex
 from .runner import Runner
 from .session import RenewedSession, Session, Sessions
@@ -32,7 +33,7 @@ MAX_ERROR_BYTES = 1000
 class _Registration:
     """A worker's name, and the session that has it. The name is unique, and outlasts sessions."""
 
-    def __init__(self, sessions: Sessions, component: str, settings: Json,
+    def __init__(self, sessions: Sessions, component: Component, settings: Json,
                  secrets_dir: Path | None) -> None:
         #: In which the worker has last registered. None before the first registration.
         self.session: Session | None = None
@@ -73,7 +74,7 @@ class _Registration:
         if method != "describe_task":
             parameters["worker"] = self._name
         try:
-            return (await session.call(self._component, method, parameters)).json()
+            return (await session.call(await name_of(self._component), method, parameters)).json()
         except NoAuth:  # The scheduler's answer to a session that no longer has the name.
             await session._confirm()
             raise
@@ -353,7 +354,7 @@ class _Attempts:
 class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
-    def __init__(self, sessions: Sessions, component: str, function: TaskFunction,
+    def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
                  secrets_dir: str | os.PathLike[str] | None = None) -> None:
         if slots < 1:

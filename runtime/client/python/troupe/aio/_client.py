@@ -6,7 +6,7 @@ import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
 from typing import Any, Generic, Literal, TypeVar
 
-from .._core import client, locks
+from .._core import client, components, locks
 from .._core.locks import HeldLock
 from .._core.mirror import Mirror, OnChange
 from .._core.port import Work
@@ -139,7 +139,8 @@ class Client(client.Client):
         No other block uses the lock's session meanwhile. A cancellation of the acquire or the
         release closes that session, which is certain to free this lock and affects nothing else.
         """
-        claim = locks.Claim(*await self._find_lock(name), kind, to_bytes(data), timeout, on_lost)
+        place = await self._components.find_lock(name)
+        claim = locks.Claim(*place, kind, to_bytes(data), timeout, on_lost)
         async with self._hold(claim) as held:
             yield held
 
@@ -148,8 +149,8 @@ class Client(client.Client):
                         timeout: float | None = None, data: bytes | str = b"",
                         on_lost: Callable[[], object] | None = None) -> AsyncIterator[HeldLock]:
         """Holds `count` of a semaphore's `permits` during one block, as `lock` does."""
-        claim = locks.Claim(*await self._find_lock(name), "", to_bytes(data), timeout, on_lost,
-                            permits, count)
+        place = await self._components.find_lock(name)
+        claim = locks.Claim(*place, "", to_bytes(data), timeout, on_lost, permits, count)
         async with self._hold(claim) as held:
             yield held
 
@@ -175,8 +176,8 @@ class Client(client.Client):
 
         Without `timeout`, the candidate waits across outages. Cancel its task to withdraw it.
         """
-        claim = locks.Claim(*await self._find_lock(name), "leader", to_bytes(value), timeout,
-                            on_lost)
+        place = await self._components.find_lock(name)
+        claim = locks.Claim(*place, "leader", to_bytes(value), timeout, on_lost)
         async with locks.lead(self._sessions, claim, None) as term:
             try:
                 yield term
@@ -184,7 +185,7 @@ class Client(client.Client):
                 await term._report_pending_loss()
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
-               recipe: str = "tasks", secrets_dir: str | os.PathLike[str] | None = None,
+               recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                ) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
@@ -192,7 +193,8 @@ class Client(client.Client):
         CancelledError when `task.cancelled` is set. Only a worker with a `secrets_dir` takes tasks
         that have secrets.
         """
-        return lambda function: Worker(self._sessions, recipe, function, slots, labels, jobs,
+        component = self._components.choose(recipe, components.TASKS)
+        return lambda function: Worker(self._sessions, component, function, slots, labels, jobs,
                                        secrets_dir)
 
     def recipe(self, component: str) -> Recipe:

@@ -26,6 +26,8 @@ class Call:
     needs_session: bool  #: The route fails without a session.
     keyed: bool  #: The route takes an Idempotency-Key, which makes a retry safe.
     wait: float  #: The seconds that the server may wait before it answers.
+    #: If it is set, `target` has only the default name, and the client finds the component.
+    recipe_type: str = ""
 
 
 class Caller(Protocol):
@@ -58,10 +60,12 @@ class Calls(Generic[CallerT]):
     """The base of a generated class. `component` selects another mount of the same recipe."""
 
     COMPONENT = ""
+    RECIPE_TYPE = ""
 
     def __init__(self, caller: CallerT, component: str | None = None) -> None:
         self._caller = caller
         self._component = component or self.COMPONENT
+        self._recipe_type = "" if component else self.RECIPE_TYPE
 
 
 class Method(Generic[Params, Result]):
@@ -100,8 +104,9 @@ def method(build: Callable[Concatenate[Any, Params], Request[Result]]) -> Method
 def recipe(calls: Calls[Any], name: str, result_type: Any, params: Json, *,
            needs_session: bool = False) -> Request[Any]:
     """Builds the request for a recipe's method."""
-    return route("POST", f"/v1/recipes/{_escape(calls._component)}/{_escape(name)}", result_type,
-                 params, needs_session=needs_session, keyed=True)
+    call = route("POST", f"/v1/recipes/{_escape(calls._component)}/{_escape(name)}", result_type,
+                 params, needs_session=needs_session, keyed=True).call
+    return Request(dataclasses.replace(call, recipe_type=calls._recipe_type), result_type)
 
 
 def route(verb: str, path: str, result_type: Any, params: Json, *, needs_session: bool = False,

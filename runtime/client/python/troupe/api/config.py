@@ -14,6 +14,7 @@ class Config(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `config`."""
 
     COMPONENT = "config"
+    RECIPE_TYPE = "recipe.config"
 
     @_api.method
     def abort(self, *, key: str, revision: int | None = None,

@@ -14,6 +14,7 @@ class Groups(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `groups`."""
 
     COMPONENT = "groups"
+    RECIPE_TYPE = "recipe.group"
 
     @_api.method
     def assignment(self, *, etag: str | None = None, group: str, incarnation: int, member: str,

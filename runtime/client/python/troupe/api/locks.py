@@ -14,6 +14,7 @@ class Locks(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `locks`."""
 
     COMPONENT = "locks"
+    RECIPE_TYPE = "recipe.lock"
 
     @_api.method
     def acquire(self, *, data: bytes | None = None, locks: Sequence[WantedLock],

@@ -13,6 +13,7 @@ class Queues(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `queues`."""
 
     COMPONENT = "queues"
+    RECIPE_TYPE = "recipe.queue"
 
     @_api.method
     def ack(self, *, queue: str, receipt: str | None = None, receipts: Sequence[str] | None = None,

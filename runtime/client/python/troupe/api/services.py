@@ -14,6 +14,7 @@ class Services(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `services`."""
 
     COMPONENT = "services"
+    RECIPE_TYPE = "recipe.discovery"
 
     @_api.method
     def delete(self, *, service: str, wait_ms: int | None = None) -> _api.Request[None]:

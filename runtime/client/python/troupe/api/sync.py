@@ -13,6 +13,7 @@ class Sync(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `sync`."""
 
     COMPONENT = "sync"
+    RECIPE_TYPE = "recipe.sync"
 
     @_api.method
     def acquire(self, *, name: str, tokens: int | None = None,

@@ -14,6 +14,7 @@ class Tasks(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `tasks`."""
 
     COMPONENT = "tasks"
+    RECIPE_TYPE = "recipe.scheduler"
 
     @_api.method
     def append_logs(self, *, chunks: Sequence[LogChunk] | None = None, wait_ms: int | None = None,

@@ -14,6 +14,7 @@ class Topics(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `topics`."""
 
     COMPONENT = "topics"
+    RECIPE_TYPE = "recipe.topic"
 
     @_api.method
     def commit(self, *, group: str, offset: int | None = None, token: int,

@@ -14,6 +14,7 @@ class Triggers(_api.Calls[_api.CallerT]):
     """Calls the recipe of the component `triggers`."""
 
     COMPONENT = "triggers"
+    RECIPE_TYPE = "recipe.trigger"
 
     @_api.method
     def dead_letters(self, *, after: str | None = None,

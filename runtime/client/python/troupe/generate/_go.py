@@ -4,7 +4,8 @@ from ._model import Component, Enum, Field, Method, Struct
 from ._text import MARKER, Scope, quoted, snake, words, wrapped
 
 LIBRARY = "troupe.example/troupe/api"
-LIBRARY_NAMES = {"Call", "Caller", "Do", "Empty", "Marshal", "Ptr", "Recipe", "Send", "Unmarshal"}
+LIBRARY_NAMES = {"Call", "Caller", "DefaultRecipe", "Do", "Empty", "Marshal", "Ptr", "Recipe",
+                 "Send", "Unmarshal"}
 INITIALISMS = {"acl": "ACL", "dns": "DNS", "http": "HTTP", "id": "ID", "ids": "IDs", "json": "JSON",
                "ttl": "TTL", "url": "URL"}
 SCALARS = {"bool": "bool", "int": "int64", "uint": "uint64", "float": "float64", "string": "string",
@@ -54,25 +55,34 @@ class _File:
         blocks = [[f"// {MARKER}"], [f"package {self._package or 'api'}"], imports, self._client(),
                   *(self._method(each, methods) for each in self._component.methods),
                   *map(self._struct, self._component.structs),
-                  *map(self._enum, self._component.enums)]
-        return "\n\n".join("\n".join(block) for block in blocks) + "\n"
+                  *map(self._enum, self._component.enums), self._error_codes()]
+        return "\n\n".join("\n".join(block) for block in blocks if block) + "\n"
 
     def _client(self) -> list[str]:
         name, component = self._class, self._component.name
         new = self._names.claim(f"New{name}")
         fields = [["Caller", f"{self._api}Caller"]] + [["Component", "string"]] * bool(component)
         values = f"caller, {quoted(component)}" if component else "caller"
+        route = []
+        if component and self._component.recipe_type:
+            values = 'caller, ""'
+            fields[-1][-1] += " // If it is empty, the client finds the component."
+            route = ["", f"func (c {name}) route(method string, needsSession bool) "
+                     f"{self._api}Call {{", '\tif c.Component != "" {',
+                     f"\t\treturn {self._api}Recipe(c.Component, method, needsSession)", "\t}",
+                     f"\treturn {self._api}DefaultRecipe({quoted(component)}, "
+                     f"{quoted(self._component.recipe_type)}, method, needsSession)", "}"]
         return [*_comment(f"{name} calls {self._component.summary}."),
                 f"type {name} struct {{", *_aligned(fields), "}", "",
                 f"// {new} sends the calls through caller.",
                 f"func {new}(caller {self._api}Caller) {name} {{", f"\treturn {name}{{{values}}}",
-                "}"]
+                "}", *route]
 
     def _method(self, method: Method, scope: Scope) -> list[str]:
         name, api = scope.claim(_exported(method.name)), self._api
         if self._component.name:
-            route = (f"{api}Recipe(c.Component, {quoted(method.name)}, "
-                     f"{str(method.needs_session).lower()})")
+            start = "c.route(" if self._component.recipe_type else f"{api}Recipe(c.Component, "
+            route = f"{start}{quoted(method.name)}, {str(method.needs_session).lower()})"
         else:
             route = (f"{api}Call{{Method: {quoted(method.verb)}, Target: {quoted(method.path)}"
                      f"{', Keyed: true' * method.keyed}}}")
@@ -110,6 +120,13 @@ class _File:
         is_pointer = isinstance(field.type, Struct) or field.type == "empty" or (
             may_be_unset and field.type in ("bool", "int", "uint", "float"))
         return ("[]" * field.depth or "*" * is_pointer) + name
+
+    def _error_codes(self) -> list[str]:
+        prefix = self._class + self._component.codes_class
+        rows = [[self._names.claim(prefix + _exported(code)), f"= {quoted(code)}"]
+                for code in self._component.error_codes]
+        comment = "// The values of troupe.Error.Code that this recipe adds."
+        return [comment, "const (", *_aligned(rows), ")"] if rows else []
 
     def _enum(self, enum: Enum) -> list[str]:
         name = self._types[enum]

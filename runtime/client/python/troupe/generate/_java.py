@@ -31,8 +31,8 @@ def _file(component: Component, package: str) -> str:
               *(_method(each, component, methods) for each in component.methods),
               *(_class(each) if each.is_sent or len(each.fields) > MAX_RECORD_FIELDS
                 else _record(each) for each in component.structs),
-              *map(_enum, component.enums)]
-    body = "\n\n".join("\n".join(block) for block in blocks)
+              *map(_enum, component.enums), _error_codes(component)]
+    body = "\n\n".join("\n".join(block) for block in blocks if block)
     imports = ["com.fasterxml.jackson.databind.JsonNode", "java.util.List"]
     if package != LIBRARY:
         imports += [f"{LIBRARY}.{name}" for name in ("Caller", "Empty", "Json", "Route")]
@@ -61,16 +61,24 @@ def _constructors(component: Component) -> list[str]:
     if component.name is None:
         return ["  private final Caller caller;", "",
                 f"  public {name}(Caller caller) {{ this.caller = caller; }}"]
+    default, route = json.dumps(component.name), []
+    if component.recipe_type:
+        route = ["", "  private Route route(String method, boolean needsSession) {",
+                 "    return component != null ? Route.recipe(component, method, needsSession)",
+                 f"        : Route.defaultRecipe({default}, {json.dumps(component.recipe_type)}, "
+                 "method, needsSession);", "  }"]
+        default = "null"
     return ["  private final Caller caller;", "  private final String component;", "",
-            f"  public {name}(Caller caller) {{ this(caller, {json.dumps(component.name)}); }}", "",
+            f"  public {name}(Caller caller) {{ this(caller, {default}); }}", "",
             "  /** Calls another component with the same recipe. */",
             f"  public {name}(Caller caller, String component) {{", "    this.caller = caller;",
-            "    this.component = component;", "  }"]
+            "    this.component = component;", "  }", *route]
 
 
 def _method(method: Method, component: Component, scope: Scope) -> list[str]:
     if component.name:
-        route = f"Route.recipe(component, {json.dumps([method.name, method.needs_session])[1:-1]})"
+        start = "route(" if component.recipe_type else "Route.recipe(component, "
+        route = f"{start}{json.dumps([method.name, method.needs_session])[1:-1]})"
     else:
         arguments = [method.verb, method.path, method.needs_session, method.keyed]
         route = f"new Route({json.dumps(arguments)[1:-1]})"
@@ -141,6 +149,16 @@ def _class(struct: Struct) -> list[str]:
         if not struct.is_params:
             lines.append(f"{MEMBER}public {_type(field, True)} {name}() {{ return {name}; }}")
     return [*lines, "  }"]
+
+
+def _error_codes(component: Component) -> list[str]:
+    name, scope = component.codes_class, Scope()
+    constants = [f"{MEMBER}public static final String {scope.claim(snake(code).upper())} = "
+                 f"{json.dumps(code)};" for code in component.error_codes]
+    return constants and [
+        "  /** The values of {@code TroupeException.code()} that this recipe adds. */",
+        f"  public static final class {name} {{", *constants, "", f"{MEMBER}private {name}() {{}}",
+        "  }"]
 
 
 def _enum(enum: Enum) -> list[str]:

@@ -81,6 +81,11 @@ class Component:
     methods: list[Method] = dataclasses.field(default_factory=list)
     structs: list[Struct] = dataclasses.field(default_factory=list)
     enums: list[Enum] = dataclasses.field(default_factory=list)
+    #: Such as "recipe.queue". Calls without a name may go to the only component of this type. It is
+    #: empty if the document has several of them, because their classes must stay apart.
+    recipe_type: str = ""
+    error_codes: list[str] = dataclasses.field(default_factory=list)  #: The recipe's own.
+    codes_class: str = "ErrorCode"  #: The name of the class with their constants.
 
     @property
     def summary(self) -> str:
@@ -108,8 +113,16 @@ def read_components(document: Any, names: Sequence[str] = (),
     for name in paths:
         if with_server if name is None else not names or name in names:
             components.append(Component(name, classes.claim(pascal(name or "server"))))
+            components[-1].recipe_type = _unique_type(document, name)
             _Reader(document, components[-1]).read(paths[name])
     return components
+
+
+def _unique_type(document: Json, name: str | None) -> str:
+    types = document.get("x-troupe-types")
+    if not isinstance(types, dict) or name not in types:
+        return ""
+    return str(types[name]) if list(types.values()).count(types[name]) == 1 else ""
 
 
 def _doc(schema: Json) -> str:
@@ -147,6 +160,8 @@ class _Reader:
         kinds: list[Struct | Enum] = [*named, *derived, *self._component.enums]
         for kind in kinds:
             kind.name = self._names.claim(kind.name)
+        # It comes last, so that a type of the schema keeps its name.
+        self._component.codes_class = self._names.claim(self._component.codes_class)
 
     def _resolve(self, item: Json) -> Json:
         if "$ref" not in item:
@@ -174,9 +189,15 @@ class _Reader:
         _mark_sent(params)
         success = operation["responses"][min(operation["responses"])]
         result = self._message(self._json_schema(success), f"{pascal(name)}Result")
+        self._add_error_codes(operation["responses"].get("default", {}))
         return Method(name, _doc(operation), verb.upper(), path,
                       bool(headers.get("Troupe-Session")), "Idempotency-Key" in headers, params,
                       result)
+
+    def _add_error_codes(self, response: Json) -> None:
+        schema = response.get("content", {}).get("application/problem+json", {}).get("schema", {})
+        codes = [*self._component.error_codes, *map(str, schema.get("x-troupe-codes", []))]
+        self._component.error_codes = [*dict.fromkeys(codes)]
 
     @staticmethod
     def _json_schema(message: Json) -> Json:

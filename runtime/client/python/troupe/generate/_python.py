@@ -27,11 +27,14 @@ def _module(component: Component) -> str:
               *_docstring("    ", f"Calls {component.summary}.")]
     if component.name:
         client += ["", f"    COMPONENT = {quoted(component.name)}"]
+    if component.recipe_type:
+        client.append(f"    RECIPE_TYPE = {quoted(component.recipe_type)}")
     for method in component.methods:
         client += ["", *_method(method, component, methods)]
     enums = [line for enum in component.enums for line in _enum(enum)]
     structs = [_struct(struct) for struct in component.structs if not struct.is_params]
-    body = "\n\n\n".join("\n".join(block) for block in [client, enums, *structs] if block)
+    blocks = [client, _error_codes(component), enums, *structs]
+    body = "\n\n\n".join("\n".join(block) for block in blocks if block)
     typing = ["Any"] * (SCALARS["json"] in body) + ["Literal"] * bool(enums)
     imports = ["from collections.abc import Sequence"] * (": Sequence[" in body)
     imports += ["from dataclasses import dataclass"] * bool(structs)
@@ -115,6 +118,15 @@ def _struct(struct: Struct) -> list[str]:
         lines += _braced("    JSON_NAMES = ", renamed, "")
     return ["@dataclass(frozen=True, kw_only=True)", f"class {struct.name}:",
             *(lines or ["    pass"])]
+
+
+def _error_codes(component: Component) -> list[str]:
+    scope = Scope()
+    constants = [f"    {scope.claim(snake(code).upper())} = {quoted(code)}"
+                 for code in component.error_codes]
+    return constants and [f"class {component.codes_class}:",
+                          '    """The values of `troupe.Error.code` that this recipe adds."""', "",
+                          *constants]
 
 
 def _enum(enum: Enum) -> list[str]:

@@ -24,7 +24,6 @@ public final class Client implements Caller, AutoCloseable {
   private final Transport transport;
   private final Sessions sessions;
   private final Sessions.Renewed shared;
-  private volatile List<Recipe> lockMounts = List.of(); // Read at the first use.
 
   /** The result of a read. A watch can start after {@code zxid}, the state that the read saw. */
   public record Znode(byte[] data, long version, long zxid) {
@@ -35,10 +34,6 @@ public final class Client implements Caller, AutoCloseable {
   }
 
   private record Children(List<String> children, boolean more, String next) {}
-
-  private record Recipe(String component, String type, String mount) {}
-
-  private record Recipes(List<Recipe> recipes) {}
 
   private Client(String servers, Options options) {
     transport = new Transport(servers, options);
@@ -216,9 +211,9 @@ public final class Client implements Caller, AutoCloseable {
 
   private Lock acquire(String name, Locks.WantedLockKind kind, Lock.Permits permits, byte[] data,
       Duration timeout) {
-    Recipe recipe = lockMount(name);
-    return Lock.acquire(sessions, recipe.component(),
-        new Locks.WantedLock().path(lockPath(recipe, name)).kind(kind), permits, data, timeout);
+    var place = transport.components.findLock(name);
+    return Lock.acquire(sessions, place.component(),
+        new Locks.WantedLock().path(place.path()).kind(kind), permits, data, timeout);
   }
 
   /** Returns a candidate for an election, which starts with {@link Candidate#run}. */
@@ -228,9 +223,9 @@ public final class Client implements Caller, AutoCloseable {
 
   /** Returns the value of an election's leader, if there is one. */
   public Optional<String> leader(String name) {
-    Recipe recipe = lockMount(name);
-    return new Locks(this, recipe.component())
-        .claims(new Locks.ClaimsParams().path(lockPath(recipe, name))).claims().stream()
+    var place = transport.components.findLock(name);
+    return new Locks(this, place.component())
+        .claims(new Locks.ClaimsParams().path(place.path())).claims().stream()
         .filter(claim -> claim.holds() && !claim.ghost()).findFirst()
         .map(claim -> new String(claim.data(), UTF_8));
   }
@@ -238,37 +233,14 @@ public final class Client implements Caller, AutoCloseable {
   /** Follows the terms of an election. */
   public Terms observe(String name) {
     return new Terms(name, request -> {
-      Recipe recipe = lockMount(name);
-      return new Locks(this, recipe.component()).observe(request.path(lockPath(recipe, name)));
+      var place = transport.components.findLock(name);
+      return new Locks(this, place.component()).observe(request.path(place.path()));
     });
   }
 
-  private static String lockPath(Recipe recipe, String name) {
-    return name.startsWith("/") ? name : recipe.mount() + "/" + name;
-  }
-
-  private Recipe lockMount(String name) {
-    return knownLockMount(name).or(() -> {
-      lockMounts = read("/v1/recipes", Recipes.class).recipes().stream()
-          .filter(recipe -> recipe.type().equals("recipe.lock")).toList();
-      if (lockMounts.isEmpty()) {
-        throw new TroupeException("unknown_recipe", "the server runs no recipe.lock; add one to "
-            + "its deployment file, as in configs/single.yaml");
-      }
-      return knownLockMount(name);
-    }).orElseThrow(() -> new TroupeException("bad_path", "the lock '" + name + "' must be a path "
-        + "below a mount of recipe.lock: " + lockMounts.stream().map(Recipe::mount).toList()));
-  }
-
-  private Optional<Recipe> knownLockMount(String name) {
-    List<Recipe> mounts = lockMounts;
-    return mounts.stream().filter(recipe -> name.startsWith("/")
-        ? name.startsWith(recipe.mount() + "/") : mounts.size() == 1).findFirst();
-  }
-
-  /** Returns a work queue of the component {@code queues}. The first put creates it. */
+  /** Returns a work queue of the default component. The first put creates it. */
   public WorkQueue queue(String name) {
-    return queue("queues", name);
+    return queue(null, name);
   }
 
   /** Returns a work queue of another component. */
@@ -281,9 +253,9 @@ public final class Client implements Caller, AutoCloseable {
     return new Worker(sessions, handler);
   }
 
-  /** Registers an instance of a service with the component {@code services}. */
+  /** Registers an instance of a service with the default component. */
   public Registration register(String service, String address, int port) {
-    return register("services",
+    return register(null,
         new Services.RegisterParams().service(service).address(address).port(port));
   }
 

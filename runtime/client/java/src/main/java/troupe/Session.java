@@ -64,7 +64,7 @@ public final class Session implements Caller {
   /** Makes a call in this session, or throws SessionExpired. */
   @Override
   public byte[] invoke(Call call) {
-    return send(Request.of(call), transport.timeout).body();
+    return send(Request.of(transport.components.withComponent(call)), transport.timeout).body();
   }
 
   /** Throws SessionExpired if the session has ended, which a recipe may notice first. */

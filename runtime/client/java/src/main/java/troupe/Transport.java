@@ -50,6 +50,7 @@ final class Transport {
   /** Set when the client is closed. It aborts all requests. */
   final Signal closed = new Signal();
   final Duration timeout;
+  final Components components = new Components(this);
   private final HttpClient http;
   private final List<String> members;
   private final Supplier<String> login;

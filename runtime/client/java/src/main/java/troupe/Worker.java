@@ -31,7 +31,7 @@ public final class Worker extends Loop {
   private final Sessions.Renewed sessions;
   private final Map<Key, Attempt> attempts = new HashMap<>(); // Those in the worker's inbox.
   private final Signal ended = new Signal();
-  private String component = "tasks";
+  private String component; // If it is null, the client finds the scheduler.
   private int slots = 1;
   private List<String> labels = List.of();
   private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
@@ -84,7 +84,7 @@ public final class Worker extends Loop {
     return this;
   }
 
-  /** Selects another scheduler than the component {@code tasks}. */
+  /** Selects a scheduler other than the default one. */
   public Worker component(String value) {
     component = value;
     return this;

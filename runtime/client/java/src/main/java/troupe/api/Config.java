@@ -8,7 +8,7 @@ public final class Config {
   private final Caller caller;
   private final String component;
 
-  public Config(Caller caller) { this(caller, "config"); }
+  public Config(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Config(Caller caller, String component) {
@@ -16,19 +16,24 @@ public final class Config {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("config", "recipe.config", method, needsSession);
+  }
+
   /** Ends the rollout. All subscribers get the current revision again, which the call returns. */
   public AbortResult abort(AbortParams params) {
-    return Route.recipe(component, "abort", false).send(caller, params, AbortResult.class);
+    return route("abort", false).send(caller, params, AbortResult.class);
   }
 
   /** Records the revision that a subscriber has applied (0: none), until the end of the session. */
   public void acknowledge(AcknowledgeParams params) {
-    Route.recipe(component, "acknowledge", true).send(caller, params, Empty.class);
+    route("acknowledge", true).send(caller, params, Empty.class);
   }
 
   /** Deletes a key's znode. `purge` also deletes its history and its schema. */
   public void delete(DeleteParams params) {
-    Route.recipe(component, "delete", false).send(caller, params, Empty.class);
+    route("delete", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -36,7 +41,7 @@ public final class Config {
    * `known_revision`, the call waits, and returns no data.
    */
   public GetResult get(GetParams params) {
-    return Route.recipe(component, "get", false).send(caller, params, GetResult.class);
+    return route("get", false).send(caller, params, GetResult.class);
   }
 
   /**
@@ -45,7 +50,7 @@ public final class Config {
    * to continue.
    */
   public HistoryResult history(HistoryParams params) {
-    return Route.recipe(component, "history", false).send(caller, params, HistoryResult.class);
+    return route("history", false).send(caller, params, HistoryResult.class);
   }
 
   /**
@@ -55,17 +60,17 @@ public final class Config {
    * their stored record is not valid.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /** Makes the staged revision the current one. */
   public PromoteResult promote(PromoteParams params) {
-    return Route.recipe(component, "promote", false).send(caller, params, PromoteResult.class);
+    return route("promote", false).send(caller, params, PromoteResult.class);
   }
 
   /** Sets up to 200 keys in one transaction, or none of them. */
   public ReleaseResult release(ReleaseParams params) {
-    return Route.recipe(component, "release", false).send(caller, params, ReleaseResult.class);
+    return route("release", false).send(caller, params, ReleaseResult.class);
   }
 
   /**
@@ -73,17 +78,17 @@ public final class Config {
    * must be the staged one.
    */
   public void retarget(RetargetParams params) {
-    Route.recipe(component, "retarget", false).send(caller, params, Empty.class);
+    route("retarget", false).send(caller, params, Empty.class);
   }
 
   /** Adds a revision with the value of an earlier one. */
   public RollbackResult rollback(RollbackParams params) {
-    return Route.recipe(component, "rollback", false).send(caller, params, RollbackResult.class);
+    return route("rollback", false).send(caller, params, RollbackResult.class);
   }
 
   /** Gives a key a new value. */
   public SetResult set(SetParams params) {
-    return Route.recipe(component, "set", false).send(caller, params, SetResult.class);
+    return route("set", false).send(caller, params, SetResult.class);
   }
 
   /**
@@ -91,14 +96,14 @@ public final class Config {
    * names the keywords that check nothing and look like mistakes, such as a misspelt one.
    */
   public SetSchemaResult setSchema(SetSchemaParams params) {
-    return Route.recipe(component, "set_schema", false).send(caller, params, SetSchemaResult.class);
+    return route("set_schema", false).send(caller, params, SetSchemaResult.class);
   }
 
   /**
    * Starts a rollout: only the targeted subscribers get the new value, and the znode is unchanged.
    */
   public StageResult stage(StageParams params) {
-    return Route.recipe(component, "stage", false).send(caller, params, StageResult.class);
+    return route("stage", false).send(caller, params, StageResult.class);
   }
 
   /**
@@ -106,12 +111,12 @@ public final class Config {
    * direct write was undone since the last revision.
    */
   public StatusResult status(StatusParams params) {
-    return Route.recipe(component, "status", false).send(caller, params, StatusResult.class);
+    return route("status", false).send(caller, params, StatusResult.class);
   }
 
   /** Removes the session's subscriber from `status`. */
   public void unsubscribe(UnsubscribeParams params) {
-    Route.recipe(component, "unsubscribe", true).send(caller, params, Empty.class);
+    route("unsubscribe", true).send(caller, params, Empty.class);
   }
 
   public static final class AbortParams {

@@ -8,7 +8,7 @@ public final class Groups {
   private final Caller caller;
   private final String component;
 
-  public Groups(Caller caller) { this(caller, "groups"); }
+  public Groups(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Groups(Caller caller, String component) {
@@ -16,12 +16,17 @@ public final class Groups {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("groups", "recipe.group", method, needsSession);
+  }
+
   /**
    * Returns a member's partitions. With the `etag` of an earlier result, it waits until they
    * differ. Fails with `fenced` if this incarnation is no longer a member.
    */
   public AssignmentResult assignment(AssignmentParams params) {
-    return Route.recipe(component, "assignment", false).send(caller, params,
+    return route("assignment", false).send(caller, params,
         AssignmentResult.class);
   }
 
@@ -30,19 +35,19 @@ public final class Groups {
    * view. An omitted value stays as it is. It creates a missing group.
    */
   public void configure(ConfigureParams params) {
-    Route.recipe(component, "configure", false).send(caller, params, Empty.class);
+    route("configure", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a group that has no members, with its views and its configuration. */
   public void delete(DeleteParams params) {
-    Route.recipe(component, "delete", false).send(caller, params, Empty.class);
+    route("delete", false).send(caller, params, Empty.class);
   }
 
   /**
    * Returns the members of the current view and the joining ones, with their data and partitions.
    */
   public DescribeResult describe(DescribeParams params) {
-    return Route.recipe(component, "describe", false).send(caller, params, DescribeResult.class);
+    return route("describe", false).send(caller, params, DescribeResult.class);
   }
 
   /**
@@ -50,7 +55,7 @@ public final class Groups {
    * It waits while the name `member` is taken; `joined` is false if the wait is over first.
    */
   public JoinResult join(JoinParams params) {
-    return Route.recipe(component, "join", true).send(caller, params, JoinResult.class);
+    return route("join", true).send(caller, params, JoinResult.class);
   }
 
   /**
@@ -58,7 +63,7 @@ public final class Groups {
    * incarnation changes nothing.
    */
   public void leave(LeaveParams params) {
-    Route.recipe(component, "leave", true).send(caller, params, Empty.class);
+    route("leave", true).send(caller, params, Empty.class);
   }
 
   /**
@@ -66,7 +71,7 @@ public final class Groups {
    * empty, pass it as `after` to continue.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /**
@@ -74,17 +79,17 @@ public final class Groups {
    * `fenced` if this incarnation is no longer a member.
    */
   public void release(ReleaseParams params) {
-    Route.recipe(component, "release", true).send(caller, params, Empty.class);
+    route("release", true).send(caller, params, Empty.class);
   }
 
   /** Ends a membership as `removed`, and fences the member's partitions without its `release`. */
   public void remove(RemoveParams params) {
-    Route.recipe(component, "remove", false).send(caller, params, Empty.class);
+    route("remove", false).send(caller, params, Empty.class);
   }
 
   /** Fails with `fenced` unless `token` is that of the partition's current owner. */
   public void verify(VerifyParams params) {
-    Route.recipe(component, "verify", false).send(caller, params, Empty.class);
+    route("verify", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -92,7 +97,7 @@ public final class Groups {
    * returns the current view. `missed` counts the requested views that are no longer kept.
    */
   public ViewsResult views(ViewsParams params) {
-    return Route.recipe(component, "views", false).send(caller, params, ViewsResult.class);
+    return route("views", false).send(caller, params, ViewsResult.class);
   }
 
   public static final class AssignmentParams {

@@ -8,7 +8,7 @@ public final class Locks {
   private final Caller caller;
   private final String component;
 
-  public Locks(Caller caller) { this(caller, "locks"); }
+  public Locks(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Locks(Caller caller, String component) {
@@ -16,16 +16,21 @@ public final class Locks {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("locks", "recipe.lock", method, needsSession);
+  }
+
   /**
    * Takes all of these locks, or none. A party that holds a lock gets it again with the same token.
    */
   public AcquireResult acquire(AcquireParams params) {
-    return Route.recipe(component, "acquire", true).send(caller, params, AcquireResult.class);
+    return route("acquire", true).send(caller, params, AcquireResult.class);
   }
 
   /** Takes `count` permits of a semaphore that has `permits` in total. */
   public AcquirePermitsResult acquirePermits(AcquirePermitsParams params) {
-    return Route.recipe(component, "acquire_permits", true).send(caller, params,
+    return route("acquire_permits", true).send(caller, params,
         AcquirePermitsResult.class);
   }
 
@@ -34,13 +39,13 @@ public final class Locks {
    * more, so it also reports the loss of a lock.
    */
   public AwaitRevokeResult awaitRevoke(AwaitRevokeParams params) {
-    return Route.recipe(component, "await_revoke", true).send(caller, params,
+    return route("await_revoke", true).send(caller, params,
         AwaitRevokeResult.class);
   }
 
   /** Lists the holders and waiters of a lock, in order. */
   public ClaimsResult claims(ClaimsParams params) {
-    return Route.recipe(component, "claims", false).send(caller, params, ClaimsResult.class);
+    return route("claims", false).send(caller, params, ClaimsResult.class);
   }
 
   /**
@@ -51,7 +56,7 @@ public final class Locks {
    * listed with a `problem` instead of them.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /**
@@ -60,22 +65,22 @@ public final class Locks {
    * passes its last result sees every term.
    */
   public ObserveResult observe(ObserveParams params) {
-    return Route.recipe(component, "observe", false).send(caller, params, ObserveResult.class);
+    return route("observe", false).send(caller, params, ObserveResult.class);
   }
 
   /** Sets the data of the holder's znode, such as the address of a leader. */
   public void proclaim(ProclaimParams params) {
-    Route.recipe(component, "proclaim", true).send(caller, params, Empty.class);
+    route("proclaim", true).send(caller, params, Empty.class);
   }
 
   /** Releases a lock of this session. Repeating the call is no error. */
   public ReleaseResult release(ReleaseParams params) {
-    return Route.recipe(component, "release", true).send(caller, params, ReleaseResult.class);
+    return route("release", true).send(caller, params, ReleaseResult.class);
   }
 
   /** Releases the permits that this session took with this token. */
   public ReleasePermitsResult releasePermits(ReleasePermitsParams params) {
-    return Route.recipe(component, "release_permits", true).send(caller, params,
+    return route("release_permits", true).send(caller, params,
         ReleasePermitsResult.class);
   }
 
@@ -84,7 +89,7 @@ public final class Locks {
    * holds anything but such a number.
    */
   public void resize(ResizeParams params) {
-    Route.recipe(component, "resize", false).send(caller, params, Empty.class);
+    route("resize", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -92,12 +97,12 @@ public final class Locks {
    * over.
    */
   public RevokeResult revoke(RevokeParams params) {
-    return Route.recipe(component, "revoke", false).send(caller, params, RevokeResult.class);
+    return route("revoke", false).send(caller, params, RevokeResult.class);
   }
 
   /** Returns the sole holder's token with a signature that an external store can verify. */
   public SignTokenResult signToken(SignTokenParams params) {
-    return Route.recipe(component, "sign_token", true).send(caller, params, SignTokenResult.class);
+    return route("sign_token", true).send(caller, params, SignTokenResult.class);
   }
 
   /**
@@ -105,7 +110,7 @@ public final class Locks {
    * resign in favour of a candidate.
    */
   public TransferResult transfer(TransferParams params) {
-    return Route.recipe(component, "transfer", true).send(caller, params, TransferResult.class);
+    return route("transfer", true).send(caller, params, TransferResult.class);
   }
 
   public static final class AcquireParams {

@@ -8,7 +8,7 @@ public final class Queues {
   private final Caller caller;
   private final String component;
 
-  public Queues(Caller caller) { this(caller, "queues"); }
+  public Queues(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Queues(Caller caller, String component) {
@@ -16,12 +16,17 @@ public final class Queues {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("queues", "recipe.queue", method, needsSession);
+  }
+
   /**
    * Deletes messages that were handled. A stale `receipt` fails with `fenced`. Stale elements of
    * `receipts` are returned, and the others take effect.
    */
   public AckResult ack(AckParams params) {
-    return Route.recipe(component, "ack", false).send(caller, params, AckResult.class);
+    return route("ack", false).send(caller, params, AckResult.class);
   }
 
   /**
@@ -29,12 +34,12 @@ public final class Queues {
    * up to 100 consumers that have called in that time. A change of leader resets both lists.
    */
   public ActivityResult activity(ActivityParams params) {
-    return Route.recipe(component, "activity", false).send(caller, params, ActivityResult.class);
+    return route("activity", false).send(caller, params, ActivityResult.class);
   }
 
   /** Deletes a queue that has no messages and no dead letters. */
   public void delete(DeleteParams params) {
-    Route.recipe(component, "delete", false).send(caller, params, Empty.class);
+    route("delete", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -43,7 +48,7 @@ public final class Queues {
    * session keeps the message by calling this at once in the new one.
    */
   public void extend(ExtendParams params) {
-    Route.recipe(component, "extend", false).send(caller, params, Empty.class);
+    route("extend", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -51,7 +56,7 @@ public final class Queues {
    * their receipts. Unless `next` is empty, pass it as `after` to continue.
    */
   public InFlightResult inFlight(InFlightParams params) {
-    return Route.recipe(component, "in_flight", false).send(caller, params, InFlightResult.class);
+    return route("in_flight", false).send(caller, params, InFlightResult.class);
   }
 
   /**
@@ -59,7 +64,7 @@ public final class Queues {
    * empty, pass it as `after` to continue.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /**
@@ -67,7 +72,7 @@ public final class Queues {
    * message becomes a dead letter instead.
    */
   public NackResult nack(NackParams params) {
-    return Route.recipe(component, "nack", false).send(caller, params, NackResult.class);
+    return route("nack", false).send(caller, params, NackResult.class);
   }
 
   /**
@@ -75,7 +80,7 @@ public final class Queues {
    * `next` is empty, pass it as `after` to continue.
    */
   public PeekResult peek(PeekParams params) {
-    return Route.recipe(component, "peek", false).send(caller, params, PeekResult.class);
+    return route("peek", false).send(caller, params, PeekResult.class);
   }
 
   /**
@@ -83,7 +88,7 @@ public final class Queues {
    * A long queue is purged in the background; later messages are kept.
    */
   public PurgeResult purge(PurgeParams params) {
-    return Route.recipe(component, "purge", false).send(caller, params, PurgeResult.class);
+    return route("purge", false).send(caller, params, PurgeResult.class);
   }
 
   /**
@@ -91,17 +96,17 @@ public final class Queues {
    * duplicate gets the id of the first message.
    */
   public PutResult put(PutParams params) {
-    return Route.recipe(component, "put", false).send(caller, params, PutResult.class);
+    return route("put", false).send(caller, params, PutResult.class);
   }
 
   /** Returns dead letters to the queue, with their delivery count at zero and without a TTL. */
   public RedriveResult redrive(RedriveParams params) {
-    return Route.recipe(component, "redrive", false).send(caller, params, RedriveResult.class);
+    return route("redrive", false).send(caller, params, RedriveResult.class);
   }
 
   /** Counts the messages of a queue. */
   public StatsResult stats(StatsParams params) {
-    return Route.recipe(component, "stats", false).send(caller, params, StatsResult.class);
+    return route("stats", false).send(caller, params, StatsResult.class);
   }
 
   /**
@@ -110,7 +115,7 @@ public final class Queues {
    * `release_with_session`, the end of the caller's session ends that time early.
    */
   public TakeResult take(TakeParams params) {
-    return Route.recipe(component, "take", false).send(caller, params, TakeResult.class);
+    return route("take", false).send(caller, params, TakeResult.class);
   }
 
   public static final class AckParams {

@@ -10,14 +10,26 @@ import java.util.StringJoiner;
 import java.util.regex.Pattern;
 
 /** An operation of the HTTP API, for generated code. The components are those of {@link Call}. */
-public record Route(String method, String path, boolean needsSession, boolean keyed) {
+public record Route(String method, String path, boolean needsSession, boolean keyed,
+    String recipeType) {
   private static final Pattern PLACEHOLDER = Pattern.compile("\\{(.+?)}");
   private static final long MAX_WAIT_MS = 300_000;
 
+  /** Makes a route with a fixed path. */
+  public Route(String method, String path, boolean needsSession, boolean keyed) {
+    this(method, path, needsSession, keyed, null);
+  }
+
   /** Returns the route of a recipe's method. */
   public static Route recipe(String component, String method, boolean needsSession) {
-    String path = "/v1/recipes/" + escape(component) + "/" + escape(method);
-    return new Route("POST", path, needsSession, true);
+    return defaultRecipe(component, null, method, needsSession);
+  }
+
+  /** Returns the route of a recipe's method, for a caller that names no component. */
+  public static Route defaultRecipe(String defaultName, String recipeType, String method,
+      boolean needsSession) {
+    String path = "/v1/recipes/" + escape(defaultName) + "/" + escape(method);
+    return new Route("POST", path, needsSession, true, recipeType);
   }
 
   /**
@@ -38,7 +50,7 @@ public record Route(String method, String path, boolean needsSession, boolean ke
     }
     long waitMs = Math.min(Math.max(fields.path("wait_ms").asLong(), 0), MAX_WAIT_MS);
     byte[] response = caller.invoke(
-        new Call(method, target, body, needsSession, keyed, Duration.ofMillis(waitMs)));
+        new Call(method, target, body, needsSession, keyed, Duration.ofMillis(waitMs), recipeType));
     return result == Empty.class ? result.cast(new Empty()) : Codec.decode(response, result);
   }
 

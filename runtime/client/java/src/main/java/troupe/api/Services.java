@@ -8,7 +8,7 @@ public final class Services {
   private final Caller caller;
   private final String component;
 
-  public Services(Caller caller) { this(caller, "services"); }
+  public Services(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Services(Caller caller, String component) {
@@ -16,32 +16,37 @@ public final class Services {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("services", "recipe.discovery", method, needsSession);
+  }
+
   /** Deletes a service that has no instances. */
   public void delete(DeleteParams params) {
-    Route.recipe(component, "delete", false).send(caller, params, Empty.class);
+    route("delete", false).send(caller, params, Empty.class);
   }
 
   /** Removes an instance. With `token`, it leaves a later registration of the same id alone. */
   public DeregisterResult deregister(DeregisterParams params) {
-    return Route.recipe(component, "deregister", false).send(caller, params,
+    return route("deregister", false).send(caller, params,
         DeregisterResult.class);
   }
 
   /** Takes an instance out of the traffic, or with `draining` false puts it back. */
   public void drain(DrainParams params) {
-    Route.recipe(component, "drain", false).send(caller, params, Empty.class);
+    route("drain", false).send(caller, params, Empty.class);
   }
 
   /** Returns one instance. */
   public GetResult get(GetParams params) {
-    return Route.recipe(component, "get", false).send(caller, params, GetResult.class);
+    return route("get", false).send(caller, params, GetResult.class);
   }
 
   /**
    * Renews an instance's TTL, and passes its `ttl` check. Fails with `no_node` after the expiry.
    */
   public void heartbeat(HeartbeatParams params) {
-    Route.recipe(component, "heartbeat", false).send(caller, params, Empty.class);
+    route("heartbeat", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -52,7 +57,7 @@ public final class Services {
    * empty on the last page.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /**
@@ -60,7 +65,7 @@ public final class Services {
    * `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
    */
   public PickResult pick(PickParams params) {
-    return Route.recipe(component, "pick", false).send(caller, params, PickResult.class);
+    return route("pick", false).send(caller, params, PickResult.class);
   }
 
   /**
@@ -70,7 +75,7 @@ public final class Services {
    * a healthy instance stays healthy if its address, port and check are unchanged.
    */
   public RegisterResult register(RegisterParams params) {
-    return Route.recipe(component, "register", false).send(caller, params, RegisterResult.class);
+    return route("register", false).send(caller, params, RegisterResult.class);
   }
 
   /**
@@ -78,7 +83,7 @@ public final class Services {
    * half of the healthy instances would then be ejected.
    */
   public ReportFailureResult reportFailure(ReportFailureParams params) {
-    return Route.recipe(component, "report_failure", false).send(caller, params,
+    return route("report_failure", false).send(caller, params,
         ReportFailureResult.class);
   }
 
@@ -87,12 +92,12 @@ public final class Services {
    * is empty, pass it as `after` to continue.
    */
   public ServicesResult services(ServicesParams params) {
-    return Route.recipe(component, "services", false).send(caller, params, ServicesResult.class);
+    return route("services", false).send(caller, params, ServicesResult.class);
   }
 
   /** Sets the weight, the reported load, or both. */
   public void update(UpdateParams params) {
-    Route.recipe(component, "update", false).send(caller, params, Empty.class);
+    route("update", false).send(caller, params, Empty.class);
   }
 
   public static final class DeleteParams {

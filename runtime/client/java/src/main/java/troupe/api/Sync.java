@@ -8,7 +8,7 @@ public final class Sync {
   private final Caller caller;
   private final String component;
 
-  public Sync(Caller caller) { this(caller, "sync"); }
+  public Sync(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Sync(Caller caller, String component) {
@@ -16,11 +16,16 @@ public final class Sync {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("sync", "recipe.sync", method, needsSession);
+  }
+
   /**
    * Waits until a bucket has `tokens`, and takes them. If `granted` is false, it has taken none.
    */
   public AcquireResult acquire(AcquireParams params) {
-    return Route.recipe(component, "acquire", false).send(caller, params, AcquireResult.class);
+    return route("acquire", false).send(caller, params, AcquireResult.class);
   }
 
   /**
@@ -28,43 +33,43 @@ public final class Sync {
    * fail with `limit_exceeded`, stop at the bound, or continue at the other bound.
    */
   public AddResult add(AddParams params) {
-    return Route.recipe(component, "add", false).send(caller, params, AddResult.class);
+    return route("add", false).send(caller, params, AddResult.class);
   }
 
   /** Replaces a counter's value only if it is `expected`. */
   public CompareAndSetResult compareAndSet(CompareAndSetParams params) {
-    return Route.recipe(component, "compare_and_set", false).send(caller, params,
+    return route("compare_and_set", false).send(caller, params,
         CompareAndSetResult.class);
   }
 
   /** Subtracts one from a latch that is above zero, and returns the remaining count. */
   public CountDownResult countDown(CountDownParams params) {
-    return Route.recipe(component, "count_down", false).send(caller, params, CountDownResult.class);
+    return route("count_down", false).send(caller, params, CountDownResult.class);
   }
 
   /** Creates a latch that opens after `count` calls of `count_down`. */
   public void createLatch(CreateLatchParams params) {
-    Route.recipe(component, "create_latch", false).send(caller, params, Empty.class);
+    route("create_latch", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a counter with its encoding. */
   public void deleteCounter(DeleteCounterParams params) {
-    Route.recipe(component, "delete_counter", false).send(caller, params, Empty.class);
+    route("delete_counter", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a double barrier that has no members. */
   public void deleteDoubleBarrier(DeleteDoubleBarrierParams params) {
-    Route.recipe(component, "delete_double_barrier", false).send(caller, params, Empty.class);
+    route("delete_double_barrier", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a latch. Its waiting calls fail with `no_node`. */
   public void deleteLatch(DeleteLatchParams params) {
-    Route.recipe(component, "delete_latch", false).send(caller, params, Empty.class);
+    route("delete_latch", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a rate limit. Its waiting calls fail with `no_node`. */
   public void deleteRateLimit(DeleteRateLimitParams params) {
-    Route.recipe(component, "delete_rate_limit", false).send(caller, params, Empty.class);
+    route("delete_rate_limit", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -72,12 +77,12 @@ public final class Sync {
    * `enter` again or `withdraw`. Members that share a session need different `member` names.
    */
   public EnterResult enter(EnterParams params) {
-    return Route.recipe(component, "enter", true).send(caller, params, EnterResult.class);
+    return route("enter", true).send(caller, params, EnterResult.class);
   }
 
   /** Returns a counter's value. A missing or empty znode is zero. */
   public GetCounterResult getCounter(GetCounterParams params) {
-    return Route.recipe(component, "get_counter", false).send(caller, params,
+    return route("get_counter", false).send(caller, params,
         GetCounterResult.class);
   }
 
@@ -86,13 +91,13 @@ public final class Sync {
    * or that wait to enter.
    */
   public GetDoubleBarrierResult getDoubleBarrier(GetDoubleBarrierParams params) {
-    return Route.recipe(component, "get_double_barrier", false).send(caller, params,
+    return route("get_double_barrier", false).send(caller, params,
         GetDoubleBarrierResult.class);
   }
 
   /** Returns a bucket's rate and its whole tokens. */
   public GetRateLimitResult getRateLimit(GetRateLimitParams params) {
-    return Route.recipe(component, "get_rate_limit", false).send(caller, params,
+    return route("get_rate_limit", false).send(caller, params,
         GetRateLimitResult.class);
   }
 
@@ -102,7 +107,7 @@ public final class Sync {
    * leaving.
    */
   public LeaveResult leave(LeaveParams params) {
-    return Route.recipe(component, "leave", true).send(caller, params, LeaveResult.class);
+    return route("leave", true).send(caller, params, LeaveResult.class);
   }
 
   /**
@@ -110,7 +115,7 @@ public final class Sync {
    * `next` is empty, pass it as `after` to continue.
    */
   public ListBarriersResult listBarriers(ListBarriersParams params) {
-    return Route.recipe(component, "list_barriers", false).send(caller, params,
+    return route("list_barriers", false).send(caller, params,
         ListBarriersResult.class);
   }
 
@@ -119,7 +124,7 @@ public final class Sync {
    * is empty, pass it as `after` to continue.
    */
   public ListCountersResult listCounters(ListCountersParams params) {
-    return Route.recipe(component, "list_counters", false).send(caller, params,
+    return route("list_counters", false).send(caller, params,
         ListCountersResult.class);
   }
 
@@ -128,7 +133,7 @@ public final class Sync {
    * `next` is empty, pass it as `after` to continue.
    */
   public ListDoubleBarriersResult listDoubleBarriers(ListDoubleBarriersParams params) {
-    return Route.recipe(component, "list_double_barriers", false).send(caller, params,
+    return route("list_double_barriers", false).send(caller, params,
         ListDoubleBarriersResult.class);
   }
 
@@ -137,7 +142,7 @@ public final class Sync {
    * is empty, pass it as `after` to continue.
    */
   public ListLatchesResult listLatches(ListLatchesParams params) {
-    return Route.recipe(component, "list_latches", false).send(caller, params,
+    return route("list_latches", false).send(caller, params,
         ListLatchesResult.class);
   }
 
@@ -146,36 +151,36 @@ public final class Sync {
    * `next` is empty, pass it as `after` to continue.
    */
   public ListRateLimitsResult listRateLimits(ListRateLimitsParams params) {
-    return Route.recipe(component, "list_rate_limits", false).send(caller, params,
+    return route("list_rate_limits", false).send(caller, params,
         ListRateLimitsResult.class);
   }
 
   /** Opens a barrier. `removed` is false if it was already open. */
   public RemoveBarrierResult removeBarrier(RemoveBarrierParams params) {
-    return Route.recipe(component, "remove_barrier", false).send(caller, params,
+    return route("remove_barrier", false).send(caller, params,
         RemoveBarrierResult.class);
   }
 
   /** Adds `count` to a counter, and returns the reserved block of ids, from `first` to `last`. */
   public ReserveResult reserve(ReserveParams params) {
-    return Route.recipe(component, "reserve", false).send(caller, params, ReserveResult.class);
+    return route("reserve", false).send(caller, params, ReserveResult.class);
   }
 
   /** Closes a barrier. `created` is false if it was already closed. */
   public SetBarrierResult setBarrier(SetBarrierParams params) {
-    return Route.recipe(component, "set_barrier", false).send(caller, params,
+    return route("set_barrier", false).send(caller, params,
         SetBarrierResult.class);
   }
 
   /** Replaces a counter's value. */
   public SetCounterResult setCounter(SetCounterParams params) {
-    return Route.recipe(component, "set_counter", false).send(caller, params,
+    return route("set_counter", false).send(caller, params,
         SetCounterResult.class);
   }
 
   /** Creates a full token bucket, or changes the rate of one, which keeps its whole tokens. */
   public void setRateLimit(SetRateLimitParams params) {
-    Route.recipe(component, "set_rate_limit", false).send(caller, params, Empty.class);
+    route("set_rate_limit", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -183,7 +188,7 @@ public final class Sync {
    * counts as open if it was removed and set again since then.
    */
   public WaitBarrierResult waitBarrier(WaitBarrierParams params) {
-    return Route.recipe(component, "wait_barrier", false).send(caller, params,
+    return route("wait_barrier", false).send(caller, params,
         WaitBarrierResult.class);
   }
 
@@ -192,12 +197,12 @@ public final class Sync {
    * result, it fails with `no_node` if the latch was deleted and created again since then.
    */
   public WaitLatchResult waitLatch(WaitLatchParams params) {
-    return Route.recipe(component, "wait_latch", false).send(caller, params, WaitLatchResult.class);
+    return route("wait_latch", false).send(caller, params, WaitLatchResult.class);
   }
 
   /** Removes a member from a double barrier. If it had entered, its generation is broken. */
   public void withdraw(WithdrawParams params) {
-    Route.recipe(component, "withdraw", true).send(caller, params, Empty.class);
+    route("withdraw", true).send(caller, params, Empty.class);
   }
 
   public static final class AcquireParams {

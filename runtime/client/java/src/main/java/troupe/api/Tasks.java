@@ -8,12 +8,17 @@ public final class Tasks {
   private final Caller caller;
   private final String component;
 
-  public Tasks(Caller caller) { this(caller, "tasks"); }
+  public Tasks(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Tasks(Caller caller, String component) {
     this.caller = caller;
     this.component = component;
+  }
+
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("tasks", "recipe.scheduler", method, needsSession);
   }
 
   /**
@@ -22,14 +27,14 @@ public final class Tasks {
    * nothing. The server drops a chunk that it has no room for.
    */
   public void appendLogs(AppendLogsParams params) {
-    Route.recipe(component, "append_logs", true).send(caller, params, Empty.class);
+    route("append_logs", true).send(caller, params, Empty.class);
   }
 
   /**
    * Starts a run for each fire time in a range, with a limit on the runs that are active at once.
    */
   public void backfill(BackfillParams params) {
-    Route.recipe(component, "backfill", false).send(caller, params, Empty.class);
+    route("backfill", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -37,7 +42,7 @@ public final class Tasks {
    * backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
    */
   public CheckBackfillResult checkBackfill(CheckBackfillParams params) {
-    return Route.recipe(component, "check_backfill", false).send(caller, params,
+    return route("check_backfill", false).send(caller, params,
         CheckBackfillResult.class);
   }
 
@@ -46,7 +51,7 @@ public final class Tasks {
    * caller is going to define first.
    */
   public void checkJob(CheckJobParams params) {
-    Route.recipe(component, "check_job", false).send(caller, params, Empty.class);
+    route("check_job", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -55,7 +60,7 @@ public final class Tasks {
    * large run.
    */
   public ControlResult control(ControlParams params) {
-    return Route.recipe(component, "control", false).send(caller, params, ControlResult.class);
+    return route("control", false).send(caller, params, ControlResult.class);
   }
 
   /**
@@ -64,7 +69,7 @@ public final class Tasks {
    * leader of release 0.2.0 drops each task's `result`.
    */
   public DefineJobResult defineJob(DefineJobParams params) {
-    return Route.recipe(component, "define_job", false).send(caller, params, DefineJobResult.class);
+    return route("define_job", false).send(caller, params, DefineJobResult.class);
   }
 
   /**
@@ -72,12 +77,12 @@ public final class Tasks {
    * pool without a name, it removes only the limit, at any time.
    */
   public void deletePool(DeletePoolParams params) {
-    Route.recipe(component, "delete_pool", false).send(caller, params, Empty.class);
+    route("delete_pool", false).send(caller, params, Empty.class);
   }
 
   /** Returns a job with its 100 newest runs, and the current definition or that of `revision`. */
   public DescribeJobResult describeJob(DescribeJobParams params) {
-    return Route.recipe(component, "describe_job", false).send(caller, params,
+    return route("describe_job", false).send(caller, params,
         DescribeJobResult.class);
   }
 
@@ -86,13 +91,13 @@ public final class Tasks {
    * time without a run, there is only the text, which explains the job's state.
    */
   public DescribeRunResult describeRun(DescribeRunParams params) {
-    return Route.recipe(component, "describe_run", false).send(caller, params,
+    return route("describe_run", false).send(caller, params,
         DescribeRunResult.class);
   }
 
   /** Returns a task's inputs and its result. Fails once the run has moved to the history. */
   public DescribeTaskResult describeTask(DescribeTaskParams params) {
-    return Route.recipe(component, "describe_task", false).send(caller, params,
+    return route("describe_task", false).send(caller, params,
         DescribeTaskResult.class);
   }
 
@@ -103,7 +108,7 @@ public final class Tasks {
    * `failing` selects the jobs whose newest finished run has failed.
    */
   public ListJobsResult listJobs(ListJobsParams params) {
-    return Route.recipe(component, "list_jobs", false).send(caller, params, ListJobsResult.class);
+    return route("list_jobs", false).send(caller, params, ListJobsResult.class);
   }
 
   /**
@@ -112,14 +117,14 @@ public final class Tasks {
    * to continue.
    */
   public ListRunsResult listRuns(ListRunsParams params) {
-    return Route.recipe(component, "list_runs", false).send(caller, params, ListRunsResult.class);
+    return route("list_runs", false).send(caller, params, ListRunsResult.class);
   }
 
   /**
    * Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
    */
   public ListWorkersResult listWorkers(ListWorkersParams params) {
-    return Route.recipe(component, "list_workers", false).send(caller, params,
+    return route("list_workers", false).send(caller, params,
         ListWorkersResult.class);
   }
 
@@ -128,7 +133,7 @@ public final class Tasks {
    * times out.
    */
   public PollResult poll(PollParams params) {
-    return Route.recipe(component, "poll", true).send(caller, params, PollResult.class);
+    return route("poll", true).send(caller, params, PollResult.class);
   }
 
   /**
@@ -137,7 +142,7 @@ public final class Tasks {
    * with `next_offset` as `offset`, until `complete` is true.
    */
   public ReadLogResult readLog(ReadLogParams params) {
-    return Route.recipe(component, "read_log", false).send(caller, params, ReadLogResult.class);
+    return route("read_log", false).send(caller, params, ReadLogResult.class);
   }
 
   /**
@@ -147,14 +152,14 @@ public final class Tasks {
    * lost one at once.
    */
   public void register(RegisterParams params) {
-    Route.recipe(component, "register", true).send(caller, params, Empty.class);
+    route("register", true).send(caller, params, Empty.class);
   }
 
   /**
    * Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
    */
   public ReportResult report(ReportParams params) {
-    return Route.recipe(component, "report", true).send(caller, params, ReportResult.class);
+    return route("report", true).send(caller, params, ReportResult.class);
   }
 
   /**
@@ -163,7 +168,7 @@ public final class Tasks {
    * Returns the number of tasks, the revision that the run uses, and the job's current revision.
    */
   public RerunResult rerun(RerunParams params) {
-    return Route.recipe(component, "rerun", false).send(caller, params, RerunResult.class);
+    return route("rerun", false).send(caller, params, RerunResult.class);
   }
 
   /**
@@ -171,12 +176,12 @@ public final class Tasks {
    * slot or a later one.
    */
   public RunOnceResult runOnce(RunOnceParams params) {
-    return Route.recipe(component, "run_once", true).send(caller, params, RunOnceResult.class);
+    return route("run_once", true).send(caller, params, RunOnceResult.class);
   }
 
   /** Limits or pauses the tasks of a pool. The pool without a name contains all tasks. */
   public void setPool(SetPoolParams params) {
-    Route.recipe(component, "set_pool", false).send(caller, params, Empty.class);
+    route("set_pool", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -185,7 +190,7 @@ public final class Tasks {
    * earlier if the job has over 4,000 runs.
    */
   public StartRunResult startRun(StartRunParams params) {
-    return Route.recipe(component, "start_run", false).send(caller, params, StartRunResult.class);
+    return route("start_run", false).send(caller, params, StartRunResult.class);
   }
 
   public static final class AppendLogsParams {

@@ -8,7 +8,7 @@ public final class Topics {
   private final Caller caller;
   private final String component;
 
-  public Topics(Caller caller) { this(caller, "topics"); }
+  public Topics(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Topics(Caller caller, String component) {
@@ -16,27 +16,32 @@ public final class Topics {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("topics", "recipe.topic", method, needsSession);
+  }
+
   /**
    * Moves the cursor forward to `offset`, the first message that is not handled yet. Fails with
    * `fenced` unless `token` is that of the active consumer.
    */
   public void commit(CommitParams params) {
-    Route.recipe(component, "commit", false).send(caller, params, Empty.class);
+    route("commit", false).send(caller, params, Empty.class);
   }
 
   /** Replaces a topic's retention, and creates the topic if it is missing. */
   public void configure(ConfigureParams params) {
-    Route.recipe(component, "configure", false).send(caller, params, Empty.class);
+    route("configure", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a topic with its messages and groups. */
   public void delete(DeleteParams params) {
-    Route.recipe(component, "delete", false).send(caller, params, Empty.class);
+    route("delete", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a group's cursor, and fences its consumer. */
   public void deleteGroup(DeleteGroupParams params) {
-    Route.recipe(component, "delete_group", false).send(caller, params, Empty.class);
+    route("delete_group", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -44,7 +49,7 @@ public final class Topics {
    * with `fenced` unless `token` is that of the active consumer.
    */
   public FetchResult fetch(FetchParams params) {
-    return Route.recipe(component, "fetch", false).send(caller, params, FetchResult.class);
+    return route("fetch", false).send(caller, params, FetchResult.class);
   }
 
   /**
@@ -54,12 +59,12 @@ public final class Topics {
    * name.
    */
   public JoinResult join(JoinParams params) {
-    return Route.recipe(component, "join", true).send(caller, params, JoinResult.class);
+    return route("join", true).send(caller, params, JoinResult.class);
   }
 
   /** Lets the next consumer become active. A stale token changes nothing. */
   public void leave(LeaveParams params) {
-    Route.recipe(component, "leave", false).send(caller, params, Empty.class);
+    route("leave", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -67,7 +72,7 @@ public final class Topics {
    * empty, pass it as `after` to continue.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /**
@@ -75,7 +80,7 @@ public final class Topics {
    * duplicate gets the offset of the first message.
    */
   public PublishResult publish(PublishParams params) {
-    return Route.recipe(component, "publish", false).send(caller, params, PublishResult.class);
+    return route("publish", false).send(caller, params, PublishResult.class);
   }
 
   /**
@@ -85,7 +90,7 @@ public final class Topics {
    * the new generation. The generation of a missing topic is zero, and zero matches every topic.
    */
   public ReadResult read(ReadParams params) {
-    return Route.recipe(component, "read", false).send(caller, params, ReadResult.class);
+    return route("read", false).send(caller, params, ReadResult.class);
   }
 
   /**
@@ -93,12 +98,12 @@ public final class Topics {
    * or after `time_ms`. It creates a missing group, and fences the active consumer.
    */
   public SeekResult seek(SeekParams params) {
-    return Route.recipe(component, "seek", false).send(caller, params, SeekResult.class);
+    return route("seek", false).send(caller, params, SeekResult.class);
   }
 
   /** Returns the size of a topic, its retention, and each group's lag. */
   public StatsResult stats(StatsParams params) {
-    return Route.recipe(component, "stats", false).send(caller, params, StatsResult.class);
+    return route("stats", false).send(caller, params, StatsResult.class);
   }
 
   public static final class CommitParams {

@@ -8,7 +8,7 @@ public final class Triggers {
   private final Caller caller;
   private final String component;
 
-  public Triggers(Caller caller) { this(caller, "triggers"); }
+  public Triggers(Caller caller) { this(caller, null); }
 
   /** Calls another component with the same recipe. */
   public Triggers(Caller caller, String component) {
@@ -16,28 +16,33 @@ public final class Triggers {
     this.component = component;
   }
 
+  private Route route(String method, boolean needsSession) {
+    return component != null ? Route.recipe(component, method, needsSession)
+        : Route.defaultRecipe("triggers", "recipe.trigger", method, needsSession);
+  }
+
   /**
    * Returns up to 20 events whose action has failed `max_attempts` times, following the id `after`.
    * Unless `next` is empty, pass it as `after` to continue.
    */
   public DeadLettersResult deadLetters(DeadLettersParams params) {
-    return Route.recipe(component, "dead_letters", false).send(caller, params,
+    return route("dead_letters", false).send(caller, params,
         DeadLettersResult.class);
   }
 
   /** Creates or replaces a rule. The rule reads and acts with the caller's identities. */
   public void define(DefineParams params) {
-    Route.recipe(component, "define", false).send(caller, params, Empty.class);
+    route("define", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a rule with its events. */
   public void delete(DeleteParams params) {
-    Route.recipe(component, "delete", false).send(caller, params, Empty.class);
+    route("delete", false).send(caller, params, Empty.class);
   }
 
   /** Returns a rule and its counts. */
   public DescribeResult describe(DescribeParams params) {
-    return Route.recipe(component, "describe", false).send(caller, params, DescribeResult.class);
+    return route("describe", false).send(caller, params, DescribeResult.class);
   }
 
   /**
@@ -45,22 +50,22 @@ public final class Triggers {
    * last error. Unless `next` is empty, pass it as `after` to get the next page.
    */
   public ListResult list(ListParams params) {
-    return Route.recipe(component, "list", false).send(caller, params, ListResult.class);
+    return route("list", false).send(caller, params, ListResult.class);
   }
 
   /** Stops a rule's actions. Its events are kept. */
   public void pause(PauseParams params) {
-    Route.recipe(component, "pause", false).send(caller, params, Empty.class);
+    route("pause", false).send(caller, params, Empty.class);
   }
 
   /** Deletes a rule's pending events, or its dead letters. */
   public PurgeResult purge(PurgeParams params) {
-    return Route.recipe(component, "purge", false).send(caller, params, PurgeResult.class);
+    return route("purge", false).send(caller, params, PurgeResult.class);
   }
 
   /** Makes up to 100 dead letters pending again, with their old ids. */
   public RedriveResult redrive(RedriveParams params) {
-    return Route.recipe(component, "redrive", false).send(caller, params, RedriveResult.class);
+    return route("redrive", false).send(caller, params, RedriveResult.class);
   }
 
   /**
@@ -68,7 +73,7 @@ public final class Triggers {
    * rule, the rule takes the caller's current credentials, such as a new token.
    */
   public void resume(ResumeParams params) {
-    Route.recipe(component, "resume", false).send(caller, params, Empty.class);
+    route("resume", false).send(caller, params, Empty.class);
   }
 
   public static final class DeadLettersParams {

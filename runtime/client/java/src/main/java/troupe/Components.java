@@ -1,0 +1,120 @@
+package troupe;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import troupe.api.Call;
+import troupe.api.Codec;
+
+/**
+ * Finds the component for a helper or a generated call (docs/use/finding-recipes.md). A choice
+ * never changes, and a failed search is repeated.
+ */
+final class Components {
+  private static final String PREFIX = "/v1/recipes/";
+  private static final Default LOCKS = new Default("locks", "recipe.lock", true);
+
+  private final Transport transport;
+  private final Map<Default, Listed> chosen = new ConcurrentHashMap<>();
+  private volatile List<Listed> lockComponents = List.of();
+
+  /** The component and the whole path of a lock. */
+  record LockPlace(String component, String path) {}
+
+  /** With prefersType, another plugin under the name counts only if the server lacks the recipe. */
+  private record Default(String name, String recipeType, boolean prefersType) {}
+
+  private record Listed(String component, String type, String mount) {}
+
+  private record Listing(List<Listed> recipes, List<Listed> configured) {
+    /** A server of release 0.3.0 lists only the running recipes. */
+    boolean isComplete() {
+      return configured != null && !configured.isEmpty();
+    }
+  }
+
+  Components(Transport transport) {
+    this.transport = transport;
+  }
+
+  /** Puts the component that the client has found into the target of a call. */
+  Call withComponent(Call call) {
+    if (call.recipeType() == null) return call;
+    int slash = call.target().lastIndexOf('/');
+    String name = URLDecoder.decode(call.target().substring(PREFIX.length(), slash), UTF_8);
+    String found = find(new Default(name, call.recipeType(), false), "the parameter `component`",
+        "unknown_recipe").component();
+    String target = PREFIX + URLEncoder.encode(found, UTF_8).replace("+", "%20")
+        + call.target().substring(slash);
+    return new Call(call.method(), target, call.body(), call.needsSession(), call.keyed(),
+        call.waitTime());
+  }
+
+  LockPlace findLock(String name) {
+    if (!name.startsWith("/")) {
+      Listed found = find(LOCKS, "the lock's whole path", "bad_path");
+      return new LockPlace(found.component(), found.mount() + "/" + name);
+    }
+    return knownLock(name).or(() -> { // A reload of the server may have added the mount.
+      lockComponents = candidates(get("/v1/recipes", Listing.class), LOCKS);
+      return knownLock(name);
+    }).orElseThrow(() -> new TroupeException("bad_path", "the lock '" + name + "' must be a path "
+        + "below a mount of recipe.lock: " + lockComponents.stream().map(Listed::mount).toList()));
+  }
+
+  private Optional<LockPlace> knownLock(String path) {
+    return lockComponents.stream().filter(listed -> path.startsWith(listed.mount() + "/"))
+        .findFirst().map(listed -> new LockPlace(listed.component(), path));
+  }
+
+  /**
+   * Returns the component with the default name, else the only one of its type. Among several
+   * others, it throws an exception with {@code code}, which recommends {@code option}.
+   */
+  private Listed find(Default wanted, String option, String code) {
+    Listed known = chosen.get(wanted);
+    if (known != null) return known;
+    Listing listing = get("/v1/recipes", Listing.class);
+    List<Listed> candidates = candidates(listing, wanted);
+    Listed found = candidates.stream().filter(listed -> listed.component().equals(wanted.name()))
+        .findFirst().orElse(null);
+    if (found == null && candidates.size() > 1) {
+      throw new TroupeException(code, "the server has several components of type "
+          + wanted.recipeType() + ", and none is called " + wanted.name() + "; choose one with "
+          + option + ": " + candidates.stream().map(each -> each.component() + " at "
+              + each.mount()).collect(Collectors.joining(", ")));
+    }
+    if (found == null && !listing.isComplete()
+        && get("/health/ready", JsonNode.class).path("components").has(wanted.name())) {
+      throw new TroupeException("unknown_recipe",
+          "the component " + wanted.name() + " is not running; run `troupe doctor`");
+    }
+    chosen.putIfAbsent(wanted, found != null ? found : candidates.get(0));
+    return chosen.get(wanted);
+  }
+
+  /** Returns at least one component. */
+  private static List<Listed> candidates(Listing listing, Default wanted) {
+    List<Listed> all = listing.isComplete() ? listing.configured() : listing.recipes();
+    List<Listed> typed = all.stream().filter(listed -> listed.type().equals(wanted.recipeType()))
+        .sorted(Comparator.comparing(Listed::component)).toList();
+    List<Listed> named =
+        all.stream().filter(listed -> listed.component().equals(wanted.name())).toList();
+    if (!named.isEmpty() && (!wanted.prefersType() || typed.isEmpty())) return named;
+    if (!typed.isEmpty()) return typed;
+    throw new TroupeException("unknown_recipe", "the server runs no " + wanted.recipeType()
+        + "; add one to its deployment file, as in configs/single.yaml");
+  }
+
+  private <T> T get(String target, Class<T> type) {
+    return Codec.decode(transport.get(target).body(), type);
+  }
+}

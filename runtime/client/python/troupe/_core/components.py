@@ -1,0 +1,124 @@
+"""Finds the component for a helper or a generated call (docs/use/finding-recipes.md)."""
+
+import dataclasses
+import operator
+import urllib.parse
+
+from .._errors import Error
+from .._values import Json
+from ..api import Call
+from .transport import Request, Transport
+
+
+@dataclasses.dataclass(frozen=True)
+class Default:
+    """Describes the component that a caller means if it names none."""
+
+    name: str
+    recipe_type: str
+    #: Another plugin under the default name counts only if the server lacks the recipe.
+    prefers_type: bool = False
+
+
+CONFIG = Default("config", "recipe.config")
+GROUPS = Default("groups", "recipe.group")
+LOCKS = Default("locks", "recipe.lock", prefers_type=True)
+QUEUES = Default("queues", "recipe.queue")
+SERVICES = Default("services", "recipe.discovery")
+SYNC = Default("sync", "recipe.sync", prefers_type=True)
+TASKS = Default("tasks", "recipe.scheduler")
+TOPICS = Default("topics", "recipe.topic")
+TRIGGERS = Default("triggers", "recipe.trigger", prefers_type=True)
+
+
+class Components:
+    """Keeps the client's choices. A choice never changes, and a failed search is repeated."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+        self._chosen: dict[Default, Json] = {}
+        self._lock_components: list[Json] = []
+
+    def choose(self, name: str | None, default: Default) -> "Component":
+        """Sends no request. Without `name`, the first call finds the component."""
+        return name or DefaultComponent(self, default)
+
+    async def target_of(self, call: Call) -> str:
+        """Returns the call's target, with the component that the client has found."""
+        if not call.recipe_type:
+            return call.target
+        prefix, name, method = call.target.rsplit("/", 2)
+        found = await self.find(Default(urllib.parse.unquote(name), call.recipe_type),
+                                "the constructor's argument `component`")
+        return f"{prefix}/{urllib.parse.quote(found['component'], safe='')}/{method}"
+
+    async def find(self, default: Default, option: str, code: str = "unknown_recipe") -> Json:
+        """Returns the component with the default name, else the only one of its type. Among
+        several others, it raises an error with `code`, which recommends `option`."""
+        if default in self._chosen:
+            return self._chosen[default]
+        candidates, is_complete = await self._candidates(default)
+        found = next((each for each in candidates if each["component"] == default.name), None)
+        if found is None:
+            if len(candidates) > 1:
+                listed = ", ".join(f"{each['component']} at {each['mount']}" for each in candidates)
+                raise Error(f"the server has several components of type {default.recipe_type}, and "
+                            f"none is called {default.name}; choose one with {option}: {listed}",
+                            {"code": code})
+            # A server of release 0.3.0 lists only the running recipes.
+            if not is_complete and await self._is_configured(default.name):
+                raise Error(f"the component {default.name} is not running; run `troupe doctor`",
+                            {"code": "unknown_recipe"})
+            found = candidates[0]
+        return self._chosen.setdefault(default, found)
+
+    async def find_lock(self, name: str) -> tuple[str, str]:
+        """Returns the component and the whole path of a lock."""
+        if not name.startswith("/"):
+            found = await self.find(LOCKS, "the lock's whole path", "bad_path")
+            return found["component"], f"{found['mount']}/{name}"
+        for reads_again in (False, True):  # A reload of the server may have added the mount.
+            if reads_again:
+                self._lock_components, _ = await self._candidates(LOCKS)
+            for each in self._lock_components:
+                if name.startswith(f"{each['mount']}/"):
+                    return each["component"], name
+        mounts = " or ".join(each["mount"] for each in self._lock_components)
+        raise Error(f"the lock {name!r} must be a path below {mounts}", {"code": "bad_path"})
+
+    async def _candidates(self, default: Default) -> tuple[list[Json], bool]:
+        """Returns at least one component, and whether the list has those that are not running."""
+        listing = await self._get("/v1/recipes")
+        listed = listing.get("configured", listing["recipes"])
+        typed = [each for each in listed if each["type"] == default.recipe_type]
+        named = [each for each in listed if each["component"] == default.name]
+        if not (candidates := (typed or named) if default.prefers_type else (named or typed)):
+            raise Error(f"the server has no component of the type {default.recipe_type}; add one "
+                        "to its deployment file", {"code": "unknown_recipe"})
+        return sorted(candidates, key=operator.itemgetter("component")), "configured" in listing
+
+    async def _is_configured(self, name: str) -> bool:
+        return name in (await self._get("/health/ready"))["components"]
+
+    async def _get(self, target: str) -> Json:
+        return (await self._transport.send(Request("GET", target, is_write=False))).json()
+
+
+@dataclasses.dataclass(frozen=True)
+class DefaultComponent:
+    """Stands for the component of a helper that was made without `recipe`."""
+
+    components: Components
+    default: Default
+
+    def __str__(self) -> str:
+        return self.default.name
+
+
+Component = str | DefaultComponent
+
+
+async def name_of(component: Component) -> str:
+    if isinstance(component, str):
+        return component
+    return str((await component.components.find(component.default, "recipe=NAME"))["component"])
