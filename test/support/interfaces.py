@@ -61,8 +61,9 @@ def displacing_fields(prefix, released):
     `$Recipe.addedIn`. They would move the released members of a C++ request struct."""
     found = []
     for name, listing in _schema_listings(prefix):
-        inline = "|".join(re.findall(r":(\w+) \$\S*jsonInline", listing))
-        marked = re.sub(r"\$\S*addedIn\(\d+\)", "MARKED", listing)
+        local = re.sub(r'import "[^"]*"\.', "", listing)
+        inline = "|".join(re.findall(r":(\w+) \$jsonInline", local))
+        marked = re.sub(r"\$addedIn\(\d+\)", "MARKED", local)
         for fact in (name + fact for fact in _schema_facts(marked)):
             if fact in released or "MARKED" in fact:
                 continue
