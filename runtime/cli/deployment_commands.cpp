@@ -13,15 +13,32 @@
 #include "runtime/compose/file_hashes.hpp"
 #include "runtime/compose/findings.hpp"
 #include "runtime/compose/graph.hpp"
+#include "runtime/config/secret_values.hpp"
 
 namespace troupe::cli {
 
 namespace {
 
+/// In `--set peers.secret= VALUE`, VALUE is a word of its own, and takes the place of the file.
+bool path_may_be_secret(const deployment_request& request) {
+  const auto continues_secret = [&](const std::string& setting) {
+    return !config::find_secret_values({}, setting + ' ' + request.path).empty();
+  };
+  std::error_code ignored;
+  return std::ranges::any_of(request.settings, continues_secret) &&
+         !std::filesystem::exists(request.path, ignored);
+}
+
 /// The plan, or nothing after its errors are printed.
 /// @param contents of the file, which only `check` has read already: a pipe can be read only once.
 std::optional<compose::plan> load(const deployment_request& request, const surroundings& around,
                                   const std::optional<std::string>& contents = {}) {
+  if (!contents && path_may_be_secret(request)) {
+    around.err << "troupe: the deployment file was not found (its name is not shown, because it "
+                  "may be part of a secret); check the path, and write each --set PATH=VALUE as "
+                  "one word\n";
+    return std::nullopt;
+  }
   if (auto translated = zoo_cfg::load(request, contents, around)) {
     around.err << translated->errors;
     return std::move(translated->value);

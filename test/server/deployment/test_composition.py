@@ -225,6 +225,16 @@ class Ports(CompositionCase):
                     self.assertIn(message, text)
                     self.assertNotIn("hunter2", text)
 
+    def test_a_secret_in_the_place_of_the_file_is_not_revealed(self):
+        self.file = self.folder / "hunter2"
+        for verb in ("check", "graph", "run"):
+            for setting in ("peers.secret=", "peers.secret=my"):
+                with self.subTest(verb=verb, setting=setting):
+                    text = self.troupe(verb, "--set", setting, code=2)
+                    self.assertIn("the deployment file was not found", text)
+                    self.assertNotIn("hunter2", text)
+        self.assertIn("hunter2", self.troupe("check", "--set", "node.id=2", code=2))
+
     def test_an_error_does_not_repeat_a_short_secret(self):
         self.write(**{**ENSEMBLE, "peers": f"peer.tcp, secret: “7”, members: {MEMBERS}"})
         text = self.troupe("check", code=2)
