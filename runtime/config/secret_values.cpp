@@ -107,9 +107,7 @@ std::vector<std::string> find_secret_values(std::string_view previous_line, std:
   auto values = find_keys(line);
   for (auto start = text.find_first_of(key_characters); start != std::string::npos;) {
     auto stop = std::min(text.find_first_not_of(key_characters, start), text.size());
-    const auto name = text.substr(start, stop - start);
-    const bool is_jaas_user = name.starts_with("user_") && text[stop] == '=';
-    if (is_jaas_user || (names_secret(name) && is_key(text, start, stop))) {
+    if (names_secret(text.substr(start, stop - start)) && is_key(text, start, stop)) {
       stop = text.find_first_not_of(" \t\n:=", text.find_first_not_of("\"'", stop));
       if (stop == std::string::npos) break;
       const auto value = value_at(std::string_view{text}.substr(stop));

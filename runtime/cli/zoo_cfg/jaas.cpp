@@ -147,6 +147,10 @@ private:
 }  // namespace
 
 jaas_sections parse_jaas(std::string_view text, std::uint32_t source, diagnostics& report) {
+  // Any line may have a password, and a user's name does not mark it as one.
+  const auto line_count = static_cast<std::uint32_t>(std::ranges::count(text, '\n')) + 1;
+  for (std::uint32_t line = 1; line <= line_count; ++line)
+    report.errors().hide_line({source, line, 1});
   try {
     return jaas_parser{text, source}.parse();
   } catch (const jaas_syntax_error& error) {

@@ -78,15 +78,18 @@ class Security(ZooCfgCase):
 
     def test_messages_show_no_password(self):
         text = f"secureClientPort=2281\n{self.stores('ssl')}"
-        flags = "-Djava.security.auth.login.config=$ZOOCFGDIR/jaas"
         for file, variables in (
                 (lambda: self.write(text + "ssl.keyStore.password=hunter2\n"), {}),
                 (lambda: self.write(text + "ssl.keyStore.pasword = hunter2\n"), {}),
                 (lambda: self.write(text),
-                 {"JVMFLAGS": "-Djavax.net.ssl.keyStorePassword=hunter2"}),
-                (lambda: self.write(text, java_env=f"JVMFLAGS={flags}",
-                                    jaas='Server { a.B required user_a="hunter2" };'), {})):
+                 {"JVMFLAGS": "-Djavax.net.ssl.keyStorePassword=hunter2"})):
             self.assertNotIn("hunter2", self.assert_refused(file(), **variables))
+        flags = "-Djava.security.auth.login.config=$ZOOCFGDIR/jaas"
+        for user in ("user_a=", "user_a = ", "user_a.b=", '"user_a@b"=', "user_a "):
+            with self.subTest(user):
+                file = self.write(text, java_env=f"JVMFLAGS={flags}",
+                                  jaas=f'Server {{ a.B required {user}"hunter2" }};')
+                self.assertNotIn("hunter2", self.assert_refused(file, "jaas:1:"))
 
     def test_a_shell_file_is_never_run(self):
         marker = self.home / "marker"
