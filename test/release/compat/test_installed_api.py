@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Sources written for earlier releases build and run with an installation of TROUPE_BUILD."""
 
+import json
 import os
 import pathlib
 import subprocess
@@ -57,6 +58,16 @@ class InstalledApi(unittest.TestCase):
             paths.remove("share/troupe/schemas/scheduler.capnp")
         self.assertIn("include/troupe/client/lock.hpp", paths)
         self.assertEqual([path for path in paths if not (self.prefix / path).is_file()], [])
+
+    @unittest.skipUnless(WITH_SCHEDULER, "single.yaml needs the scheduler")
+    def test_run_finds_the_installed_deployment_file(self):
+        program = self.prefix / "bin" / "troupe"
+        server = self.enterContext(subprocess.Popen(
+            [program, "run", "--temporary"], cwd=self.work, stdout=subprocess.PIPE))
+        self.addCleanup(server.kill)
+        native = json.loads(server.stdout.readline())["native"]
+        self.assertEqual(run(program, "--server", native, "lock", "a", "--", "echo", "held",
+                             timeout_s=DEADLINE_S), "held\n")
 
     def test_schemas_have_only_grown(self):
         frozen = expected_of(FROZEN_0_3, "schemas")

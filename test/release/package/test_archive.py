@@ -78,18 +78,17 @@ class Archive(unittest.TestCase):
     def install(self, *packages):
         self.execute("apt-get", "install", "--yes", "--no-install-recommends", *packages, user=0)
 
-    def deployment(self, *settings):
-        """Returns the arguments for single.yaml on free loopback ports."""
+    def overrides(self, *settings):
+        """Returns the arguments that move single.yaml to free loopback ports."""
         subprocess.run(["chown", "-R", str(NOBODY), self.home], check=True)
         listeners = [f"{name}.listen=127.0.0.1:{port}" for name, port in self.ports.items()]
-        return [f"{PREFIX}/share/troupe/configs/single.yaml",
-                *(word for setting in (*listeners, *settings) for word in ("--set", setting))]
+        return [word for setting in (*listeners, *settings) for word in ("--set", setting)]
 
     @contextlib.contextmanager
     def server(self, *settings):
         log = self.home / "server.log"
         with log.open("w") as output:
-            process = self.start(TROUPE, "run", *self.deployment(*settings), output=output)
+            process = self.start(TROUPE, "run", *self.overrides(*settings), output=output)
 
         def serves():
             self.assertIsNone(process.poll(), log.read_text())
@@ -151,7 +150,8 @@ class Archive(unittest.TestCase):
         (self.home / "users").write_text("ann:secret\n")
         passwords = f"clients.sasl_users_file={self.home}/users"
         self.assertIn("install libsasl2-2",
-                      self.execute(TROUPE, "check", *self.deployment(passwords), expect=2))
+                      self.execute(TROUPE, "check", f"{PREFIX}/share/troupe/configs/single.yaml",
+                                   *self.overrides(passwords), expect=2))
         self.install(*FOR_SASL)
         service = "zookeeper/127.0.0.1"
         kdc = self.enterContext(kerberos.Kdc(self.home, [service, "bob"]))
