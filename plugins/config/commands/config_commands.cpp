@@ -400,8 +400,7 @@ void add_value_commands(cli::command_host& host) {
       .message()
       .spec.footer(
           "The import follows links that stay inside DIR, as in a mounted ConfigMap, and deletes "
-          "no "
-          "key. It skips names that start with a dot, unless their paths are lines of "
+          "no key. It skips names that start with a dot, unless their paths are lines of "
           "DIR/.troupe-keys, which `config export` writes. It is atomic up to 200 files and 1 MiB. "
           "Larger imports take several releases, in the order of the file names. After an error, "
           "import again.");
