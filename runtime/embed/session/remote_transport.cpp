@@ -8,6 +8,7 @@
 
 #include <troupe/client/send_call.hpp>
 #include <troupe/client/session.hpp>
+#include <troupe/embed/detail/native_session.hpp>
 
 #include "runtime/client/no_session.hpp"
 
@@ -16,11 +17,13 @@ namespace {
 
 class remote_transport final : public transport, private kj::TaskSet::ErrorHandler {
 public:
-  remote_transport(sdk::ports& ports, const client::settings& settings, listener& events)
-      : listener_(events),
+  remote_transport(sdk::ports& ports, const client::settings& settings, listener& events,
+                   std::optional<client::listener> observer)
+      : listener_(events), observer_(std::move(observer)),
         session_({ports.network, ports.kj_timer, ports.entropy.number()}, settings,
                  {.on_state = [this](client::session_state state) { on_state(state); },
-                  .on_event = [this](const client::event& fired) { listener_.on_event(fired); }}) {
+                  .on_event = [this](const client::event& fired) { on_event(fired); }}) {
+    if (observer_) return;
     // The native session would try for ever, so a wrong address would cause no error.
     open_deadline_ = ports.timers.after(settings.session_timeout, [this, settings] {
       listener_.on_lost(
@@ -39,14 +42,11 @@ public:
   }
 
   void call(std::uint64_t id, encoded_call&& request) override {
-    auto answered =
-        client::send_call(session_, request).then([this, id](call_result<blob>&& answer) {
-          // A promise must not be destroyed by its own continuation.
-          tasks_.add(kj::evalLater([finished = calls_.extract(id)] {}));
-          listener_.on_call_answer(id, std::move(answer));
-        });
-    calls_.emplace(
-        id, answered.eagerlyEvaluate([this](kj::Exception&& error) { taskFailed(kj::mv(error)); }));
+    track(id, client::send_call(session_, request));
+  }
+
+  void run(std::uint64_t id, native_call& call) override {
+    track(id, call.run(session_, call).then([] { return call_result<blob>{blob{}}; }));
   }
 
   void cancel(std::uint64_t id) override { calls_.erase(id); }
@@ -60,7 +60,32 @@ public:
   }
 
 private:
+  void track(std::uint64_t id, kj::Promise<call_result<blob>> call) {
+    auto answered = call.then([this, id](call_result<blob>&& answer) {
+      // A promise must not be destroyed by its own continuation.
+      tasks_.add(kj::evalLater([finished = calls_.extract(id)] {}));
+      listener_.on_call_answer(id, std::move(answer));
+    });
+    calls_.emplace(
+        id, answered.eagerlyEvaluate([this](kj::Exception&& error) { taskFailed(kj::mv(error)); }));
+  }
+
+  void on_event(const client::event& fired) {
+    if (observer_) return observer_->on_event(fired);
+    listener_.on_event(fired);
+  }
+
+  void on_observed_state(client::session_state state) {
+    observer_->on_state(state);
+    if (state != client::session_state::lost && state != client::session_state::closed) return;
+    // The native calls first get the answers that the session gives as it ends.
+    tasks_.add(kj::evalLater([this] {
+      listener_.on_closed(session_lost_error("the session has ended; open a new one"));
+    }));
+  }
+
   void on_state(client::session_state state) {
+    if (observer_) return on_observed_state(state);
     if (state == client::session_state::connected && !std::exchange(is_open_, true)) {
       open_deadline_.reset();
       listener_.on_opened(session_.id(), session_.timeout());
@@ -77,6 +102,7 @@ private:
   }
 
   listener& listener_;
+  const std::optional<client::listener> observer_;
   bool is_open_ = false;
   sdk::timer open_deadline_;
   client::session session_;
@@ -88,8 +114,9 @@ private:
 
 std::unique_ptr<transport> make_remote_transport(sdk::ports& ports,
                                                  const client::settings& settings,
-                                                 transport::listener& listener) {
-  return std::make_unique<remote_transport>(ports, settings, listener);
+                                                 transport::listener& listener,
+                                                 std::optional<client::listener> observer) {
+  return std::make_unique<remote_transport>(ports, settings, listener, std::move(observer));
 }
 
 }  // namespace troupe::actor_api

@@ -59,6 +59,12 @@ caf::behavior session_actor::make_behavior() {
         subscriptions_->remove(request.id);
         return unsubscribe_result{};
       },
+      [this](run_native_call& request) { on_native_call(std::move(request.call)); },
+      [this](const cancel_native_calls& cancel) {
+        cancel_requests([&](const pending_request& request) {
+          return request.native && request.native->try_cancel(cancel);
+        });
+      },
       [this](const session_finished&) { quit(exit_reason_); },
   });
 }
@@ -113,6 +119,14 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
     subscriptions_->add(id, std::move(logic), std::move(subscriber));
   }
   return {};
+}
+
+void session_actor::on_native_call(std::unique_ptr<native_call> call) {
+  if (phase_ != phase::active) return;  // The call's destructor answers it.
+  const auto id = next_id_++;
+  const auto entry = requests_.emplace_hint(
+      requests_.end(), id, pending_request{{}, nullptr, true, {}, std::move(call)});
+  transport_->run(id, *entry->second.native);
 }
 
 caf::actor_addr session_actor::monitor_requester(std::uint64_t id) {
@@ -170,7 +184,9 @@ void session_actor::complete(std::uint64_t id, const Decode& decode) {
   if (!entry) return;
   auto& request = entry.mapped();
   forget_requester(id, request);
-  if (auto outcome = decode(*request.codec))
+  if (request.native)
+    request.native->on_abort = nullptr;
+  else if (auto outcome = decode(*request.codec))
     request.promise.deliver(*std::move(outcome));
   else
     request.promise.deliver(to_caf_error(outcome.error()));
@@ -203,10 +219,10 @@ void session_actor::begin_close() {
   end_reason_ = session_lost_error("the session is closed; spawn a new one");
   subscriptions_->remove_subscriber(owner_.address());
   subscriptions_->end_all(end_reason_);
-  cancel_requests(true);
+  cancel_requests([](const pending_request& request) { return request.may_wait; });
   if (!requests_.empty()) {
     drain_deadline_ = timers_.after(max_drain_time, [this] {
-      cancel_requests(false);
+      cancel_requests();
       close_if_drained();
     });
   }
@@ -219,16 +235,16 @@ void session_actor::close_if_drained() {
   transport_->close();
 }
 
-void session_actor::cancel_requests(bool only_waiting) {
+void session_actor::cancel_requests(const request_filter& matches) {
   const auto error = to_caf_error(end_reason_);
   for (auto entry = requests_.begin(); entry != requests_.end();) {
-    if (only_waiting && !entry->second.may_wait) {
+    if (matches && !matches(entry->second)) {
       ++entry;
       continue;
     }
     transport_->cancel(entry->first);
     forget_requester(entry->first, entry->second);
-    entry->second.promise.deliver(error);
+    if (!entry->second.native) entry->second.promise.deliver(error);
     entry = requests_.erase(entry);
   }
 }
@@ -246,7 +262,7 @@ void session_actor::end(const std::optional<call_error>& error) {
   if (previous == phase::ended) return;
   if (previous == phase::active) end_reason_ = *error;
   subscriptions_->end_all(end_reason_);
-  cancel_requests(false);
+  cancel_requests();
   for (auto& promise : std::exchange(info_requests_, {}))
     promise.deliver(to_caf_error(end_reason_));
   for (auto& promise : std::exchange(close_requests_, {})) {

@@ -13,6 +13,7 @@
 #include <caf/response_promise.hpp>
 
 #include <troupe/adapter/actors.hpp>
+#include <troupe/embed/detail/native_session.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/ports.hpp>
@@ -52,11 +53,14 @@ private:
   struct pending_request {
     caf::response_promise promise;
     const request_codec* codec = nullptr;
-    bool may_wait = false;  ///< It is a recipe call with a wait, which a close cancels at once.
+    bool may_wait = false;  ///< A close cancels it at once: it is a native call or has a wait.
     caf::actor_addr requester = {};  ///< Null unless the end of that actor cancels the call.
+    std::unique_ptr<native_call> native = {};  ///< If set, there is no promise and no codec.
   };
+  using request_filter = std::function<bool(const pending_request&)>;
 
   caf::error on_request(const adapter::unmatched_message& message);
+  void on_native_call(std::unique_ptr<native_call> call);
   /// Returns the reason to refuse a new request, if there is one.
   [[nodiscard]] caf::error refusal() const;
   /// Lets the end of the current sender cancel the call, which could otherwise acquire a lock that
@@ -79,7 +83,8 @@ private:
 
   void begin_close();
   void close_if_drained();
-  void cancel_requests(bool only_waiting);
+  /// Cancels the requests that match, or all without a filter.
+  void cancel_requests(const request_filter& matches = {});
   /// Answers everything that is open, and makes the actor quit.
   void end(const std::optional<call_error>& error);
 

@@ -1,24 +1,22 @@
 #include "client/actor/remote_actor.hpp"
 
-#include <algorithm>
+#include <chrono>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
-#include <kj/debug.h>
-#include <kj/timer.h>
 
 #include <troupe/client/recipe.hpp>
+#include <troupe/embed/session.hpp>
 
 namespace troupe::client {
 
 namespace {
 
-/// How long the end of sessions is waited for.
-constexpr auto patience = 1 * kj::SECONDS;
+/// After this time, the servers end the remaining sessions at their timeouts.
+constexpr std::chrono::seconds max_close_time{1};
 
 std::vector<write_result> results_of(answer& got) {
   if (!got.writes.empty()) return std::move(got.writes);
@@ -29,16 +27,33 @@ caf::actor_addr address_of(const handle<>& who) {
   return caf::actor_cast<caf::actor_addr>(who.pointer());
 }
 
+/// Adapts a function that takes an `answer` to a `problem`.
+template <class Reply>
+auto as_answer(Reply reply) {
+  return [reply](problem reason) {
+    answer only_reason;
+    only_reason.why = std::move(reason);
+    reply(std::move(only_reason));
+  };
+}
+
+/// Adapts a function that takes a `lock_problem` to the reason of an abort.
+template <class Reply>
+auto as_lock_problem(Reply reply) {
+  return [reply](problem reason) {
+    const bool is_lost = reason.what == fault::session_lost;
+    reply(lock_problem{is_lost ? lock_fault::session_lost : lock_fault::cancelled,
+                       std::move(reason.text)});
+  };
+}
+
 }  // namespace
 
 remote_actor::remote_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::ports& ports,
                            settings how)
-    : sdk::pinned_actor(config, home, 0, {}), around_{ports.network, ports.kj_timer,
-                                                      ports.entropy.number()},
-      how_(std::move(how)) {}
+    : sdk::pinned_actor(config, home, 0, {}), ports_(ports), how_(std::move(how)) {}
 
 caf::behavior remote_actor::make_behavior() {
-  tasks_ = std::make_unique<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
   set_down_handler([this](const caf::down_msg& m) { gone(m.source); });
   return handlers<role::coordinator::actor, remote::lock_service, remote::call_service,
                   handle<end_remote>>(
@@ -55,23 +70,26 @@ caf::behavior remote_actor::make_behavior() {
                 "`transact` cannot be sent to a remote server; call a recipe instead"}}});
       },
       [](const role::coordinator::guard_mount&) { /* only where the tree is */ },
-      [this](acquire_locks& m) { acquire(m); }, [this](acquire_permits& m) { acquire(m); },
-      [this](const release_locks& m) { release(m); }, [this](proclaim_value& m) { proclaim(m); },
-      [this](observe_election& m) { observe(m); }, [this](call_session& m) { call(m); },
-      [this](const cancel_call& m) { cancel(m); }, [this](const end_remote&) { end(); });
+      [this](const acquire_locks& m) { acquire(m); },
+      [this](const acquire_permits& m) { acquire(m); },
+      [this](const release_locks& m) { release(m); },
+      [this](const proclaim_value& m) { proclaim(m); },
+      [this](const observe_election& m) { observe(m); }, [this](call_session& m) { call(m); },
+      [this](const cancel_call& m) { cancel({address_of(m.from), m.token}); },
+      [this](const end_remote&) { end(); },
+      [this](const troupe::session_lost& m) {
+        if (end_deadline_) return;
+        for (const auto& session : sessions_)
+          if (address_of(session->actor) == m.source) session->report_loss();
+      });
 }
 
 void remote_actor::on_exit() {
-  tasks_.reset();
-  while (!sessions_.empty())
-    forget(sessions_.begin()->first);
+  kill_sessions();  // There are some only if the application has sent an exit message.
+  sessions_.clear();
   clients_.clear();
   watched_.clear();
-}
-
-void remote_actor::taskFailed(kj::Exception&& error) {
-  KJ_LOG(ERROR, "a task of client::remote failed; this is a bug in Troupe, please report it",
-         error);
+  end_deadline_.reset();
 }
 
 // -------------------------------------------------------------------- clients
@@ -83,85 +101,92 @@ void remote_actor::attach(const role::coordinator::attach& message) {
   message.client.send(role::coordinator::attached{number});
 }
 
-/// Once for each actor: CAF keeps every monitor until the actor's end.
+/// Monitors an actor once, because CAF keeps every monitor until the actor's end. A session actor
+/// must not monitor the requesters: the end of one would overtake its last messages, which pass
+/// through this actor, and release its lock before its last write.
 void remote_actor::watch(const handle<>& who) {
-  if (watched_.insert(address_of(who)).second) monitor(caf::actor_cast<caf::actor>(who.pointer()));
+  if (who && watched_.insert(address_of(who)).second)
+    monitor(caf::actor_cast<caf::actor>(who.pointer()));
 }
 
-/// An actor has ended: so does what it waits for and holds, and the sessions that it has opened.
+/// Ends the calls and leases of an actor that has ended, and the sessions that it has opened.
 void remote_actor::gone(const caf::actor_addr& who) {
   watched_.erase(who);
-  std::erase_if(calls_, [&](const auto& one) { return address_of(one.second.from) == who; });
-  std::erase_if(leases_, [&](const auto& one) { return address_of(one.second.holder) == who; });
   std::erase_if(clients_, [&](const auto& one) { return address_of(one.second) == who; });
-  for (auto& [number, one] : sessions_)
-    if (!clients_.contains(one.of)) tasks_->add(one.session->close().ignoreResult());
+  std::erase_if(sessions_, [&](const auto& session) { return address_of(session->actor) == who; });
+  cancel({who, std::nullopt});
+  for (const auto& session : sessions_)
+    if (address_of(session->opener) == who) close(session);
+  if (end_deadline_ && sessions_.empty()) quit(caf::exit_reason::kill);
 }
 
 void remote_actor::end() {
-  auto all = kj::heapArrayBuilder<kj::Promise<void>>(sessions_.size());
-  for (auto& [number, one] : sessions_)
-    all.add(one.session->close().ignoreResult());
-  tasks_->add(around_.timer.timeoutAfter(patience, kj::joinPromises(all.finish()))
-                  .catch_([](kj::Exception&&) { /* what is not closed ends by its timeout */ })
-                  .then([this] {
-                    caf::anon_send_exit(caf::actor_cast<caf::actor>(this), caf::exit_reason::kill);
-                  }));
+  if (sessions_.empty()) return quit(caf::exit_reason::kill);
+  for (const auto& session : sessions_)
+    close(session);
+  end_deadline_ = ports_.timers.after(max_close_time, [this] { kill_sessions(); });
+}
+
+void remote_actor::kill_sessions() {
+  for (const auto& session : sessions_)
+    caf::anon_send_exit(session->actor.pointer(), caf::exit_reason::kill);
 }
 
 // ------------------------------------------------------------------- sessions
 
 void remote_actor::open(const role::coordinator::open& message) {
   const auto client = clients_.find(message.client);
-  if (client == clients_.end()) return;
-  const auto number = next_++;
+  if (client == clients_.end() || end_deadline_) return;
+  const auto session = sessions_.emplace_back(std::make_shared<open_session>());
+  session->of = message.client;
+  session->opener = client->second;
   auto how = how_;
   how.session_timeout = message.timeout;
-  auto around = around_;
-  around.seed += number;
-  listener told;
-  told.on_state = [this, number](session_state now) { state_changed(number, now); };
-  told.on_event = [to = client->second](const event& one) {
+  listener observer;
+  observer.on_state = [session](session_state state) {
+    if (state == session_state::lost) session->report_loss();
+  };
+  observer.on_event = [to = client->second](const event& one) {
     to.send(role::coordinator::event{one.kind, one.path, one.zxid});
   };
-  auto& made = sessions_[number];
-  made.of = message.client;
-  made.session = std::make_unique<client::session>(around, std::move(how), std::move(told));
-  const auto tell = [to = client->second, token = message.token](error_code error, session_id id,
-                                                                 milliseconds timeout) {
-    to.send(role::coordinator::opened{token, error, id, timeout});
+  session->actor = actor_api::spawn_native_session(
+      home(), ports_, caf::actor_cast<caf::actor>(this), how, observer);
+  watch(session->actor);
+
+  const auto token = message.token;
+  const auto refuse = [session, token](auto&& /*reason*/) {
+    session->opener.send(role::coordinator::opened{token, error_code::session_expired, {}, {}});
   };
-  tasks_->add(made.session->when_connected().then(
-      [tell, &one = *made.session] { tell(error_code::ok, one.id(), one.timeout()); },
-      [tell](kj::Exception&&) { tell(error_code::session_expired, {}, {}); }));
+  forward(session, refuse, [session, token, refuse](client::session& native, native_call&) {
+    return native.when_connected().then(
+        [session, token, &native] {
+          session->id = native.id();
+          session->opener.send(
+              role::coordinator::opened{token, error_code::ok, native.id(), native.timeout()});
+        },
+        [refuse](kj::Exception&& reason) { refuse(reason); });
+  });
 }
 
-/// Called by the session itself, which must not be destroyed meanwhile.
-void remote_actor::state_changed(std::uint64_t number, session_state now) {
-  if (now != session_state::lost && now != session_state::closed) return;
-  const auto found = sessions_.find(number);
-  if (found == sessions_.end()) return;
-  const auto client = clients_.find(found->second.of);
-  const auto id = found->second.session->id();
-  if (now == session_state::lost && client != clients_.end() && id)
-    client->second.send(role::coordinator::session_ended{id, close_cause::expired});
-  tasks_->add(kj::evalLater([this, number] { forget(number); }));
+void remote_actor::open_session::report_loss() const {
+  if (id) opener.send(role::coordinator::session_ended{id, close_cause::expired});
 }
 
-/// What was done in the name of a session goes before it, because that may refer to it.
-void remote_actor::forget(std::uint64_t number) {
-  const auto id = sessions_.at(number).session->id();
-  const lock_problem why{lock_fault::session_lost, "the session has ended; open a new one"};
-  give_up(why, [&](const open_call& one) { return one.session == id; });
-  for (const auto& [lease, held] : leases_)
-    if (held.session == id) held.holder.send(locks_lost{lease, why});
-  std::erase_if(leases_, [&](const auto& one) { return one.second.session == id; });
-  sessions_.erase(number);
+/// Unlike `close_session`, this waits for all submitted operations, and cancels no call before.
+void remote_actor::close(const session_ptr& session) {
+  forward(session, nullptr,
+          [](client::session& native, native_call&) { return native.close().ignoreResult(); });
 }
 
-remote_actor::open_session* remote_actor::find(client_number of, session_id id) {
-  for (auto& [number, one] : sessions_)
-    if (one.of == of && (!id || one.session->id() == id)) return &one;
+remote_actor::session_ptr remote_actor::find(client_number of, session_id id) const {
+  for (const auto& session : sessions_)
+    if (session->of == of && (!id || session->id == id)) return session;
+  return nullptr;
+}
+
+remote_actor::session_ptr remote_actor::find(session_id id) const {
+  for (const auto& session : sessions_)
+    if (id && session->id == id) return session;
   return nullptr;
 }
 
@@ -171,21 +196,12 @@ void remote_actor::write(role::coordinator::write& message) {
   const auto tell = [to = client->second, token = message.token](answer&& got) {
     to.send(role::coordinator::wrote{token, got.zxid, results_of(got)});
   };
-  auto* const by = find(message.client, message.session);
-  if (by == nullptr) {
-    answer none;
-    none.why.what = fault::session_lost;
-    return tell(std::move(none));
-  }
-  if (const auto* close_it = std::get_if<close_session_op>(&message.op); close_it != nullptr) {
-    tasks_->add(by->session->close().then([tell](problem&& refused) {
-      answer made;
-      made.why = std::move(refused);
-      tell(std::move(made));
-    }));
-    return;
-  }
-  tasks_->add(by->session->submit(std::move(message.op)).then(kj::cp(tell)));
+  forward(find(message.client, message.session), as_answer(tell),
+          [tell, op = std::move(message.op)](client::session& native, native_call&) mutable {
+            if (std::holds_alternative<close_session_op>(op))
+              return native.close().then(as_answer(tell));
+            return native.submit(std::move(op)).then(kj::cp(tell));
+          });
 }
 
 void remote_actor::read(role::coordinator::read& message) {
@@ -195,138 +211,134 @@ void remote_actor::read(role::coordinator::read& message) {
     if (!got.ok()) got.read.error = to_error_code(got.why.what);
     to.send(role::coordinator::read_done{token, got.zxid, std::move(got.read)});
   };
-  auto* const by = find(message.client, message.session);
-  if (by == nullptr) {
-    answer none;
-    none.why.what = fault::session_lost;
-    return tell(std::move(none));
-  }
-  tasks_->add(by->session->submit(std::move(message.op)).then(kj::cp(tell)));
+  forward(find(message.client, message.session), as_answer(tell),
+          [tell, op = std::move(message.op)](client::session& native, native_call&) mutable {
+            return native.submit(std::move(op)).then(kj::cp(tell));
+          });
 }
 
 // ---------------------------------------------------------------------- calls
 
-/// Keeps the promise of the work with who asked for it, so that it can be dropped.
-void remote_actor::begin(open_call call,
-                         const std::function<kj::Promise<void>(open_session&)>& work) {
-  const auto found = std::find_if(sessions_.begin(), sessions_.end(), [&](const auto& one) {
-    return one.second.session->id() == call.session && call.session;
-  });
-  if (found == sessions_.end())
-    return call.refuse(
-        {lock_fault::session_lost, "this client has no such session; open one first"});
-  watch(call.from);
-  const auto number = next_++;
-  call.work = work(found->second)
-                  .then([this, number] {
-                    // A promise must not be destroyed from inside itself.
-                    tasks_->add(kj::evalLater([over = calls_.extract(number)] {}));
-                  })
-                  .eagerlyEvaluate([this](kj::Exception&& error) { taskFailed(kj::mv(error)); });
-  calls_.emplace(number, std::move(call));
+void remote_actor::forward(const session_ptr& session, native_call::abort_handler on_abort,
+                           native_call::work run, const handle<>& from,
+                           std::optional<std::uint64_t> token) {
+  if (!session) {
+    return on_abort(
+        {.what = fault::session_lost, .text = "this client has no such session; open one first"});
+  }
+  watch(from);
+  auto call = std::make_unique<native_call>();
+  call->requester = address_of(from);
+  call->token = token;
+  call->on_abort = std::move(on_abort);
+  call->run = std::move(run);
+  session->actor.send(actor_api::run_native_call{std::move(call)});
 }
 
-void remote_actor::give_up(const lock_problem& why,
-                           const std::function<bool(const open_call&)>& which) {
-  for (const auto& [number, one] : calls_)
-    if (which(one)) one.refuse(why);
-  std::erase_if(calls_, [&](const auto& one) { return which(one.second); });
-}
-
-void remote_actor::cancel(const cancel_call& message) {
-  give_up({lock_fault::cancelled, "the call was cancelled"}, [&](const open_call& one) {
-    return one.token == message.token && one.from.pointer() == message.from.pointer();
-  });
+void remote_actor::cancel(const actor_api::cancel_native_calls& calls) {
+  for (const auto& session : sessions_)
+    session->actor.send(calls);
 }
 
 void remote_actor::call(call_session& message) {
   const auto tell = [to = message.from, token = message.token](problem why) {
     to.send(session_called{token, std::move(why)});
   };
-  const auto refuse = [tell](lock_problem why) {
-    const bool lost = why.what == lock_fault::session_lost;
-    tell({lost ? fault::session_lost : fault::unknown, {}, 0, 0, std::move(why.text)});
-  };
-  begin({message.session, message.from, message.token, refuse}, [&](open_session& by) {
-    auto what = kj::heap(std::move(message.what));  // its promise may refer to what it captures
-    auto running = kj::evalNow([&] { return (*what)(*by.session); });
-    return running.attach(kj::mv(what))
+  auto run = [tell, what = std::move(message.what)](client::session& native, native_call&) mutable {
+    auto kept = kj::heap(std::exchange(what, nullptr));  // Its promise may refer to its captures.
+    auto running = kj::evalNow([&] { return (*kept)(native); });
+    return running.attach(kj::mv(kept))
         .then([tell] { tell({}); }, [tell](kj::Exception&& why) { tell(problem_of(why)); });
-  });
+  };
+  forward(find(message.session), tell, std::move(run), message.from, message.token);
 }
 
 // ---------------------------------------------------------------------- locks
 
-client::locks& remote_actor::open_session::locks_at(const std::string& mount) {
+client::locks& remote_actor::open_session::locks_at(client::session& native,
+                                                    const std::string& mount) {
   auto& mounted = locks[mount];
-  if (!mounted) mounted = std::make_unique<client::locks>(*session, mount);
+  if (!mounted) mounted = std::make_unique<client::locks>(native, mount);
   return *mounted;
 }
 
 /// What locks and permits have in common.
-template <class Wish, class Ask>
-void remote_actor::take(const Wish& wish, Ask ask) {
-  const auto tell = [this, session = wish.session, token = wish.token,
-                     to = wish.from](acquired&& answer) {
-    acquired_some(session, token, to, std::move(answer));
+template <class Request, class Acquire>
+void remote_actor::take(const Request& message, Acquire acquire_at) {
+  const auto refuse = [to = message.from, token = message.token](lock_problem why) {
+    to.send(locks_acquired{token, std::move(why), 0, {}});
   };
-  const auto refuse = [tell](lock_problem why) { tell({std::move(why), {}}); };
-  begin({wish.session, wish.from, wish.token, refuse},
-        [&](open_session& by) { return ask(by.locks_at(wish.mount)).then(kj::cp(tell)); });
+  const auto session = find(message.session);
+  auto run = [this, session, message, acquire_at](client::session& native, native_call& call) {
+    return acquire_at(session->locks_at(native, message.mount), message)
+        .then([this, session, holder = message.from, &call](acquired&& answer) {
+          return hold(session, holder, call, std::move(answer));
+        });
+  };
+  forward(session, as_lock_problem(refuse), std::move(run), message.from, message.token);
 }
 
-void remote_actor::acquire(acquire_locks& message) {
-  take(message, [&](client::locks& at) {
-    return at.acquire(std::move(message.locks), std::move(message.terms));
+void remote_actor::acquire(const acquire_locks& message) {
+  take(message, [](client::locks& at, const acquire_locks& request) {
+    return at.acquire(request.locks, request.terms);
   });
 }
 
-void remote_actor::acquire(acquire_permits& message) {
-  take(message, [&](client::locks& at) {
-    return at.acquire_permits(std::move(message.path), message.count, message.permits,
-                              std::move(message.terms));
+void remote_actor::acquire(const acquire_permits& message) {
+  take(message, [](client::locks& at, const acquire_permits& request) {
+    return at.acquire_permits(request.path, request.count, request.permits, request.terms);
   });
 }
 
-void remote_actor::acquired_some(session_id session, std::uint64_t token, const lock_client& from,
-                                 acquired&& answer) {
-  if (!answer.why.ok()) return from.send(locks_acquired{token, answer.why, 0, {}});
+kj::Promise<void> remote_actor::hold(const session_ptr& session, const lock_client& holder,
+                                     native_call& call, acquired&& answer) {
+  const auto token = *std::exchange(call.token, std::nullopt);
+  if (!answer.why.ok()) {
+    call.on_abort = nullptr;
+    holder.send(locks_acquired{token, answer.why, 0, {}});
+    return kj::READY_NOW;
+  }
   const auto id = next_++;
-  auto locks = answer.got.locks();
-  auto& held = leases_[id] = {session, from, std::move(answer.got)};
-  tasks_->add(held.what.lost().then([this, id](lock_problem&& why) {
-    const auto ended = leases_.extract(id);
-    if (!ended.empty()) ended.mapped().holder.send(locks_lost{id, std::move(why)});
-  }));
-  from.send(locks_acquired{token, {}, id, std::move(locks)});
+  auto& held = leases_[id] = {session, std::move(answer.got)};
+  const auto lose = [this, id, holder](lock_problem why) {
+    if (leases_.erase(id) != 0) holder.send(locks_lost{id, std::move(why)});
+  };
+  call.on_abort = as_lock_problem(lose);
+  holder.send(locks_acquired{token, {}, id, held.what.locks()});
+  return held.what.lost().then(kj::cp(lose));  // A release also resolves it.
 }
 
 void remote_actor::release(const release_locks& message) {
   const auto tell = [to = message.from, token = message.token](lock_problem why) {
     to.send(locks_released{token, std::move(why)});
   };
-  auto held = leases_.extract(message.lease);
-  if (held.empty())
+  auto entry = leases_.extract(message.lease);
+  if (entry.empty())
     return tell({lock_fault::not_held,
                  "the session holds no such lease; do not use a lease after its release or loss"});
-  begin({held.mapped().session, message.from, message.token, tell},
-        [&](open_session&) { return held.mapped().what.release().then(kj::cp(tell)); });
+  const auto held = std::make_shared<held_lease>(std::move(entry.mapped()));
+  const auto run = [tell, held](client::session&, native_call&) {
+    return held->what.release().then(kj::cp(tell));
+  };
+  forward(held->session, as_lock_problem(tell), run, message.from, message.token);
 }
 
 // ------------------------------------------------------------------ elections
 
-void remote_actor::proclaim(proclaim_value& message) {
+void remote_actor::proclaim(const proclaim_value& message) {
   const auto tell = [to = message.from, token = message.token](lock_problem why) {
     to.send(value_proclaimed{token, std::move(why)});
   };
-  begin({message.session, message.from, message.token, tell}, [&](open_session& by) {
-    return by.locks_at(message.mount)
-        .proclaim(std::move(message.path), message.term, std::move(message.value))
+  const auto session = find(message.session);
+  auto run = [tell, session, message](client::session& native, native_call&) {
+    return session->locks_at(native, message.mount)
+        .proclaim(message.path, message.term, message.value)
         .then(kj::cp(tell));
-  });
+  };
+  forward(session, as_lock_problem(tell), std::move(run), message.from, message.token);
 }
 
-void remote_actor::observe(observe_election& message) {
+void remote_actor::observe(const observe_election& message) {
   const auto tell = [to = message.from, token = message.token](leadership now) {
     to.send(election_observed{token, std::move(now)});
   };
@@ -335,11 +347,13 @@ void remote_actor::observe(observe_election& message) {
     none.why = std::move(why);
     tell(std::move(none));
   };
-  begin({message.session, message.from, message.token, refuse}, [&](open_session& by) {
-    return by.locks_at(message.mount)
-        .observe(std::move(message.path), message.known, message.timeout)
+  const auto session = find(message.session);
+  auto run = [tell, session, message](client::session& native, native_call&) {
+    return session->locks_at(native, message.mount)
+        .observe(message.path, message.known, message.timeout)
         .then(kj::cp(tell));
-  });
+  };
+  forward(session, as_lock_problem(refuse), std::move(run), message.from, message.token);
 }
 
 }  // namespace troupe::client

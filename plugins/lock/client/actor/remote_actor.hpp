@@ -2,25 +2,25 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
-
-#include <kj/async.h>
+#include <vector>
 
 #include <troupe/client/actor.hpp>
-#include <troupe/sdk/actor.hpp>
-#include <troupe/sdk/ports.hpp>
+#include <troupe/embed/detail/native_session.hpp>
 
 namespace troupe::client {
 
 /// Closes all sessions, and ends the actor.
 struct end_remote {};
 
-/// Turns the coordinator's messages into operations of native sessions. Lives on a reactor.
-class remote_actor final : public sdk::pinned_actor, private kj::TaskSet::ErrorHandler {
+/// Translates the messages of troupe/client/actor.hpp into native calls of session actors, which
+/// track and cancel them. The session actors share this actor's reactor and keep it alive, so the
+/// calls may use its members.
+class remote_actor final : public sdk::pinned_actor {
 public:
   remote_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::ports& ports, settings how);
 
@@ -30,65 +30,63 @@ public:
 
 private:
   using client_number = std::uint64_t;
+  using native_call = actor_api::native_call;
   struct open_session {
     client_number of = 0;
-    std::unique_ptr<client::session> session;
+    role::coordinator::client opener;
+    actor_api::native_session actor;
+    session_id id;  ///< Zero until the session is open.
     std::map<std::string, std::unique_ptr<client::locks>> locks;  ///< by mount
 
-    client::locks& locks_at(const std::string& mount);
+    client::locks& locks_at(client::session& native, const std::string& mount);
+    void report_loss() const;
   };
+  using session_ptr = std::shared_ptr<open_session>;
   struct held_lease {
-    session_id session;
-    lock_client holder;
+    session_ptr session;
     lease what;
-  };
-  /// Answers a request whose work has not begun, or is given up.
-  using refusal = std::function<void(lock_problem)>;
-  /// A request that has no answer yet.
-  struct open_call {
-    session_id session;
-    handle<> from;
-    std::uint64_t token = 0;
-    refusal refuse;
-    kj::Promise<void> work = nullptr;  ///< answers as the last thing that it does
   };
 
   void attach(const role::coordinator::attach& message);
   void open(const role::coordinator::open& message);
   void write(role::coordinator::write& message);
   void read(role::coordinator::read& message);
-  void acquire(acquire_locks& message);
-  void acquire(acquire_permits& message);
+  void acquire(const acquire_locks& message);
+  void acquire(const acquire_permits& message);
   void release(const release_locks& message);
-  void proclaim(proclaim_value& message);
-  void observe(observe_election& message);
+  void proclaim(const proclaim_value& message);
+  void observe(const observe_election& message);
   void call(call_session& message);
-  void cancel(const cancel_call& message);
+  void cancel(const actor_api::cancel_native_calls& calls);
   void end();
   void watch(const handle<>& who);
   void gone(const caf::actor_addr& who);
+  void kill_sessions();
 
-  void state_changed(std::uint64_t number, session_state now);
-  void begin(open_call call, const std::function<kj::Promise<void>(open_session&)>& work);
-  void give_up(const lock_problem& why, const std::function<bool(const open_call&)>& which);
-  template <class Wish, class Ask>
-  void take(const Wish& wish, Ask ask);
-  void acquired_some(session_id session, std::uint64_t token, const lock_client& from,
-                     acquired&& answer);
-  /// The session with this id, or the client's first; null if there is none.
-  open_session* find(client_number of, session_id id);
-  void forget(std::uint64_t number);
-  void taskFailed(kj::Exception&& error) override;
+  /// Sends a call to the session's actor, or aborts it if `session` is null. The end of `from`
+  /// cancels the call.
+  void forward(const session_ptr& session, native_call::abort_handler on_abort,
+               native_call::work run, const handle<>& from = {},
+               std::optional<std::uint64_t> token = {});
+  void close(const session_ptr& session);
+  template <class Request, class Acquire>
+  void take(const Request& message, Acquire acquire_at);
+  /// Answers an acquisition. The call then stays open for as long as its lease.
+  kj::Promise<void> hold(const session_ptr& session, const lock_client& holder, native_call& call,
+                         acquired&& answer);
+  /// The client's session with this id, or its first; null if there is none.
+  session_ptr find(client_number of, session_id id) const;
+  /// The session of any client with this id; null if there is none.
+  session_ptr find(session_id id) const;
 
-  const environment around_;
+  sdk::ports& ports_;
   const settings how_;
   std::map<client_number, role::coordinator::client> clients_;
-  std::map<std::uint64_t, open_session> sessions_;  ///< by their number here
-  std::map<std::uint64_t, held_lease> leases_;
-  std::map<std::uint64_t, open_call> calls_;
+  std::vector<session_ptr> sessions_;           ///< Oldest first, until their actors have ended.
+  std::map<std::uint64_t, held_lease> leases_;  ///< The end of a lease's call removes it.
   std::set<caf::actor_addr> watched_;
   std::uint64_t next_ = 1;
-  std::unique_ptr<kj::TaskSet> tasks_;
+  sdk::timer end_deadline_;  ///< Set from `end_remote` on.
 };
 
 }  // namespace troupe::client
