@@ -228,14 +228,14 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
           [=](const role::api::reply& reply) {
             const auto& results = checked_results(reply, path, precondition);
             const bool created = only_creates || (!only_sets && results.front().number != 0);
-            const auto& node = results.back();
-            if (has_key) check_key_reuse(expected, node.stat.version, path);
+            const auto& last = results.back();
+            if (has_key) check_key_reuse(expected, last.stat.version, path);
             // The first request has created the znode and this one may only set it, or vice versa.
-            if (has_key && created != (node.stat.czxid == node.stat.mzxid))
+            if (has_key && created != (last.stat.czxid == last.stat.mzxid))
               throw error_of(error_code::key_reused, path);
-            auto response = written(created ? 201 : 200, path, node);
-            if (created) response.location = tree_route_of(node.path.empty() ? path : node.path);
-            return with_etag(std::move(response), node.stat.version);
+            auto response = written(created ? 201 : 200, path, last);
+            if (created) response.location = tree_route_of(last.path.empty() ? path : last.path);
+            return with_etag(std::move(response), last.stat.version);
           },
           path};
 }
