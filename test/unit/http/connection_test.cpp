@@ -1,4 +1,4 @@
-// The parts of an HTTP connection. http_world_test.cpp runs whole connections.
+// The parts of an HTTP connection. records_test.cpp runs whole connections.
 #include <catch2/catch.hpp>
 
 #include <chrono>
@@ -12,35 +12,12 @@
 #include "actors/gateway/http/connection/deadline.hpp"
 #include "actors/gateway/http/core/request_state.hpp"
 #include "actors/gateway/http/core/response_head.hpp"
+#include "test/unit/http/narrow_stream.hpp"
 
 namespace troupe::http::test {
 namespace {
 
 using namespace std::chrono_literals;
-
-/// Returns one of `arrivals` for each read, and takes `room` bytes of output.
-struct narrow_stream final : sdk::byte_stream {
-  [[nodiscard]] bool may_read() const noexcept override { return !arrivals.empty(); }
-  outcome read(std::span<char> to) override {
-    const auto size = arrivals.front().copy(to.data(), to.size());
-    arrivals.pop_front();
-    return {size == 0 ? status::end : status::done, size};
-  }
-  outcome write(std::string_view bytes) override {
-    ++writes;
-    const auto taken = bytes.substr(0, room);
-    written += taken;
-    room -= taken.size();
-    return {taken.empty() ? status::wait : status::done, taken.size()};
-  }
-  bool end_output() override { return true; }
-  [[nodiscard]] std::string error() const override { return {}; }
-
-  std::deque<std::string> arrivals;  ///< An empty one is the end.
-  std::size_t room = 0;
-  std::string written;
-  int writes = 0;
-};
 
 struct socket_rig {
   client_socket::read_buffer shared{};

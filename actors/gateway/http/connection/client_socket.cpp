@@ -20,6 +20,7 @@ std::string_view client_socket::receive() {
     return {shared_.data(), bytes};
   }
   has_ended_ = what != sdk::byte_stream::status::wait;
+  is_lost_ = what == sdk::byte_stream::status::broken;
   return {};
 }
 

@@ -29,6 +29,8 @@ public:
   void keep_input();
   /// Whether the client sends nothing after the unread bytes.
   [[nodiscard]] bool has_ended() const noexcept { return has_ended_; }
+  /// Whether a read has failed. A client that has only ended its input can still get a response.
+  [[nodiscard]] bool is_lost() const noexcept { return is_lost_; }
 
   /// The caller appends output to this text. No borrowed output may be queued.
   std::string& text();
@@ -54,7 +56,7 @@ private:
   read_buffer& shared_;
   std::string_view input_;  ///< The end of `kept_`, or else a part of `shared_`.
   std::string kept_;
-  bool has_ended_ = false;
+  bool has_ended_ = false, is_lost_ = false;
   std::string text_;              ///< It precedes `borrowed_`. Empty once it is written.
   std::size_t text_written_ = 0;  ///< The written part of `text_`.
   fifo<std::string_view> borrowed_;

@@ -127,9 +127,10 @@ bool http_connection::serve() {
     request_->apply([this] { request_->on_written(); });
     return true;
   }
-  if (!request_->needs_client()) return false;
+  const bool needs_client = request_->needs_client();
+  if (!needs_client && !awaits_message(state)) return false;
   socket_.read_ahead();
-  return await_input();
+  return socket_.is_lost() || (needs_client && socket_.has_ended()) ? close() : false;
 }
 
 bool http_connection::read_body() {
