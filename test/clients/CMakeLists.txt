@@ -76,10 +76,10 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_install python/test_python_install.py 120)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600)
-  troupe_process_test(clients:libraries libraries/run_all.py 900)
+  troupe_process_test(clients:libraries libraries/run_all.py 1200)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
-  # For `./dev abandon-test`.
+  # For `./dev abandon-test` and `./dev long-test`.
   add_executable(cpp_driver EXCLUDE_FROM_ALL libraries/drivers/cpp/main.cpp)
   target_link_libraries(cpp_driver PRIVATE Troupe::recipes Troupe::lock_client
                                            nlohmann_json::nlohmann_json)

@@ -80,6 +80,7 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	// With HTTP/2, the next attempt would use the connection that has just been silent.
 	t.http.TLSClientConfig.NextProtos = nil
 	t.http.MaxIdleConnsPerHost, t.http.IdleConnTimeout = 16, 20*time.Second // The server allows 30 s.
+	t.http.DialContext = dial
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.shared = c.newRenewedSession(false)
 	if _, err := c.shared.get(ctx); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	maxWaitMs = 300_000 // The server's limit for one call.
+	unlimitedWaitMs = -1
 	// After a request to release, await_revoke returns at once, so the holder polls for the loss.
 	lossPoll = 100 * time.Millisecond
 )
@@ -67,7 +67,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		if isInterruption(last) {
 			claim.WaitMs = pollMs // A long wait would count as a part of the outage.
 		} else if !options.NoWait {
-			claim.WaitMs = maxWaitMs
+			claim.WaitMs = unlimitedWaitMs
 		}
 		granted, err := l.acquire(ctx, claim, options)
 		if err != nil {
@@ -102,14 +102,31 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 
 func (l *Lock) acquire(ctx context.Context, claim api.LocksAcquireParams,
 	options LockOptions) ([]api.LocksHeldLock, error) {
+	locks := api.Locks{Caller: claimCaller{l.session}, Component: l.locks.Component}
 	if !l.hasPermits {
-		granted, err := l.locks.Acquire(ctx, claim)
+		granted, err := locks.Acquire(ctx, claim)
 		return granted.Locks, err
 	}
-	granted, err := l.locks.AcquirePermits(ctx, api.LocksAcquirePermitsParams{Path: l.Path,
+	granted, err := locks.AcquirePermits(ctx, api.LocksAcquirePermitsParams{Path: l.Path,
 		Permits: &options.Permits, Count: orDefault(options.Count, 1), Owner: claim.Owner,
 		Data: claim.Data, WaitMs: claim.WaitMs})
 	return granted.Locks, err
+}
+
+// claimCaller shortens a wait that a member of release 0.3.0 refuses.
+type claimCaller struct{ session *Session }
+
+func (c claimCaller) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
+	r := request{Call: call, key: randomID()}
+	answer, err := c.session.send(ctx, r)
+	if problem := (*Error)(nil); errors.As(err, &problem) && problem.Field == "wait_ms" {
+		r.isRetry = true
+		answer, err = c.session.send(ctx, r.withWait(maxWaitMs*time.Millisecond))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return answer.body, nil
 }
 
 // WithLock holds a lock while work runs. The context of work ends with ctx, or when the lock is

@@ -9,18 +9,29 @@ import (
 	"time"
 )
 
-// members sends all requests to one member until that member fails.
+// members sends all requests to one member until that member fails. A URL may stand for several
+// servers: a name with several addresses, or a load balancer.
 type members struct {
-	urls []string // Without a final slash.
+	urls      []string     // Without a final slash.
+	addresses []*addresses // Of each URL.
 
 	mutex   sync.Mutex
-	current int
-	heard   []context.Context // Of each member; it ends, and is replaced, when the member is silent.
+	turn    int               // The number of failovers. It selects the current URL.
+	heard   []context.Context // Of each URL; it ends, and is replaced, when the member is silent.
 	abandon []context.CancelFunc
-	chosen  context.Context // It ends, and is replaced, when current changes.
-	leave   context.CancelFunc
+	// The last turn whose server the client has left, and the last whose server was silent.
+	leftTurn, silentTurn int
 	// The start of the first cancelled attempt since the current member's last answer, or zero.
 	unanswered time.Time
+}
+
+// route is the destination of one attempt.
+type route struct {
+	url     string
+	plan    dialPlan
+	turn    int             // Negative for a spare keepalive.
+	heard   context.Context // It ends when a stream must move to another member.
+	abandon context.CancelFunc
 }
 
 func (m *members) configure(o Options, hasLogin bool) error {
@@ -47,53 +58,84 @@ func (m *members) configure(o Options, hasLogin bool) error {
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		m.urls, m.heard, m.abandon = append(m.urls, u.String()), append(m.heard, ctx), append(m.abandon, cancel)
+		m.addresses = append(m.addresses, &addresses{})
 	}
-	m.chosen, m.leave = context.WithCancel(context.Background())
+	m.leftTurn, m.silentTurn = -1, -1
 	return nil
 }
 
-// pick returns the current member, and a context that ends when the member is found silent.
-// With follows, it ends as soon as the client leaves the member: only the current member gets the
-// keepalives that would reveal its silence to a waiting call.
-func (m *members) pick(follows bool) (int, context.Context) {
+// pick returns the route to the current member.
+func (m *members) pick() route {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	if follows && len(m.urls) > 1 {
-		return m.current, m.chosen
-	}
-	return m.current, m.heard[m.current]
+	i := m.turn % len(m.urls)
+	return route{m.urls[i], dialPlan{addresses: m.addresses[i]}, m.turn, m.heard[i], m.abandon[i]}
 }
 
-func (m *members) answered(member int) {
+// hasLeft reports whether an attempt on this route needs a successor on the current member. Only
+// that one gets the keepalives that would reveal its silence to a waiting call.
+func (m *members) hasLeft(to route, isWaiting bool) bool {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	if m.current == member {
+	return to.turn <= m.silentTurn || isWaiting && to.turn <= m.leftTurn
+}
+
+// spare returns the route for a session's spare keepalive with this number, counted from 1.
+func (m *members) spare(number int) route {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	i := (m.turn + number) % len(m.urls)
+	plan := dialPlan{addresses: m.addresses[i], isSpare: true, skip: number / len(m.urls)}
+	return route{url: m.urls[i], plan: plan, turn: -1}
+}
+
+// count returns the number of known addresses, and at least one for each URL.
+func (m *members) count() (total int) {
+	for _, each := range m.addresses {
+		total += orDefault(len(each.list()), 1)
+	}
+	return total
+}
+
+func (m *members) answered(to route) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if m.turn == to.turn {
 		m.unanswered = time.Time{}
 	}
 }
 
 // unansweredFor records a cancelled attempt, and returns for how long the member has owed an answer.
-func (m *members) unansweredFor(member int, begun time.Time) time.Duration {
+func (m *members) unansweredFor(to route, begun time.Time) time.Duration {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	if m.current != member {
+	if m.turn != to.turn {
 		return 0
 	}
 	m.unanswered = orDefault(m.unanswered, begun)
 	return time.Since(m.unanswered)
 }
 
-// failOver moves to the next member. A silent member also loses its waiting calls and watches.
-func (m *members) failOver(failed int, isSilent bool) {
+// failOver moves to the next URL, and returns false if another attempt has done that. The failed
+// URL will be tried at its next address. A silent member also loses its watches.
+func (m *members) failOver(failed route, isSilent bool) bool {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	if m.current == failed {
-		m.current, m.unanswered = (failed+1)%len(m.urls), time.Time{}
-		m.leave()
-		m.chosen, m.leave = context.WithCancel(context.Background())
+	i, isCurrent := failed.turn%len(m.urls), m.turn == failed.turn
+	if m.count() > 1 && failed.turn > m.leftTurn {
+		m.leftTurn = failed.turn
 	}
-	if isSilent && len(m.urls) > 1 {
-		m.abandon[failed]()
-		m.heard[failed], m.abandon[failed] = context.WithCancel(context.Background())
+	if isSilent && failed.turn > m.silentTurn {
+		m.silentTurn = failed.turn
 	}
+	if isSilent {
+		if failed.abandon(); m.heard[i].Err() != nil {
+			m.heard[i], m.abandon[i] = context.WithCancel(context.Background())
+		}
+	}
+	if isCurrent {
+		m.turn, m.unanswered = m.turn+1, time.Time{}
+		m.addresses[i].advance()
+	}
+	return isCurrent
 }

@@ -15,7 +15,11 @@ import (
 const (
 	checkInterval = 250 * time.Millisecond // Timers do not notice a suspension of the machine.
 	closeTimeout  = 3 * time.Second
+
+	spareKeepalives = 10 // At most so many start in the second half of a session's timeout.
 )
+
+var keepaliveCall = api.Call{Method: http.MethodPost, Target: "/v1/sessions/keepalive"}
 
 // Session owns ephemeral znodes. A lost session never recovers. It implements api.Caller.
 type Session struct {
@@ -60,6 +64,7 @@ func (c *Client) openSession(ctx context.Context) (*Session, error) {
 		return nil, ErrClosed
 	}
 	go s.keepAlive()
+	go s.startSpares()
 	go func() {
 		for sleep(s.Context(), shorter(s.remaining(), checkInterval)) {
 		}
@@ -130,17 +135,38 @@ func (s *Session) remaining() time.Duration {
 
 // confirm restarts the timeout. A recipe may notice the end of a session before the client does.
 func (s *Session) confirm(ctx context.Context) error {
-	call := api.Call{Method: http.MethodPost, Target: "/v1/sessions/keepalive"}
-	answer, err := s.send(ctx, request{Call: call, idempotent: true, limit: s.Timeout * 2 / 3})
+	answer, err := s.send(ctx, request{Call: keepaliveCall, idempotent: true, limit: s.Timeout * 2 / 3})
 	if err != nil {
 		return err
 	}
-	s.mutex.Lock()
-	if since(s.confirmed) < s.Timeout && answer.sent.After(s.confirmed) {
-		s.confirmed = answer.sent
-	}
-	s.mutex.Unlock()
+	s.extend(answer.sent)
 	return s.Err()
+}
+
+func (s *Session) extend(sent time.Time) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if since(s.confirmed) < s.Timeout && sent.After(s.confirmed) {
+		s.confirmed = sent
+	}
+}
+
+// startSpares overlaps a late keepalive with others, as a balancer may pick a silent member again.
+func (s *Session) startSpares() {
+	half := s.Timeout / 2
+	r := request{Call: keepaliveCall, session: s.token, idempotent: true, limit: half}
+	for number := 0; sleep(s.ctx, s.remaining()-half); {
+		if s.remaining() > half {
+			continue
+		}
+		number++
+		go func(number int) { // The regular keepalive reports errors.
+			if answer, err := s.client.transport.sendSpare(s.Context(), r, number); err == nil {
+				s.extend(answer.sent)
+			}
+		}(number)
+		sleep(s.ctx, half/spareKeepalives)
+	}
 }
 
 func (s *Session) keepAlive() {

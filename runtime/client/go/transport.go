@@ -22,6 +22,8 @@ import (
 
 const (
 	maxBackoff        = 250 * time.Millisecond
+	maxWaitMs         = 300_000 // The server's limit for a call, except for those of the lock recipe.
+	maxSmallBody      = 64 << 10
 	membersPerTimeout = 3                 // A request has time to try this many silent members.
 	retryWindow       = 120 * time.Second // The server keeps a write's key for this long.
 )
@@ -33,6 +35,35 @@ type request struct {
 	idempotent bool          // It may be repeated without a key, and its outcome does not matter.
 	silence    time.Duration // If set, the response is a stream that may pause for this long.
 	isRetry    bool          // An earlier attempt may still arrive.
+	key        string        // The Idempotency-Key. A keyed write without one gets a new one.
+}
+
+func (r request) isWrite() bool { return r.Method != http.MethodGet && !r.idempotent }
+
+func (r request) isRepeatable() bool { return r.Keyed || !r.isWrite() }
+
+// waitingOnly returns the retry of a waiting call, which would otherwise wait again from the start.
+func (r request) waitingOnly(remaining time.Duration) request {
+	var fields struct {
+		WaitMs int64 `json:"wait_ms"`
+	}
+	if r.Wait == 0 || json.Unmarshal(r.Body, &fields) != nil || fields.WaitMs <= 0 {
+		return r
+	}
+	if remaining < time.Millisecond {
+		remaining = time.Millisecond
+	}
+	return r.withWait(remaining)
+}
+
+// withWait replaces the wait of a call whose body is a JSON object.
+func (r request) withWait(wait time.Duration) request {
+	fields := map[string]json.RawMessage{}
+	_ = json.Unmarshal(r.Body, &fields)
+	fields["wait_ms"] = strconv.AppendInt(nil, wait.Milliseconds(), 10)
+	r.Body, _ = json.Marshal(fields)
+	r.Wait = wait
+	return r
 }
 
 type response struct {
@@ -50,33 +81,45 @@ type transport struct {
 	http         http.Transport
 	timeout      time.Duration
 	userAgent    string
-	hasConnected atomic.Bool // A member has answered, so the TLS settings work.
+	hasConnected atomic.Bool               // A member has answered, so the TLS settings work.
+	confirmed    atomic.Pointer[time.Time] // The start of the attempt that has succeeded last.
 }
 
 func (t *transport) send(ctx context.Context, r request) (*response, error) {
-	key, isWrite := "", r.Method != http.MethodGet && !r.idempotent
+	isWrite := r.isWrite()
 	if r.limit == 0 {
 		r.limit = t.timeout
 	}
 	if isWrite && r.Keyed {
-		key, r.limit = randomID(), shorter(r.limit, retryWindow)
+		r.limit = shorter(r.limit, retryWindow)
+		if r.key == "" {
+			r.key = randomID()
+		}
 	}
-	share := r.limit / shorter(time.Duration(len(t.members.urls)), membersPerTimeout)
+	// One URL may stand for many members, but only a small, repeatable request tries them all.
+	share := r.limit / membersPerTimeout
+	if !r.isRepeatable() || len(r.Body) > maxSmallBody {
+		share = r.limit / shorter(time.Duration(len(t.members.urls)), membersPerTimeout)
+	}
+	open := t.newOverlap(r)
+	defer open.close()
 	start, inDoubt, tlsFailures := time.Now(), false, 0
-	for backoff := 10 * time.Millisecond; ctx.Err() == nil; backoff = shorter(2*backoff, maxBackoff) {
-		member, heard := t.members.pick(r.Wait > 0 && (key != "" || !isWrite))
-		timeout := shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
-		begun := time.Now()
-		r.isRetry = inDoubt
-		answer, copies, err := t.attempt(ctx, heard, member, r, key, timeout)
+	for next, backoff := r, 10*time.Millisecond; ctx.Err() == nil; next = r.waitingOnly(r.Wait - since(start)) {
+		member, begun := t.members.pick(), time.Now()
+		member.plan.timeout = shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
+		next.isRetry = r.isRetry || inDoubt
+		answer, copies, err := open.attempt(ctx, member, next)
 		if err == nil {
 			return answer, nil
+		} else if errors.Is(err, errSuperseded) && since(start) < r.Wait+r.limit {
+			inDoubt = inDoubt || isWrite
+			continue
 		}
 		inDoubt = inDoubt || isWrite && copies > 1 // The error is only that of the last copy.
 		problem, status := (*Error)(nil), 0
 		if errors.As(err, &problem) {
 			status = problem.Status
-			if status != 408 && status != 429 && (status < 502 || status > 504) || problem.ResultGone {
+			if problem.isFinal() {
 				// A session's end also ends a call in progress, and so does a revocation in release 0.3.0.
 				problem.inDoubt = isWrite && isAny(err, ErrAuthFailed, ErrSessionExpired) ||
 					inDoubt && problem.mayPrecedeLookup()
@@ -84,24 +127,26 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 			}
 		}
 		if !t.hasConnected.Load() && isTLSRejection(err) {
-			if tlsFailures++; tlsFailures == len(t.members.urls) {
+			if tlsFailures++; tlsFailures >= t.members.count() {
 				return nil, newError(ErrTLS, "%s: %w; check the option TLS and the URL's scheme",
-					t.members.urls[member], err)
+					member.url, err)
 			}
 		}
 		inDoubt = inDoubt || isWrite && copies > 0 && status != 408 && status != 429 && status != 503
 		if status != 429 && ctx.Err() == nil {
-			t.members.failOver(member, false)
+			t.failOver(member, false)
 		} else if problem == nil && r.Wait == 0 && t.members.unansweredFor(member, begun) >= share {
-			t.members.failOver(member, false) // The callers' deadlines are too short for the timer.
+			t.failOver(member, false) // The callers' deadlines are too short for the timer.
 		}
-		if sleep(ctx, jitter(backoff)) && (since(start) >= r.Wait+r.limit || inDoubt && key == "") {
+		pause := jitter(backoff)
+		backoff = shorter(2*backoff, maxBackoff)
+		if sleep(ctx, pause) && (since(start) >= r.Wait+r.limit || inDoubt && r.key == "") {
 			kind := ErrUnavailable
 			if inDoubt {
 				kind = ErrOutcomeUnknown
 			}
 			failure := newError(kind, "no member served %s %s in %v; the last error, from %s, was: %v",
-				r.Method, r.Target, since(start).Round(time.Millisecond), t.members.urls[member], err)
+				r.Method, r.Target, since(start).Round(time.Millisecond), member.url, err)
 			if problem == nil { // A member's `unavailable` would hide that an earlier attempt is in doubt.
 				failure.cause = err
 			}
@@ -118,30 +163,54 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 	return nil, ctx.Err()
 }
 
-// attempt also reports how many copies of the request may have reached the member. net/http sends
-// another one by itself when a reused connection breaks.
-func (t *transport) attempt(parent, heard context.Context, member int, r request, key string,
-	timeout time.Duration) (answer *response, copies int32, err error) {
-	ctx, cancel := join(parent, heard)
-	timer := time.AfterFunc(timeout+r.Wait, func() { cancel(); t.members.failOver(member, true) })
-	defer func() {
-		timer.Stop()
-		if err != nil && ctx.Err() != nil {
-			err = errors.New("the member did not answer in time")
-		}
-		if err != nil || r.silence == 0 {
-			cancel()
-		}
-	}()
-	var connections atomic.Int32
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connections.Add(1) }}
-	out, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), r.Method,
-		t.members.urls[member]+r.Target, bytes.NewReader(r.Body))
+// sendSpare makes one attempt on a new connection, without a failover.
+func (t *transport) sendSpare(ctx context.Context, r request, number int) (*response, error) {
+	single := t.http.Clone()
+	// Since Go 1.23, a handshake outlives its request.
+	single.DisableKeepAlives, single.TLSHandshakeTimeout = true, r.limit
+	member := t.members.spare(number)
+	member.plan.timeout = r.limit
+	ctx, cancel := context.WithTimeout(ctx, r.limit)
+	defer cancel()
+	return t.exchange(ctx, single, member, r, &atomic.Int32{})
+}
+
+// failOver also closes the idle connections, which may lead to the failed member.
+func (t *transport) failOver(failed route, isSilent bool) {
+	if t.members.failOver(failed, isSilent) {
+		t.http.CloseIdleConnections()
+	}
+}
+
+// openStream makes one attempt. The stream ends when any request finds its member silent.
+func (t *transport) openStream(parent context.Context, member route, r request) (*response, int32, error) {
+	ctx, cancel := join(parent, member.heard)
+	timer := time.AfterFunc(member.plan.timeout, func() { t.failOver(member, true); cancel() })
+	defer timer.Stop()
+	answer, err := t.exchange(ctx, &t.http, member, r, &atomic.Int32{})
 	if err != nil {
-		return nil, 0, newError(ErrBadRequest, "%w", err)
+		if ctx.Err() != nil {
+			err = errSilent
+		}
+		cancel()
+		return nil, 0, err
+	}
+	answer.stream = &timedReader{answer.stream, timer, r.silence}
+	return answer, 0, nil
+}
+
+// exchange sends a request, and counts the copies that may have reached the member. net/http sends
+// another one by itself when a reused connection breaks.
+func (t *transport) exchange(ctx context.Context, pool *http.Transport, member route, r request,
+	copies *atomic.Int32) (*response, error) {
+	ctx = httptrace.WithClientTrace(context.WithValue(ctx, dialPlan{}, member.plan),
+		&httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { copies.Add(1) }})
+	out, err := http.NewRequestWithContext(ctx, r.Method, member.url+r.Target, bytes.NewReader(r.Body))
+	if err != nil {
+		return nil, newError(ErrBadRequest, "%w", err)
 	}
 	authorization, sent := *t.login.header.Load(), time.Now()
-	for name, value := range map[string]string{"Authorization": authorization, "Idempotency-Key": key,
+	for name, value := range map[string]string{"Authorization": authorization, "Idempotency-Key": r.key,
 		"Troupe-Session": r.session, "User-Agent": t.userAgent, "Content-Type": "application/json"} {
 		if value != "" {
 			out.Header.Set(name, value)
@@ -150,19 +219,22 @@ func (t *transport) attempt(parent, heard context.Context, member int, r request
 	if r.isRetry {
 		out.Header.Set("Troupe-Retry", "1")
 	}
-	in, err := t.http.RoundTrip(out)
-	if copies = connections.Load(); err != nil {
-		return nil, copies, err
+	in, err := pool.RoundTrip(out)
+	if err != nil {
+		return nil, err
 	}
 	t.hasConnected.Store(true)
 	t.members.answered(member)
-	if r.silence != 0 && in.StatusCode < 300 {
-		return &response{stream: &timedReader{in.Body, timer, r.silence}, login: authorization}, copies, nil
+	if in.StatusCode < 300 {
+		t.confirmed.Store(&sent)
+		if r.silence != 0 {
+			return &response{stream: in.Body, login: authorization}, nil
+		}
 	}
 	defer in.Body.Close()
 	body, err := io.ReadAll(in.Body)
 	if err != nil || in.StatusCode < 300 {
-		return &response{header: in.Header, body: body, sent: sent}, copies, err
+		return &response{header: in.Header, body: body, sent: sent}, err
 	}
 	problem := problemFrom(body, in.StatusCode)
 	problem.Zxid, _ = strconv.ParseUint(in.Header.Get("Troupe-Zxid"), 10, 64)
@@ -172,7 +244,12 @@ func (t *transport) attempt(parent, heard context.Context, member int, r request
 			problem.Status = http.StatusGatewayTimeout // A revocation also ends a running recipe call.
 		}
 	}
-	return nil, copies, problem
+	return nil, problem
+}
+
+// isFinal reports whether no retry can get another response.
+func (e *Error) isFinal() bool {
+	return e.Status != 408 && e.Status != 429 && (e.Status < 502 || e.Status > 504) || e.ResultGone
 }
 
 func problemFrom(body []byte, status int) *Error {

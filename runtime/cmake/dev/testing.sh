@@ -120,7 +120,7 @@ command_long_test() {
   (($# == 0)) || die "./dev long-test takes no arguments"
   command_setup
   if must "the release build" "$root/build/release.log" \
-    build_tests release all bench_programs; then
+    build_tests release all bench_programs cpp_driver; then
     run_ctest release 100 -R "$long_tests"
   fi
   report_results

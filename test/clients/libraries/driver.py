@@ -104,7 +104,8 @@ class Command:
 class Driver:
     """One process with one client. Threads may share it."""
 
-    def __init__(self, language):
+    def __init__(self, language, launcher=()):
+        """`launcher` has the words before the driver's program."""
         self.language = language
         self._ids = itertools.count(1)
         self._commands = {}
@@ -112,8 +113,8 @@ class Driver:
         folder = installed(language)
         self._log = tempfile.TemporaryFile("a+", errors="replace")
         self._process = subprocess.Popen(
-            [folder / "run"], cwd=folder, env=environment({"PYTHONPATH": ""}), encoding="utf-8",
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._log)
+            [*launcher, folder / "run"], cwd=folder, env=environment({"PYTHONPATH": ""}),
+            encoding="utf-8", stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._log)
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 

@@ -101,8 +101,8 @@ def wait_until(condition, what):
 class Subject(Driver):
     """A client under test. Its `name` is that of its own znode, queue, job and service."""
 
-    def __init__(self, language, name, cluster):
-        super().__init__(language)
+    def __init__(self, language, name, cluster, launcher=()):
+        super().__init__(language, launcher)
         self.name = name
         self.root = f"/{name}"
         self.lock_path = f"/troupe/locks/{name}"
@@ -185,6 +185,7 @@ class ScenarioCase(unittest.TestCase):
     """Runs a scenario for all selected languages at once, and reports each as a subtest."""
 
     numbers = itertools.count()
+    launcher = ()
 
     @classmethod
     def setUpClass(cls):
@@ -201,7 +202,7 @@ class ScenarioCase(unittest.TestCase):
 
     def subject(self, language):
         name = f"{language}-{next(self.numbers)}"
-        return self.enterContext(Subject(language, name, self.cluster))
+        return self.enterContext(Subject(language, name, self.cluster, self.launcher))
 
     def play(self, scenario, *faults):
         """`scenario` takes a Subject. If it is a generator, all clients meet at each `yield`, and

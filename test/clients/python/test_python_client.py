@@ -201,7 +201,7 @@ class PythonClient(PythonCase):
         def has_queued_again():
             tokens.update(claim["token"] for claim in locks.claims(path=held.path)["claims"])
             return len(tokens) > 2
-        self.enterContext(mock.patch.object(troupe._core.locks, "MAX_WAIT_MS", 50))
+        self.enterContext(mock.patch.object(troupe._core.locks, "MAX_CLAIM_WAIT_MS", 50))
         tokens, locks = set(), self.client.recipe("locks")
         with self.client.lock("long") as held:
             waiter = Worker(wait)

@@ -10,7 +10,7 @@ sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "cmake"))
 from unity_groups import NOT_CODE as NOT_CODE, blank  # noqa: E402
 
 TEXT_SUFFIXES = {
-    ".svg", ".conf",
+    ".svg", ".conf", ".cfg",
     ".cpp", ".hpp", ".h", ".py", ".sh", ".cmake", ".txt", ".md", ".yaml", ".yml", ".capnp",
     ".in", ".json", ".java", ".c", ".go", ".mjs", ".service", ".ts", ".css", ".html",
 }

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// The server rejects a longer wait.
-const maxWaitMs = 300_000
+// The server ends a wait without a limit after a year.
+const maxWaitMs = 365 * 86_400_000
 
 // A Call is one request to the HTTP API.
 type Call struct {
@@ -76,7 +76,10 @@ func Do(ctx context.Context, caller Caller, route Call, params any) error {
 
 func withParams(call Call, params any) (_ Call, err error) {
 	fields, _ := encode(reflect.ValueOf(params)).(map[string]any)
-	if ms, ok := fields["wait_ms"].(int64); ok && ms > 0 && ms <= maxWaitMs {
+	if ms, ok := fields["wait_ms"].(int64); ok {
+		if ms < 0 || ms > maxWaitMs {
+			ms = maxWaitMs
+		}
 		call.Wait = time.Duration(ms) * time.Millisecond
 	}
 	query := url.Values{}

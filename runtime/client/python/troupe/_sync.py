@@ -9,7 +9,7 @@ from typing import Literal
 from ._calls import Calls
 from ._core.calls import milliseconds, polls
 from ._core.components import Component
-from ._core.session import MAX_WAIT_MS
+from ._core.transport import MAX_WAIT_MS
 from ._errors import Error
 from ._session import Session
 

@@ -12,7 +12,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Concatenate, ParamSpec, cast
 
-from ._core.port import Event, Head, Member, Result, Work
+from ._core.port import Address, Event, Head, Member, Result, Work, hosts_of
 from ._errors import Error
 from ._fork import Origin, PerProcess, detach_socket, reset_in_children
 
@@ -38,13 +38,17 @@ def blocking(method: Callable[Concatenate[Any, Parameters], Work[Result]],
 
 
 class _Connection:
-    def __init__(self, member: Member, timeout: float, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, member: Member, address: Address, timeout: float,
+                 tls: ssl.SSLContext | None) -> None:
         self.member = member
-        self._http = (http.client.HTTPSConnection(member.host, timeout=timeout, context=tls)
-                      if member.uses_tls
-                      else http.client.HTTPConnection(member.host, timeout=timeout))
+        self._http = (http.client.HTTPSConnection(member.host, context=tls) if member.uses_tls
+                      else http.client.HTTPConnection(member.host))
         try:
-            self._http.connect()
+            self._http.sock = socket.create_connection(address, timeout)
+            self._http.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if member.uses_tls:
+                assert tls is not None
+                self._http.sock = tls.wrap_socket(self._http.sock, server_hostname=self._http.host)
         except BaseException:
             self._http.close()
             raise
@@ -59,12 +63,33 @@ class _Connection:
     def set_timeout(self, seconds: float) -> None:
         self._socket.settimeout(seconds)
 
-    async def request(self, method: str, target: str, body: bytes | None,
-                      headers: dict[str, str]) -> Head:
+    async def send(self, method: str, target: str, body: bytes | None,
+                   headers: dict[str, str]) -> None:
         # The server may refuse a large body without reading it. Its response says why.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             self._http.request(method, target, body, headers)
-        response = self._response = self._http.getresponse()
+        # The response exists before `getresponse`, so that `responds_within` can use its buffer.
+        response = self._response = http.client.HTTPResponse(self._socket, method=method)
+        self._http.response_class = cast(Any, lambda *_, **__: response)
+
+    async def responds_within(self, seconds: float) -> bool:
+        response = self._own_response()
+        if not _is_readable(self._socket, seconds):
+            return False
+        if not self.member.uses_tls:
+            return True
+        timeout = self._socket.gettimeout()
+        self._socket.setblocking(False)
+        try:
+            response.fp.peek(1)
+        except ssl.SSLWantReadError:  # The bytes were TLS's own, such as a session ticket.
+            return False
+        finally:
+            self._socket.settimeout(timeout)
+        return True
+
+    async def head(self) -> Head:
+        response = self._http.getresponse()
         return Head(response.status, response.reason, response.headers)
 
     async def read(self) -> bytes:
@@ -106,12 +131,12 @@ class _Connection:
             self._http.close()
 
 
-def _is_readable(link: socket.socket) -> bool:
+def _is_readable(link: socket.socket, timeout: float = 0) -> bool:
     if not hasattr(select, "poll"):
-        return bool(select.select([link], [], [], 0)[0])
+        return bool(select.select([link], [], [], timeout)[0])
     poller = select.poll()  # select() refuses descriptors above 1023.
     poller.register(link, select.POLLIN)
-    return bool(poller.poll(0))
+    return bool(poller.poll(timeout * 1000))
 
 
 class _Event(threading.Event):
@@ -178,9 +203,13 @@ class ThreadPort:
     handles_signals = True
     max_calls: int | None = None  # The application's threads are the limit.
 
-    async def connect(self, member: Member, timeout: float,
+    async def resolve(self, name: str, timeout: float) -> list[str]:
+        """Only the system's resolver limits the time."""
+        return hosts_of(socket.getaddrinfo(name, None, type=socket.SOCK_STREAM))
+
+    async def connect(self, member: Member, address: Address, timeout: float,
                       tls: ssl.SSLContext | None) -> _Connection:
-        return _Connection(member, timeout, tls)
+        return _Connection(member, address, timeout, tls)
 
     def event(self) -> Event:
         return _Event()

@@ -69,6 +69,12 @@ def bytes_in(fields: Json, name: str) -> bytes:
     return to_bytes(fields.get(name, ""))
 
 
+def wait_seconds(wait_ms: float) -> float:
+    """Returns how long a call may wait. A negative `wait_ms` sets no limit, which means a year."""
+    year_s = 365 * 86400
+    return year_s if wait_ms < 0 else min(wait_ms / 1000, year_s)
+
+
 def encode_json(document: Json) -> bytes:
     """Serialises a request. A field with bytes, or a list of them, becomes NAME_base64."""
     return json.dumps(_with_base64(document)).encode()

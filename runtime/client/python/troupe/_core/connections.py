@@ -1,5 +1,6 @@
 """The connections to the members of an ensemble, and the choice of the current member."""
 
+import dataclasses
 import ssl
 import threading
 import time
@@ -8,6 +9,7 @@ from collections.abc import Sequence
 
 from .._errors import Closed
 from .._fork import PerProcess
+from .addresses import Addresses
 from .port import Connection, Event, Member, Port
 
 MAX_IDLE_CONNECTIONS = 8
@@ -30,15 +32,20 @@ def parse_member(url: str, requires_tls: bool) -> Member:
 
 
 class Connections:
-    """Sends all requests to one member until that member fails."""
+    """Sends all requests to one member until that member fails.
 
-    def __init__(self, port: Port, urls: Sequence[str], tls: ssl.SSLContext | None) -> None:
+    A URL may stand for several servers: a name with several addresses, or a load balancer.
+    """
+
+    def __init__(self, port: Port, urls: Sequence[str], tls: ssl.SSLContext | None,
+                 timeout: float) -> None:
         self._port = port
         self.members = list(dict.fromkeys(parse_member(url.strip(), tls is not None)
                                           for url in urls))
         if not self.members:
             raise ValueError("the list of servers is empty")
         self.current = self.members[0]
+        self._addresses = {member.url: Addresses(port, member, timeout) for member in self.members}
         self.has_answered = False  # Some member has sent an HTTP response.
         if tls is None and any(member.uses_tls for member in self.members):
             tls = ssl.create_default_context()
@@ -48,27 +55,51 @@ class Connections:
         self._closed = False
         self._idle: list[Connection] = []  # All of them lead to the current member.
         self._busy: dict[Connection, Event] = {}  # With the event that cancels each.
-        self._following: set[Connection] = set()  # Busy, and aborted when `current` changes.
+        self._streams: set[Connection] = set()  # Busy, and aborted when their member is silent.
+        self._left_turn = -1  # The last turn whose server the client has left.
+        self._silent_turn = -1  # The last turn whose server was silent.
         # The start of the first cancelled attempt since the current member's last answer.
         self._unanswered_since: float | None = None
 
     async def take(self, member: Member, timeout: float, cancel: Event,
-                   follows: bool) -> Connection:
-        """Returns an open connection, which the caller must release. Raises OSError.
-
-        With `follows`, the connection is aborted when the client leaves the member: only the
-        current member gets the keepalives that would reveal its silence to a waiting call.
-        """
+                   is_stream: bool) -> Connection:
+        """Returns an open connection, which the caller must release. Raises OSError."""
         if cancel.is_set():
             raise Closed("the request was cancelled")
-        connection = self._take_idle(member) or await self._port.connect(member, timeout, self._tls)
+        connection = (self._take_idle(member)
+                      or await self._addresses[member.url].connect(member, timeout, self._tls))
+        return self._register(connection, cancel, is_stream)
+
+    def has_left(self, member: Member, is_waiting: bool) -> bool:
+        """Whether an attempt on this member needs a successor on the current one.
+
+        Only the current member gets the keepalives that would reveal its silence to a waiting call.
+        """
+        return member.turn <= (self._left_turn if is_waiting else self._silent_turn)
+
+    def spare(self, number: int) -> Member:
+        """Returns the member for a session's spare keepalive with this number, counted from 1."""
+        index = (self.current.turn + number) % len(self.members)
+        return dataclasses.replace(self.members[index], turn=-number)
+
+    async def take_spare(self, member: Member, timeout: float, cancel: Event) -> Connection:
+        """Returns a new connection to a member from `spare`. It is never reused."""
+        if cancel.is_set() or self._closed:
+            raise Closed("the request was cancelled")
+        connection = await self._addresses[member.url].connect_spare(
+            member, -member.turn // len(self.members), timeout, self._tls)
+        return self._register(connection, cancel, is_stream=False)
+
+    async def connect_with(self, member: Member, timeout: float,
+                           tls: ssl.SSLContext) -> Connection:
+        """Returns a connection with other TLS settings, which the caller must close."""
+        return await self._addresses[member.url].connect_spare(member, 0, timeout, tls)
+
+    def _register(self, connection: Connection, cancel: Event, is_stream: bool) -> Connection:
         with self._mutex():
             if not self._closed and not cancel.is_set():
-                if follows and member != self.current:
-                    connection.close()
-                    raise ConnectionAbortedError("the client has moved to another member")
-                if follows:
-                    self._following.add(connection)
+                if is_stream:
+                    self._streams.add(connection)
                 self._busy[connection] = cancel
                 return connection
         connection.close()
@@ -88,7 +119,7 @@ class Connections:
     def release(self, connection: Connection, reuse: bool) -> None:
         with self._mutex():
             del self._busy[connection]
-            self._following.discard(connection)
+            self._streams.discard(connection)
             if (reuse and not self._closed and connection.member == self.current
                     and len(self._idle) < (self._port.max_calls or MAX_IDLE_CONNECTIONS)):
                 self._idle.append(connection)
@@ -108,16 +139,25 @@ class Connections:
                 self.fail_over(member, is_silent=False)
 
     def fail_over(self, failed: Member, is_silent: bool) -> None:
-        """Moves to the next member. A silent member also loses its waiting calls and watches."""
-        if len(self.members) == 1:
-            return
+        """Moves to the next URL. The failed one will get new connections, at its next address.
+
+        A silent member also loses its watches.
+        """
+        addresses = self._addresses[failed.url]
         with self._mutex():
+            if is_silent:
+                self._silent_turn = max(self._silent_turn, failed.turn)
+            if is_silent or len(self.members) > 1 or len(addresses) > 1:
+                self._left_turn = max(self._left_turn, failed.turn)
             if failed == self.current:
-                self.current = self.members[(self.members.index(failed) + 1) % len(self.members)]
+                turn = failed.turn + 1
+                self.current = dataclasses.replace(self.members[turn % len(self.members)],
+                                                   turn=turn)
+                addresses.advance()
                 self._unanswered_since = None
                 self._close_idle()
-            for connection in self._busy.copy():
-                if connection.member == failed and (is_silent or connection in self._following):
+            for connection in self._streams.copy() if is_silent else ():
+                if connection.member.url == failed.url and connection.member.turn <= failed.turn:
                     connection.abort()
 
     def cancel(self, event: Event) -> None:

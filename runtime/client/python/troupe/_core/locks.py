@@ -15,12 +15,14 @@ from .._signals import CHECK_INTERVAL_S
 from .._values import Json, to_bytes
 from .port import Event
 from .runner import Runner, is_set
-from .session import MAX_WAIT_MS, RenewedSession, Session, Sessions
+from .session import RenewedSession, Session, Sessions
+from .transport import MAX_WAIT_MS
 from .watch import await_deletion
 
 # After a request to release, `await_revoke` returns at once, so the holder polls for the loss.
 LOSS_POLL_S = 0.1
 REWATCH_S = 1  # The pause after the watch of permits has failed.
+MAX_CLAIM_WAIT_MS = 365 * 86_400_000  # The lock recipe ends a wait after a year.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -182,9 +184,9 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
         method = "acquire_permits"
         request |= {"path": claim.path, "permits": claim.permits, "count": claim.count}
     while True:
-        wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_WAIT_MS))
+        wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_CLAIM_WAIT_MS))
         try:
-            granted = await session.call(claim.component, method, {**request, "wait_ms": wait_ms})
+            granted = await session._claim(claim.component, method, request | {"wait_ms": wait_ms})
             return dict(granted.json()["locks"][0])
         except BaseException as error:
             if isinstance(error, OutcomeUnknown) or not isinstance(error, Error):

@@ -2,9 +2,10 @@
 
 import dataclasses
 import http.client
+import socket
 import ssl
-from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, Protocol, TypeVar
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 Result = TypeVar("Result")
 Work = Coroutine[Any, Any, Result]
@@ -16,6 +17,20 @@ class Member:
     host: str  # With the port, if the URL has one.
     uses_tls: bool
     prefix: str  # The path below which a reverse proxy serves the API; empty or without a final /.
+    # The number of earlier failovers. After each, the same URL may lead to another server.
+    # It is negative for a spare keepalive.
+    turn: int = 0
+
+
+class Address(NamedTuple):
+    host: str  # An IP address.
+    port: int
+
+
+def hosts_of(found: Sequence[tuple[Any, ...]]) -> list[str]:
+    """Returns the IP addresses in a result of `getaddrinfo`, with the scopes of link-local ones."""
+    return [f"{address[0]}%{address[3]}" if family == socket.AF_INET6 and address[3] else address[0]
+            for family, *_, address in found]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,9 +50,15 @@ class Connection(Protocol):
     def set_timeout(self, seconds: float) -> None:
         """Limits the time for which the member may be silent."""
 
-    async def request(self, method: str, target: str, body: bytes | None,
-                      headers: dict[str, str]) -> Head:
-        """Sends a request, and waits for the head of its response."""
+    async def send(self, method: str, target: str, body: bytes | None,
+                   headers: dict[str, str]) -> None:
+        """Sends a request."""
+
+    async def responds_within(self, seconds: float) -> bool:
+        """Waits until the response begins or the connection ends. Silence is no error here."""
+
+    async def head(self) -> Head:
+        """Waits for the head of the response."""
 
     async def read(self) -> bytes:
         """Returns the rest of the body."""
@@ -89,9 +110,12 @@ class Port(Protocol):
     #: The limit of concurrent calls that do not wait on purpose, or None.
     max_calls: int | None
 
-    async def connect(self, member: Member, timeout: float,
+    async def resolve(self, name: str, timeout: float) -> list[str]:
+        """Returns the name's IP addresses. Raises OSError."""
+
+    async def connect(self, member: Member, address: Address, timeout: float,
                       tls: ssl.SSLContext | None) -> Connection:
-        """Raises OSError."""
+        """TLS and the Host header use the member's name, not the address. Raises OSError."""
 
     def event(self) -> Event:
         """Returns an event that is not set."""

@@ -12,17 +12,25 @@ from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired
 from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
-from .._values import Json, encode_json
-from .transport import JSON_CONTENT, Request, Response, Transport
+from .._values import Json, encode_json, wait_seconds
+from .transport import FAILURES, JSON_CONTENT, MAX_WAIT_MS, RETRY, Request, Response, Transport
 
-MAX_WAIT_MS = 300_000  # The server's limit for one call.
 CLOSE_TIMEOUT_S = 3.0
+SPARE_KEEPALIVES = 10  # At most so many start in the second half of a session's timeout.
+KEEPALIVE = Request("POST", "/v1/sessions/keepalive", is_write=False)
 
 
 def now() -> float:
     """Reads a clock that runs on while the machine is suspended, as the server's does."""
     clock = getattr(time, "CLOCK_BOOTTIME", None)
     return time.monotonic() if clock is None else time.clock_gettime(clock)
+
+
+def _call_request(component: str, method: str, parameters: Json) -> Request:
+    wait_ms = parameters.get("wait_ms", parameters.get("waitMs", 0))
+    names = "/".join(urllib.parse.quote(name, safe="") for name in (component, method))
+    return Request("POST", f"/v1/recipes/{names}", encode_json(parameters), JSON_CONTENT,
+                   wait_seconds(float(wait_ms)))
 
 
 class Session:
@@ -52,6 +60,7 @@ class Session:
         # Opening may have taken long, so the first deadline needs a keepalive of its own.
         await session._keep_alive_once()
         transport.port.spawn(session._keep_alive(), "troupe-session")
+        transport.port.spawn(session._start_spares(), "troupe-session")
         return session
 
     @property
@@ -95,11 +104,19 @@ class Session:
 
     async def _call(self, component: str, method: str, parameters: Json,
                     key: str | None) -> Response:
-        wait_ms = parameters.get("wait_ms", parameters.get("waitMs", 0))
-        names = "/".join(urllib.parse.quote(name, safe="") for name in (component, method))
-        wait = min(max(float(wait_ms), 0), MAX_WAIT_MS) / 1000
-        return await self._send(Request("POST", f"/v1/recipes/{names}", encode_json(parameters),
-                                        JSON_CONTENT, wait), key or uuid.uuid4().hex)
+        return await self._send(_call_request(component, method, parameters),
+                                key or uuid.uuid4().hex)
+
+    async def _claim(self, component: str, method: str, parameters: Json) -> Response:
+        """Like `call`, but shortens a wait that a member of release 0.3.0 refuses."""
+        key = uuid.uuid4().hex
+        try:
+            return await self._call(component, method, parameters, key)
+        except Error as error:
+            if error.problem.get("field") != "wait_ms":
+                raise
+        request = _call_request(component, method, parameters | {"wait_ms": MAX_WAIT_MS})
+        return await self._send(dataclasses.replace(request, headers=request.headers | RETRY), key)
 
     async def _delete(self) -> None:
         """Ends a lost session on the server too, where a new leader has restarted its timeout."""
@@ -110,7 +127,7 @@ class Session:
 
     async def _confirm(self) -> None:
         """Raises SessionExpired if the session has ended, which a recipe may notice first."""
-        await self._send(Request("POST", "/v1/sessions/keepalive", is_write=False), None)
+        await self._send(KEEPALIVE, None)
 
     async def _send(self, request: Request, key: str | None,
                     timeout: float | None = None) -> Response:
@@ -146,9 +163,24 @@ class Session:
 
     async def _keep_alive_once(self) -> None:
         sent = now()
-        await self._send(Request("POST", "/v1/sessions/keepalive", is_write=False), None,
-                         self._deadline - sent)
-        self._deadline = sent + self.timeout
+        await self._send(KEEPALIVE, None, self._deadline - sent)
+        self._deadline = max(self._deadline, sent + self.timeout)
+
+    async def _start_spares(self) -> None:
+        """Overlaps a late keepalive with others, as a balancer may pick a silent member again."""
+        number, interval = 0, self.timeout / 2 / SPARE_KEEPALIVES
+        while not await self.wait_lost(max(self.remaining - self.timeout / 2, interval)):
+            if self.remaining <= self.timeout / 2:
+                number += 1
+                self._port.spawn(self._send_spare(number), "troupe-session")
+
+    async def _send_spare(self, number: int) -> None:
+        sent = now()
+        with contextlib.suppress(*FAILURES):  # The regular keepalive reports errors.
+            await self._transport.send_spare(dataclasses.replace(KEEPALIVE, headers=self._header),
+                                             number, self._ended, self.timeout / 2)
+            if not self.lost:
+                self._deadline = max(self._deadline, sent + self.timeout)
 
     async def _keep_alive(self) -> None:
         pause = self.timeout / 3

@@ -1,14 +1,15 @@
 """Requests with retries and failover."""
 
 import asyncio
+import contextlib
 import dataclasses
 import http.client
 import json
+import math
 import random
 import ssl
 import time
-import urllib.parse
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
 from .._fork import Origin
@@ -16,7 +17,7 @@ from .._log import log
 from .._login import Login
 from .._tls import rejection
 from .._user_agent import user_agent
-from .._values import Json
+from .._values import Json, encode_json
 from .connections import Connections
 from .port import Connection, Event, Head, Member, Port
 
@@ -27,8 +28,14 @@ RETRY = {"Troupe-Retry": "1"}
 FIRST_BACKOFF_S = 0.01
 MAX_BACKOFF_S = 0.25
 MEMBERS_PER_TIMEOUT = 3  # A request has time to try this many silent members.
+MAX_SMALL_BODY_BYTES = 64 << 10
 RETRY_WINDOW_S = 120  # The server keeps the record of a write for this long, beside its wait.
 PROBE_TIMEOUT_S = 1.0
+MAX_WAIT_MS = 300_000  # The server's limit for a call, except for those of the lock recipe.
+MAX_RENEWAL_S = 240  # A longer wait is renewed after three timeouts, and at least this often.
+CHECK_S = 0.25  # How often a silent attempt looks for a failover, and for an earlier response.
+MAX_EARLIER_ATTEMPTS = 2
+RETRIED_STATUSES = (408, 429, 502, 503, 504)
 # A server can send these errors before it looks for the record of an earlier attempt.
 EARLY_STATUSES = (401, 403, 423, 500, 501)
 EARLY_CODES = ("no_auth", "failed", "unknown_recipe", "unknown_method", "unexpected_response")
@@ -45,6 +52,17 @@ class Request:
     wait: float = 0  # The seconds for which the server may delay its response on purpose.
     is_write: bool = True  # False if the caller need not know whether the request took effect.
     is_repeatable: bool = True  # False if a second copy of the request would take effect too.
+
+    def waiting_only(self, seconds: float) -> "Request":
+        """Returns the retry of a waiting call, which would otherwise wait again from the start."""
+        if not self.wait or not self.body:
+            return self
+        fields = json.loads(self.body)
+        key = "wait_ms" if "wait_ms" in fields else "waitMs"
+        if float(fields.get(key, 0)) <= 0:
+            return self
+        fields[key] = max(math.ceil(seconds * 1000), 1)
+        return dataclasses.replace(self, body=encode_json(fields), wait=fields[key] / 1000)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -67,7 +85,13 @@ class Attempts:
         self._cancel = cancel
         self._limit = request.wait + timeout
         self._deadline = start + self._limit
-        self._share = timeout / min(len(transport.connections.members), MEMBERS_PER_TIMEOUT)
+        self._wait_end = start + request.wait
+        self._is_first = True
+        # One URL may stand for many members, but only a small, repeatable request tries them all.
+        urls = len(transport.connections.members)
+        is_small = len(request.body or b"") <= MAX_SMALL_BODY_BYTES
+        self._share = timeout / (MEMBERS_PER_TIMEOUT if request.is_repeatable and is_small
+                                 else min(urls, MEMBERS_PER_TIMEOUT))
         self._backoff = FIRST_BACKOFF_S
         self._in_doubt = False  # An attempt may have changed something.
         self._attempt_start = time.monotonic()
@@ -81,9 +105,26 @@ class Attempts:
 
     def request(self) -> Request:
         """Returns the next attempt, marked if an earlier one may still arrive."""
+        request = self._request
+        if not self._is_first:
+            request = request.waiting_only(self._wait_end - time.monotonic())
+        self._is_first = False
         if not self._in_doubt:
-            return self._request
-        return dataclasses.replace(self._request, headers=self._request.headers | RETRY)
+            return request
+        return dataclasses.replace(request, headers=request.headers | RETRY)
+
+    def renew(self) -> None:
+        """Prepares a successor of the last attempt, which has not failed."""
+        if time.monotonic() >= self._deadline:
+            raise TimeoutError("timed out")
+        self._unconfirmed()
+
+    def _unconfirmed(self) -> None:
+        """Records that the last attempt may have arrived."""
+        if self._request.is_write:
+            self._in_doubt = True
+            self._deadline = min(self._deadline,
+                                 self._attempt_start + self._request.wait + RETRY_WINDOW_S)
 
     async def failed(self, exchange: "Exchange", error: Exception) -> None:
         """Returns when the next attempt is due, or raises the request's final error."""
@@ -97,17 +138,15 @@ class Attempts:
         member, was_sent = exchange.member, exchange.was_sent and not rejection(error)
         status = error.problem.get("status") if isinstance(error, Error) else None
         what = f"{self._request.method} {self._request.target}"
-        if isinstance(error, Error) and status not in (408, 429, 502, 503, 504):
+        if isinstance(error, Error) and status not in RETRIED_STATUSES:
             if self._in_doubt and (status in EARLY_STATUSES or error.code in EARLY_CODES):
                 raise OutcomeUnknown(f"an earlier attempt of {what} may have taken effect; "
                                      f"{member.url} refused the last one with {error}") from error
             raise error
         if isinstance(error, OutcomeUnknown) and error.problem.get("result_gone"):
             raise error
-        if was_sent and status not in (408, 429, 503) and self._request.is_write:
-            self._in_doubt = True
-            self._deadline = min(self._deadline,
-                                 self._attempt_start + self._request.wait + RETRY_WINDOW_S)
+        if was_sent and status not in (408, 429, 503):
+            self._unconfirmed()
         if status != 429:
             self._transport.connections.fail_over(member, is_silent=isinstance(error, TimeoutError))
         log.debug("%s failed on %s: %r", what, member.url, error)
@@ -133,12 +172,13 @@ class Transport:
     def __init__(self, port: Port, urls: Sequence[str], login: Login, timeout: float,
                  tls: ssl.SSLContext | None = None) -> None:
         self.port = port
-        self.connections = Connections(port, urls, tls)
+        self.connections = Connections(port, urls, tls, timeout)
         self.login = login
         self.timeout = timeout
         self._slots = port.mutex(port.max_calls) if port.max_calls else None
         self._served_at: float | None = None  # The last success. It proves the TLS settings.
-        self._tls_errors: dict[Member, str | None] = {}  # Until then: each member's last one.
+        self.confirmed_at = -math.inf  # The start of the last attempt that has succeeded.
+        self._tls_errors: dict[str, str | None] = {}  # Until then: each URL's last one.
 
     async def send(self, request: Request, cancel: Event | None = None,
                    timeout: float | None = None) -> Response:
@@ -147,14 +187,18 @@ class Transport:
             # The wait for a slot counts only while no other request is served either.
             attempts = Attempts(self, request, timeout or self.timeout, event,
                                 max(arrival, self._served_at or arrival))
-            while True:
-                exchange = Exchange(self, attempts.request(), event)
-                try:
-                    return await self._attempt(exchange, attempts.timeout())
-                except FAILURES as error:
-                    if self._served_at is None:
-                        await self._check_tls(exchange.member, error)
-                    await attempts.failed(exchange, error)
+            with contextlib.closing(Overlap(self, request)) as overlap:
+                while True:
+                    exchange = Exchange(self, attempts.request(), event)
+                    try:
+                        if response := await overlap.attempt(exchange, attempts.timeout()):
+                            await overlap.settle()
+                            return response
+                        attempts.renew()
+                    except FAILURES as error:
+                        if self._served_at is None:
+                            await self._check_tls(exchange.member, error)
+                        await attempts.failed(exchange, error)
 
         arrival, event = time.monotonic(), self.port.event() if cancel is None else cancel
         # A crowd of calls must not delay a keepalive.
@@ -162,31 +206,34 @@ class Transport:
             return await repeat()
         return await self._slots.run(repeat)
 
-    async def _attempt(self, exchange: "Exchange", timeout: float) -> Response:
-        try:
-            connection, head = await exchange.begin(timeout)
-            self._served_at = time.monotonic()
-            return Response(head.headers, await connection.read())
-        finally:
-            exchange.close()
+    async def send_spare(self, request: Request, number: int, cancel: Event,
+                         timeout: float) -> None:
+        """Makes one attempt on a new connection, without a failover. Raises one of FAILURES."""
+        with contextlib.closing(Exchange(self, request, cancel,
+                                         self.connections.spare(number))) as exchange:
+            await exchange.send(timeout)
+            await exchange.response()
+
+    def served(self, start: float) -> None:
+        """Records the success of an attempt that began at `start`."""
+        self._served_at, self.confirmed_at = time.monotonic(), max(self.confirmed_at, start)
 
     async def _check_tls(self, member: Member, error: Exception) -> None:
         """Raises TlsError as soon as the TLS settings have failed with every member."""
         if member.uses_tls:
-            self._tls_errors[member] = rejection(error)
-        elif isinstance(error, ConnectionResetError) and member not in self._tls_errors:
+            self._tls_errors[member.url] = rejection(error)
+        elif isinstance(error, ConnectionResetError) and member.url not in self._tls_errors:
             # A port that requires TLS closes a plain connection without a response.
-            self._tls_errors[member] = ("the port requires TLS; use https://"
-                                        if await self._answers_handshake(member) else None)
-        if all(self._tls_errors.get(each) for each in self.connections.members):
-            raise TlsError(f"{member.url}: {self._tls_errors[member]}") from error
+            self._tls_errors[member.url] = ("the port requires TLS; use https://"
+                                            if await self._answers_handshake(member) else None)
+        if all(self._tls_errors.get(each.url) for each in self.connections.members):
+            raise TlsError(f"{member.url}: {self._tls_errors[member.url]}") from error
 
     async def _answers_handshake(self, member: Member) -> bool:
         """Whether the member's port speaks TLS. The probe trusts no CA, and sends no request."""
-        host = member.host if urllib.parse.urlsplit(member.url).port else f"{member.host}:80"
         try:
-            probe = await self.port.connect(
-                dataclasses.replace(member, host=host, uses_tls=True), PROBE_TIMEOUT_S,
+            probe = await self.connections.connect_with(
+                dataclasses.replace(member, uses_tls=True), PROBE_TIMEOUT_S,
                 ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         except OSError as error:
             return isinstance(error, ssl.SSLCertVerificationError)
@@ -194,34 +241,149 @@ class Transport:
         return True
 
 
-class Exchange:
-    """One attempt of a request, on the current member. It must be closed."""
+class Overlap:
+    """The open attempts of one request. It must be closed.
 
-    def __init__(self, transport: Transport, request: Request, cancel: Event) -> None:
-        self.member = transport.connections.current
-        self.authorization = transport.login.header
-        self.was_sent = False
-        self._connections = transport.connections
+    A silent attempt stays open beside its successor. The call may just be slow, and the server
+    cancels a waiting call, which loses its place, as soon as the call has no open attempt.
+    """
+
+    def __init__(self, transport: Transport, request: Request) -> None:
+        self._transport = transport
         self._request = request
+        self._open: list[Exchange] = []  # The oldest first.
+        # A proxy may end a long request, and a firewall may forget its connection.
+        self._renewal = (min(3 * transport.timeout, MAX_RENEWAL_S)
+                         if request.wait * 1000 > MAX_WAIT_MS else math.inf)
+
+    async def attempt(self, exchange: "Exchange", timeout: float) -> Response | None:
+        """Returns None if the next attempt is due without a failure. Raises one of FAILURES."""
+        if len(self._open) > MAX_EARLIER_ATTEMPTS:
+            self._open.pop(1).close()  # The oldest is the most likely to have arrived.
+        earlier = self._open.copy()
+        if response := await self._response_of(earlier):
+            return response
+        self._open.append(exchange)
+        try:
+            with exchange.noting_cancellation(timeout):
+                await exchange.send(timeout)
+                overdue = time.monotonic() + timeout + exchange.request.wait
+                while (remaining := overdue - time.monotonic()) > 0:
+                    if await exchange.responds_within(min(remaining, CHECK_S)):
+                        return await self._finish(exchange)
+                    if response := await self._response_of(earlier):
+                        return response
+                    if self._needs_successor(exchange):
+                        return None
+                    if self._has_arrived(exchange):
+                        self._drop(earlier)
+        except FAILURES:
+            self._drop([exchange])
+            raise
+        raise TimeoutError("timed out")
+
+    async def settle(self) -> None:
+        """Lets the other attempts of a successful wait end by themselves, for a moment.
+
+        Release 0.3.0 takes a lock back if an attempt is cancelled while the lock is being granted.
+        """
+        for exchange in self._open if self._request.wait else ():
+            with contextlib.suppress(*FAILURES):
+                await exchange.responds_within(CHECK_S)
+
+    def close(self) -> None:
+        self._drop(self._open.copy())
+
+    def _needs_successor(self, exchange: "Exchange") -> bool:
+        return self._request.is_repeatable and (
+            self._transport.connections.has_left(exchange.member, self._request.wait > 0)
+            or time.monotonic() >= exchange.start + self._renewal)
+
+    def _has_arrived(self, exchange: "Exchange") -> bool:
+        """No server acknowledges a wait, so the evidence is the success of a much later request."""
+        return self._transport.confirmed_at >= exchange.start + self._transport.timeout
+
+    async def _response_of(self, earlier: list["Exchange"]) -> Response | None:
+        """Ignores the refusal of a write, because a later attempt may still take effect."""
+        for exchange in earlier.copy():
+            try:
+                if await exchange.responds_within(0):
+                    return await self._finish(exchange)
+            except FAILURES as error:
+                earlier.remove(exchange)
+                self._drop([exchange])
+                if (isinstance(error, Error) and not self._request.is_write
+                        and error.problem.get("status") not in RETRIED_STATUSES):
+                    raise
+        return None
+
+    async def _finish(self, exchange: "Exchange") -> Response:
+        response = await exchange.response()
+        self._drop([exchange])
+        return response
+
+    def _drop(self, exchanges: list["Exchange"]) -> None:
+        while exchanges:
+            exchange = exchanges.pop()
+            self._open.remove(exchange)
+            exchange.close()
+
+
+class Exchange:
+    """One attempt of a request, on the current member or a spare one. It must be closed."""
+
+    def __init__(self, transport: Transport, request: Request, cancel: Event,
+                 spare: Member | None = None) -> None:
+        self.member = spare or transport.connections.current
+        self.request = request
+        self.authorization = transport.login.header
+        self.start = time.monotonic()
+        self.was_sent = False
+        self._is_spare = spare is not None
+        self._transport = transport
+        self._connections = transport.connections
         self._cancel = cancel
         self._connection: Connection | None = None
 
     async def begin(self, timeout: float) -> tuple[Connection, Head]:
-        """Sends the request. Returns a successful response's head, and where to read its body."""
-        request, start = self._request, time.monotonic()
-        login = {"Authorization": self.authorization} if self.authorization else {}
+        """Opens a stream. Returns a successful response's head, and where to read its body."""
+        with self.noting_cancellation(timeout):
+            await self.send(timeout, is_stream=True)
+            return await self._head()
+
+    @contextlib.contextmanager
+    def noting_cancellation(self, timeout: float) -> Iterator[None]:
         try:
-            connection = await self._connections.take(
-                self.member, timeout, self._cancel, request.wait > 0 and request.is_repeatable)
-            self._connection, self.was_sent = connection, True
-            connection.set_timeout(timeout + request.wait)
-            head = await connection.request(request.method, self.member.prefix + request.target,
-                                            request.body,
-                                            {"User-Agent": user_agent()} | login | request.headers)
+            yield
         except asyncio.CancelledError:
-            if not request.wait:
-                self._connections.abandoned(self.member, start, timeout)
+            if not self.request.wait:
+                self._connections.abandoned(self.member, self.start, timeout)
             raise
+
+    async def send(self, timeout: float, is_stream: bool = False) -> None:
+        request = self.request
+        login = {"Authorization": self.authorization} if self.authorization else {}
+        connection = await (
+            self._connections.take_spare(self.member, timeout, self._cancel) if self._is_spare
+            else self._connections.take(self.member, timeout, self._cancel, is_stream))
+        self._connection, self.was_sent = connection, True
+        connection.set_timeout(timeout)
+        await connection.send(request.method, self.member.prefix + request.target, request.body,
+                              {"User-Agent": user_agent()} | login | request.headers)
+
+    async def responds_within(self, seconds: float) -> bool:
+        assert self._connection is not None
+        return await self._connection.responds_within(seconds)
+
+    async def response(self) -> Response:
+        connection, head = await self._head()
+        self._transport.served(self.start)
+        return Response(head.headers, await connection.read())
+
+    async def _head(self) -> tuple[Connection, Head]:
+        connection = self._connection
+        assert connection is not None
+        head = await connection.head()
         self._connections.answered(self.member)
         if head.status < 300:
             return connection, head

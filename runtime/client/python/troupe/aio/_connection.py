@@ -8,11 +8,25 @@ import urllib.parse
 from collections.abc import Callable
 from typing import cast
 
-from .._core.port import Head, Member
+from .._core.port import Address, Head, Member, Result, Work
 from .._fork import Origin, detach_socket, reset_in_children
 from ._response import ResponseParser
 
 MAX_UNREAD_BYTES = 256 << 10  # Beyond this, a watch without a reader stops receiving.
+
+
+async def within(timeout: float, work: Work[Result]) -> Result:
+    """Unlike wait_for and timeout in Python 3.11, it never confuses a cancellation."""
+    task = asyncio.create_task(work)
+    try:
+        await asyncio.wait([task], timeout=timeout)
+        if not task.done():
+            raise TimeoutError("timed out")
+        return task.result()
+    except BaseException:
+        if not task.cancel() and not task.cancelled():
+            task.exception()  # Otherwise asyncio logs it.
+        raise
 
 
 class Connection(asyncio.Protocol):
@@ -37,21 +51,14 @@ class Connection(asyncio.Protocol):
         if transport is not None and (link := transport.get_extra_info("socket")) is not None:
             detach_socket(link.fileno())
 
-    async def open(self, tls: ssl.SSLContext | None) -> None:
-        address = urllib.parse.urlsplit(f"//{self.member.host}")
-        opening = asyncio.create_task(self._loop.create_connection(
-            lambda: self, address.hostname or "",
-            address.port or (443 if self.member.uses_tls else 80),
-            ssl=tls if self.member.uses_tls else None))
+    async def open(self, address: Address, tls: ssl.SSLContext | None) -> None:
+        name = urllib.parse.urlsplit(f"//{self.member.host}").hostname
+        uses_tls = self.member.uses_tls
         try:
-            # Unlike wait_for and timeout in Python 3.11, `wait` never confuses a cancellation.
-            await asyncio.wait([opening], timeout=self._timeout)
-            if not opening.done():
-                raise TimeoutError("timed out")
-            opening.result()
+            await within(self._timeout, self._loop.create_connection(
+                lambda: self, address.host, address.port, ssl=tls if uses_tls else None,
+                server_hostname=name if uses_tls else None))
         except BaseException:
-            if not opening.cancel() and not opening.cancelled():
-                opening.exception()  # Otherwise asyncio logs it.
             self.close()
             raise
 
@@ -82,9 +89,9 @@ class Connection(asyncio.Protocol):
     def set_timeout(self, seconds: float) -> None:
         self._timeout = seconds
 
-    async def request(self, method: str, target: str, body: bytes | None,
-                      headers: dict[str, str]) -> Head:
-        response = self._response = ResponseParser()
+    async def send(self, method: str, target: str, body: bytes | None,
+                   headers: dict[str, str]) -> None:
+        self._response = ResponseParser()
         fields = {"Host": self.member.host if self.member.host.isascii()
                   else self.member.host.encode("idna").decode(), **headers}
         if body is not None or method in ("POST", "PUT"):
@@ -94,6 +101,15 @@ class Connection(asyncio.Protocol):
             raise ValueError(f"the request for {target!r} has a character that needs escaping")
         if self._transport is not None:
             self._transport.write("\r\n".join([*lines, "", ""]).encode() + (body or b""))
+
+    async def responds_within(self, seconds: float) -> bool:
+        response = cast(ResponseParser, self._response)
+        if response.head is None and self._error is None and seconds > 0:
+            await self._sleep(self._loop.call_later(seconds, self._wake))
+        return response.head is not None or self._error is not None
+
+    async def head(self) -> Head:
+        response = cast(ResponseParser, self._response)
         self._active_at = self._loop.time()
         await self._wait_until(lambda: response.head is not None)
         return cast(Head, response.head)
@@ -144,13 +160,17 @@ class Connection(asyncio.Protocol):
                 self._active_at = self._loop.time()
             # The loop reads before it runs timers, so a busy loop causes no false timeout.
             active_at = self._active_at
-            timer = self._loop.call_at(active_at + self._timeout, self._expire, active_at)
-            self._waiter = self._loop.create_future()
-            try:
-                await self._waiter
-            finally:
-                self._waiter = None
-                timer.cancel()
+            await self._sleep(
+                self._loop.call_at(active_at + self._timeout, self._expire, active_at))
+
+    async def _sleep(self, timer: asyncio.TimerHandle) -> None:
+        """Waits for `_wake`, and then cancels the timer."""
+        self._waiter = self._loop.create_future()
+        try:
+            await self._waiter
+        finally:
+            self._waiter = None
+            timer.cancel()
 
     def _expire(self, active_at: float) -> None:
         if active_at == self._active_at:

@@ -4,15 +4,16 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import socket
 import ssl
 import time
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
-from .._core.port import Event, Member, Result, Work
+from .._core.port import Address, Event, Member, Result, Work, hosts_of
 from .._errors import Error
 from .._fork import PerProcess, reset_in_children
-from ._connection import Connection
+from ._connection import Connection, within
 
 CLEANUP_WAIT_S = 3.0  # How long a cancelled caller, or `close`, waits for a cleanup.
 
@@ -79,10 +80,15 @@ class AsyncioPort:
         # These tasks need the client to stay open.
         self.cleanups: PerProcess[set[asyncio.Task[Any]]] = PerProcess(set)
 
-    async def connect(self, member: Member, timeout: float,
+    async def resolve(self, name: str, timeout: float) -> list[str]:
+        loop = asyncio.get_running_loop()
+        return hosts_of(await within(timeout,
+                                     loop.getaddrinfo(name, None, type=socket.SOCK_STREAM)))
+
+    async def connect(self, member: Member, address: Address, timeout: float,
                       tls: ssl.SSLContext | None) -> Connection:
         connection = Connection(member, timeout)
-        await connection.open(tls)
+        await connection.open(address, tls)
         return connection
 
     def event(self) -> Event:

@@ -10,10 +10,8 @@ import urllib.parse
 from collections.abc import Callable, Coroutine
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast, overload
 
-from .._values import Json, encode_json
+from .._values import Json, encode_json, wait_seconds
 from ._codec import decode, encode
-
-MAX_WAIT_MS = 300_000  # The server rejects a longer wait.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -127,7 +125,7 @@ def route(verb: str, path: str, result_type: Any, params: Json, *, needs_session
     elif fields:
         body = encode_json(fields)
     wait_ms = fields.get("wait_ms")
-    wait = min(max(wait_ms, 0), MAX_WAIT_MS) / 1000 if isinstance(wait_ms, int) else 0
+    wait = wait_seconds(wait_ms) if isinstance(wait_ms, int) else 0
     return Request(Call(verb, target, body, needs_session, keyed, wait), result_type)
 
 

@@ -17,7 +17,6 @@ import troupe.api.Server;
  * paused holder notices a loss too late, so only {@link #token} and {@link #guard} protect writes.
  */
 public final class Lock implements AutoCloseable {
-  private static final Duration MAX_WAIT = Duration.ofMinutes(5); // The server's limit for a call.
   private static final Set<String> NOT_GRANTED = Set.of("busy", "timed_out", "cancelled");
 
   private enum State { HELD, LOST, CLOSED }
@@ -51,10 +50,11 @@ public final class Lock implements AutoCloseable {
     Session session = sessions.open();
     try {
       var locks = new Locks(session, component);
+      var claims = new Locks(session::claim, component);
       do {
         try {
-          long waitMs = Deadline.min(deadline.remaining(), MAX_WAIT).plusNanos(999_999).toMillis();
-          Locks.HeldLock held = claim(locks, wanted, permits, data, waitMs).get(0);
+          long waitMs = deadline.remaining().plusNanos(999_999).toMillis();
+          Locks.HeldLock held = claim(claims, wanted, permits, data, waitMs).get(0);
           // The process may have been paused for a session timeout since the grant.
           if (session.isLost()) session.confirm();
           return new Lock(session, locks, sessions.transport, wanted, held, permits != null);
@@ -169,7 +169,7 @@ public final class Lock implements AutoCloseable {
 
   private void watchForLoss() {
     var request = new Locks.AwaitRevokeParams().path(path()).token(token)
-        .waitMs(MAX_WAIT.toMillis());
+        .waitMs(Request.MAX_WAIT.toMillis());
     while (!isLost()) {
       try {
         locks.awaitRevoke(request);

@@ -15,6 +15,8 @@ import troupe.api.Codec;
 /** An HTTP request. {@code waitTime} is how long the server may delay the response on purpose. */
 record Request(String method, String target, byte[] body, Map<String, String> headers,
     Duration waitTime, Effect effect) {
+  /** The server's limit for a call, except for those of the lock recipe. */
+  static final Duration MAX_WAIT = Duration.ofMinutes(5);
 
   enum Effect {
     /** The caller need not know whether the request took effect, or how often. */
@@ -58,6 +60,7 @@ record Request(String method, String target, byte[] body, Map<String, String> he
   Request waitingOnly(Duration remaining) {
     if (waitTime.isZero() || body == null) return this;
     var fields = (ObjectNode) Codec.decode(body, JsonNode.class);
+    if (fields.path("wait_ms").asLong() < 0) return this;
     fields.put("wait_ms", remaining.toMillis());
     return new Request(method, target, Codec.encode(fields), headers, remaining, effect);
   }

@@ -2,6 +2,7 @@ package troupe;
 
 import static java.lang.System.Logger.Level.DEBUG;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -15,6 +16,8 @@ public final class Session implements Caller {
   /** How long a {@code close} waits for the server. */
   static final Duration CLOSE_LIMIT = Duration.ofSeconds(3);
   private static final Request KEEPALIVE = Request.harmless("POST", "/v1/sessions/keepalive", null);
+  /** At most so many start in the second half of the timeout. */
+  private static final int SPARE_KEEPALIVES = 10;
 
   /** Set when the session is lost or closed. It aborts the session's requests. */
   final Signal ended = new Signal();
@@ -41,6 +44,7 @@ public final class Session implements Caller {
     timeout = Duration.ofMillis(opened.timeoutMs());
     deadline = response.sent().plus(timeout);
     transport.threads.execute(this::keepAlive);
+    transport.threads.execute(this::startSpares);
   }
 
   /** Returns the id that the server shows as a znode's ephemeral owner. */
@@ -65,6 +69,18 @@ public final class Session implements Caller {
   @Override
   public byte[] invoke(Call call) {
     return send(Request.of(transport.components.withComponent(call)), transport.timeout).body();
+  }
+
+  /** Like {@link #invoke}, but shortens a wait that a member of release 0.3.0 refuses. */
+  byte[] claim(Call call) {
+    var request = Request.of(call);
+    try {
+      return send(request, transport.timeout).body();
+    } catch (TroupeException error) {
+      if (!"wait_ms".equals(error.problem().get("field"))) throw error;
+    }
+    return send(request.waitingOnly(Request.MAX_WAIT).with("Troupe-Retry", "1"), transport.timeout)
+        .body();
   }
 
   /** Throws SessionExpired if the session has ended, which a recipe may notice first. */
@@ -142,14 +158,38 @@ public final class Session implements Caller {
     Duration pause = untilKeepalive();
     while (!ended.await(Deadline.min(pause, deadline.remaining())) && !isLost()) {
       try {
-        Deadline renewed = send(KEEPALIVE, deadline.remaining()).sent().plus(timeout);
-        if (!isLost()) deadline = renewed;
+        extend(send(KEEPALIVE, deadline.remaining()));
         pause = untilKeepalive();
       } catch (TroupeException error) {
         Transport.LOG.log(DEBUG, "a keepalive of session " + id() + " failed: " + error);
         pause = timeout.dividedBy(20);
       }
     }
+  }
+
+  /** Overlaps a late keepalive with others, as a balancer may pick a silent member again. */
+  private void startSpares() {
+    Duration half = timeout.dividedBy(2);
+    for (int count = 0; !ended.await(deadline.remaining().minus(half)) && !isLost(); ) {
+      if (deadline.remaining().compareTo(half) > 0) continue;
+      int number = ++count;
+      transport.threads.execute(() -> sendSpare(number, half));
+      ended.await(half.dividedBy(SPARE_KEEPALIVES));
+    }
+  }
+
+  private void sendSpare(int number, Duration limit) {
+    try {
+      var request = KEEPALIVE.with("Troupe-Session", opened.token());
+      extend(transport.sendSpare(request, number, ended, limit));
+    } catch (IOException | TroupeException error) { // The regular keepalive acts on errors.
+      Transport.LOG.log(DEBUG, "a spare keepalive of session " + id() + " failed: " + error);
+    }
+  }
+
+  private void extend(Transport.Response confirmation) {
+    Deadline renewed = confirmation.sent().plus(timeout);
+    if (!isLost() && renewed.nanos() - deadline.nanos() > 0) deadline = renewed;
   }
 
   private Duration untilKeepalive() {

@@ -6,7 +6,7 @@ import static java.lang.System.Logger.Level.WARNING;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
-import java.net.http.HttpClient;
+import java.net.UnknownHostException;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
@@ -16,16 +16,19 @@ import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -37,8 +40,12 @@ import javax.net.ssl.SSLHandshakeException;
 final class Transport {
   static final System.Logger LOG = System.getLogger("troupe");
   private static final int MEMBERS_PER_TIMEOUT = 3; // A request has time for so many silent ones.
+  private static final int MAX_SMALL_BODY_BYTES = 64 << 10;
   private static final long MAX_BACKOFF_MS = 250;
   private static final Duration RETRY_WINDOW = Duration.ofSeconds(120); // The life of a key.
+  private static final Duration MAX_RENEWAL = Duration.ofSeconds(240);
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(250);
+  private static final int MAX_EARLIER_ATTEMPTS = 2;
   private static final Set<Integer> REFUSED_FOR_NOW = Set.of(408, 429, 503);
   private static final Set<Integer> UNCONFIRMED = Set.of(502, 504);
   // A server can send these errors before it looks for the record of an earlier attempt.
@@ -51,27 +58,25 @@ final class Transport {
   final Signal closed = new Signal();
   final Duration timeout;
   final Components components = new Components(this);
-  private final HttpClient http;
-  private final List<String> members;
+  private final Members members;
   private final Supplier<String> login;
-  private final Set<Exchange> exchanges = ConcurrentHashMap.newKeySet();
-  private volatile String current;
+  private final Set<Exchange> streams = ConcurrentHashMap.newKeySet();
   private volatile String authorization;
   private volatile boolean hasConnected; // A member has responded, so the TLS settings work.
+  private volatile Deadline confirmed = Deadline.now(); // The start of the last success.
 
   /** {@code sent} is the start of the attempt that succeeded. */
   record Response(byte[] body, HttpHeaders headers, Deadline sent) {}
 
   Transport(String servers, Options options) {
-    members = options.urls(servers);
-    current = members.get(0);
+    List<String> urls = options.urls(servers);
     timeout = options.timeout;
     login = options.login;
     authorization = login.get();
-    var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).executor(threads)
-        .connectTimeout(share(timeout));
-    http = (options.tls == null ? builder : builder.sslContext(options.tls)).build();
-    for (String url : members) {
+    members = new Members(urls, options.tls, threads,
+        timeout.dividedBy(Math.min(urls.size(), MEMBERS_PER_TIMEOUT)));
+    closed.listen(members::close);
+    for (String url : urls) {
       if (authorization != null
           && !url.matches("https:.*|http://(localhost|127[.\\d]+|\\[::1])([:/].*)?")) {
         LOG.log(WARNING, "the credentials are sent to " + url + " without TLS; use https://");
@@ -85,9 +90,9 @@ final class Transport {
     return thread;
   }
 
-  /** Returns the time that one member gets for one attempt. */
+  /** Returns the time for one attempt of a small request. One URL may stand for many members. */
   Duration share(Duration limit) {
-    return limit.dividedBy(Math.min(members.size(), MEMBERS_PER_TIMEOUT));
+    return limit.dividedBy(MEMBERS_PER_TIMEOUT);
   }
 
   Response get(String target) {
@@ -98,32 +103,47 @@ final class Transport {
   Response send(Request request, Signal cancel, Duration limit) {
     var retries = new Retries(request, cancel, limit);
     var waitEnd = Deadline.after(request.waitTime());
-    for (Request next = request; ; next = request.waitingOnly(waitEnd.remaining())) {
-      if (retries.isInDoubt) next = next.with("Troupe-Retry", "1");
-      var exchange = new Exchange(next, BodyHandlers.ofByteArray(), cancel);
-      try {
-        return exchange.await(
-            Deadline.min(share(limit).plus(next.waitTime()), retries.deadline.remaining()));
-      } catch (IOException | TroupeException error) {
-        retries.failed(exchange, error);
+    boolean isSmall = request.body() == null || request.body().length <= MAX_SMALL_BODY_BYTES;
+    Duration share = isSmall && request.effect() != Request.Effect.UNREPEATABLE ? share(limit)
+        : limit.dividedBy(Math.min(members.urlCount(), MEMBERS_PER_TIMEOUT));
+    try (var overlap = new Overlap(request)) {
+      for (Request next = request; ; next = request.waitingOnly(waitEnd.remaining())) {
+        if (retries.isInDoubt) next = next.with("Troupe-Retry", "1");
+        var exchange = new Exchange(next, BodyHandlers.ofByteArray(), cancel, members.current());
+        try {
+          Response response = overlap.await(exchange,
+              Deadline.min(share.plus(next.waitTime()), retries.deadline.remaining()));
+          if (response != null) {
+            overlap.settle();
+            return response;
+          }
+          retries.unconfirmed(exchange);
+        } catch (IOException | TroupeException error) {
+          retries.failed(exchange, error);
+        }
       }
     }
   }
 
-  /**
-   * Moves to the next member. Waiting calls move too, because only the current member gets the
-   * keepalives that would reveal its silence. A silent member loses all requests and watches.
-   */
-  private void failOver(String member, boolean isSilent) {
-    if (members.size() == 1) return;
-    boolean isLeft;
-    synchronized (this) {
-      isLeft = current.equals(member);
-      if (isLeft) current = members.get((members.indexOf(member) + 1) % members.size());
+  /** Makes one attempt, without a failover. */
+  Response sendSpare(Request request, int number, Signal cancel, Duration limit)
+      throws IOException {
+    return new Exchange(request, BodyHandlers.ofByteArray(), cancel, members.spare(number))
+        .await(limit);
+  }
+
+  /** A silent member also loses its watches. */
+  private void failOver(Members.Route failed, boolean isSilent) {
+    members.failOver(failed, isSilent);
+    for (Exchange stream : streams) {
+      if (isSilent && stream.member.equals(failed.url()) && stream.route.turn() <= failed.turn()) {
+        stream.abort();
+      }
     }
-    for (Exchange other : exchanges) {
-      if (other.member.equals(member) && (isSilent || isLeft && other.isWaiting)) other.abort();
-    }
+  }
+
+  private static boolean isFinal(TroupeException refusal) {
+    return !REFUSED_FOR_NOW.contains(refusal.status()) && !UNCONFIRMED.contains(refusal.status());
   }
 
   /** Reads the token file again, and returns whether there are other credentials now. */
@@ -136,16 +156,115 @@ final class Transport {
     return !Objects.equals(authorization, rejected);
   }
 
-  /** One attempt of a request on the current member. */
+  /**
+   * The open attempts of one request. A silent attempt stays open beside its successor. The call
+   * may just be slow, and the server cancels a waiting call, which loses its place, as soon as the
+   * call has no open attempt.
+   */
+  private final class Overlap implements AutoCloseable {
+    private final Request request;
+    private final Duration renewal; // An attempt gets a successor at this age.
+    private final List<Exchange> open = new ArrayList<>(); // The oldest first.
+    private final BlockingQueue<Exchange> ended = new LinkedBlockingQueue<>();
+
+    Overlap(Request request) {
+      this.request = request;
+      // A proxy may end a long request, and a firewall may forget its connection.
+      renewal = request.waitTime().compareTo(Request.MAX_WAIT) <= 0 ? Deadline.FOREVER
+          : Deadline.min(timeout.multipliedBy(3), MAX_RENEWAL);
+    }
+
+    /** Returns any attempt's response, or null if the next attempt is due without a failure. */
+    Response await(Exchange newest, Duration limit) throws IOException {
+      if (open.size() > MAX_EARLIER_ATTEMPTS) {
+        open.remove(1).abort(); // The oldest is the most likely to have arrived.
+      }
+      open.add(newest);
+      newest.response.whenComplete((response, error) -> ended.add(newest));
+      for (var overdue = Deadline.after(limit); ; ) {
+        Exchange next = nextEnded(Deadline.min(overdue.remaining(), CHECK_INTERVAL));
+        if (next == newest) return next.await(Duration.ZERO);
+        if (next != null) {
+          Response response = responseOfEarlier(next);
+          if (response != null) return response;
+        } else if (overdue.hasPassed()) {
+          throw new HttpTimeoutException("no response in time");
+        } else if (needsSuccessor(newest)) {
+          return null;
+        } else if (confirmed.nanos() - newest.sent.plus(timeout).nanos() >= 0) {
+          // No server acknowledges a wait, so the evidence is the success of a much later request.
+          while (open.size() > 1) open.remove(0).abort();
+        }
+      }
+    }
+
+    /**
+     * Lets the other attempts of a successful wait end by themselves, for a moment. Release 0.3.0
+     * takes a lock back if an attempt is cancelled while the lock is being granted.
+     */
+    void settle() {
+      if (request.waitTime().isZero()) return;
+      for (Exchange other : open) {
+        var done = new Signal();
+        other.response.whenComplete((response, error) -> done.set());
+        done.awaitUninterruptibly(Deadline.after(CHECK_INTERVAL));
+      }
+    }
+
+    @Override
+    public void close() {
+      open.forEach(Exchange::abort);
+    }
+
+    private Exchange nextEnded(Duration limit) {
+      try {
+        Exchange next = ended.poll(limit.toNanos(), TimeUnit.NANOSECONDS);
+        open.remove(next);
+        return next;
+      } catch (InterruptedException interruption) {
+        throw TroupeException.Interrupted.restoringStatus();
+      }
+    }
+
+    private boolean needsSuccessor(Exchange exchange) {
+      return request.effect() != Request.Effect.UNREPEATABLE
+          && (members.hasLeft(exchange.route, !request.waitTime().isZero())
+              || exchange.sent.plus(renewal).hasPassed());
+    }
+
+    /** Ignores the refusal of a write, because a later attempt may still take effect. */
+    private Response responseOfEarlier(Exchange earlier) {
+      try {
+        return earlier.await(Duration.ZERO);
+      } catch (IOException | TroupeException error) {
+        if (error instanceof TroupeException refusal && isFinal(refusal)
+            && request.effect() == Request.Effect.HARMLESS) {
+          throw refusal;
+        }
+        return null;
+      }
+    }
+  }
+
+  /** One attempt of a request. */
   final class Exchange {
     final CompletableFuture<HttpResponse<byte[]>> response = new CompletableFuture<>();
-    private final String member = current;
+    private final Members.Route route;
+    private final String member;
     private final String credentials = authorization;
     private final Deadline sent = Deadline.now();
-    private final boolean isWaiting;
 
+    /** Opens a stream on the current member. It ends when any request finds the member silent. */
     Exchange(Request request, BodyHandler<byte[]> handler, Signal cancel) {
-      isWaiting = !request.waitTime().isZero();
+      this(request, handler, cancel, members.current());
+      streams.add(this);
+      response.whenComplete((ignored, error) -> streams.remove(this));
+    }
+
+    private Exchange(Request request, BodyHandler<byte[]> handler, Signal cancel,
+        Members.Route route) {
+      this.route = route;
+      member = route.url();
       if (Thread.currentThread().isInterrupted()) {
         throw TroupeException.Interrupted.restoringStatus();
       }
@@ -159,17 +278,16 @@ final class Transport {
       // sendAsync completes in the common pool, where the application could starve the keepalives.
       var sender = threads.submit(() -> {
         try {
-          response.complete(http.send(builder.build(), handler));
+          var http = members.prepare(route, builder);
+          if (!response.isDone()) response.complete(http.send(builder.build(), handler));
         } catch (IOException | InterruptedException | RuntimeException error) {
           response.completeExceptionally(error);
         }
       });
       Runnable abort = this::abort;
-      exchanges.add(this);
       cancel.listen(abort);
       closed.listen(abort);
       response.whenComplete((ignored, error) -> {
-        exchanges.remove(this);
         cancel.remove(abort);
         closed.remove(abort);
         if (error != null) sender.cancel(true); // The interruption closes the connection.
@@ -196,7 +314,11 @@ final class Transport {
       }
       hasConnected = true;
       int status = received.statusCode();
-      if (status < 300) return new Response(received.body(), received.headers(), sent);
+      members.answered(status < 300);
+      if (status < 300) {
+        confirmed = sent;
+        return new Response(received.body(), received.headers(), sent);
+      }
       String type = received.headers().firstValue("Content-Type").orElse("");
       if (type.startsWith("application/problem+json")) throw TroupeException.of(received.body());
       throw TroupeException.of(Map.of("status", status, "code", "unexpected_response", "detail",
@@ -214,6 +336,7 @@ final class Transport {
     private final Request request;
     private final Signal cancel;
     private final Map<String, String> failedHandshakes = new HashMap<>(); // Errors by member.
+    private int handshakeFailures;
     private Deadline deadline;
     private long backoffMs = 10;
     private boolean isInDoubt; // An attempt may have changed something.
@@ -234,7 +357,7 @@ final class Transport {
         if (!request.target().startsWith("/v1/recipes/")) return;
       } else if (error instanceof TroupeException refusal) {
         status = refusal.status();
-        if (!REFUSED_FOR_NOW.contains(status) && !UNCONFIRMED.contains(status)) {
+        if (isFinal(refusal)) {
           boolean isEarly = EARLY_STATUSES.contains(status) || EARLY_CODES.contains(refusal.code());
           throw isInDoubt && isEarly ? abandon(exchange, error) : refusal;
         }
@@ -242,17 +365,16 @@ final class Transport {
       }
       if (error instanceof SSLException && !hasConnected) {
         failedHandshakes.put(exchange.member, error.getMessage());
-        if (failedHandshakes.size() == members.size()) throw abandon(exchange, error);
+        if (++handshakeFailures >= members.addressCount()
+            && failedHandshakes.size() == members.urlCount()) {
+          throw abandon(exchange, error);
+        }
       }
       boolean changedNothing = REFUSED_FOR_NOW.contains(status) || error instanceof ConnectException
-          || error instanceof HttpConnectTimeoutException || error instanceof SSLHandshakeException;
-      if (!changedNothing && !isInDoubt && request.effect() != Request.Effect.HARMLESS) {
-        isInDoubt = true;
-        Duration window = request.effect() == Request.Effect.UNREPEATABLE ? Duration.ZERO
-            : exchange.sent.plus(RETRY_WINDOW.plus(request.waitTime())).remaining();
-        deadline = Deadline.after(Deadline.min(window, deadline.remaining()));
-      }
-      if (status != 429) failOver(exchange.member, error instanceof HttpTimeoutException);
+          || error instanceof HttpConnectTimeoutException || error instanceof SSLHandshakeException
+          || error instanceof UnknownHostException || Tunnel.isRefusal(error);
+      if (!changedNothing) unconfirmed(exchange);
+      if (status != 429) failOver(exchange.route, error instanceof HttpTimeoutException);
       LOG.log(DEBUG, () -> request + " failed on " + exchange.member + ": " + error);
       var pause = Duration.ofMillis(ThreadLocalRandom.current().nextLong(backoffMs / 2, backoffMs));
       backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
@@ -261,6 +383,15 @@ final class Transport {
         if (!deadline.hasPassed()) return; // The process may have been paused meanwhile.
       }
       throw abandon(exchange, error);
+    }
+
+    /** Records that the attempt may have arrived. */
+    private void unconfirmed(Exchange exchange) {
+      if (isInDoubt || request.effect() == Request.Effect.HARMLESS) return;
+      isInDoubt = true;
+      Duration window = request.effect() == Request.Effect.UNREPEATABLE ? Duration.ZERO
+          : exchange.sent.plus(RETRY_WINDOW.plus(request.waitTime())).remaining();
+      deadline = Deadline.after(Deadline.min(window, deadline.remaining()));
     }
 
     private TroupeException abandon(Exchange exchange, Exception error) {

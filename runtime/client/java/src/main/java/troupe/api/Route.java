@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 public record Route(String method, String path, boolean needsSession, boolean keyed,
     String recipeType) {
   private static final Pattern PLACEHOLDER = Pattern.compile("\\{(.+?)}");
-  private static final long MAX_WAIT_MS = 300_000;
+  private static final long MAX_WAIT_MS = Duration.ofDays(365).toMillis(); // Stands for no limit.
 
   /** Makes a route with a fixed path. */
   public Route(String method, String path, boolean needsSession, boolean keyed) {
@@ -48,7 +48,8 @@ public record Route(String method, String path, boolean needsSession, boolean ke
     } else if (!fields.isEmpty()) {
       body = Codec.encode(fields);
     }
-    long waitMs = Math.min(Math.max(fields.path("wait_ms").asLong(), 0), MAX_WAIT_MS);
+    long waitMs = fields.path("wait_ms").asLong();
+    if (waitMs < 0 || waitMs > MAX_WAIT_MS) waitMs = MAX_WAIT_MS;
     byte[] response = caller.invoke(
         new Call(method, target, body, needsSession, keyed, Duration.ofMillis(waitMs), recipeType));
     return result == Empty.class ? result.cast(new Empty()) : Codec.decode(response, result);
