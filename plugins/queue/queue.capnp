@@ -32,6 +32,9 @@ struct Message {
   # Milliseconds since the Unix epoch.
   reason @6 :Text;
   # Why the last delivery has failed.
+  alone @7 :Bool;
+  # A timeout or the end of a session has ended the last delivery, so `take` returns this message
+  # by itself. It may crash the consumer, which should hold no other message while handling it.
 }
 
 struct Stats {
@@ -99,11 +102,13 @@ interface Queues {
   # A duplicate gets the id of the first message.
 
   take @1 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, max :UInt32 = 1,
-           visibilityMs :Int64, releaseWithSession :Bool)
-       -> (messages :List(Message)) $Recipe.sessionless;
+           visibilityMs :Int64, releaseWithSession :Bool, acks :List(Text) $Recipe.addedIn(4))
+       -> (messages :List(Message), stale :List(Text)) $Recipe.sessionless;
   # Returns up to `max` messages, or none when the wait is over. A message is delivered again unless
   # it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
   # `release_with_session`, the end of the caller's session ends that time early.
+  # The call first acknowledges the receipts in `acks`, and returns the stale ones. A call with
+  # `acks` does not wait, and needs feature level 4.
 
   ack @2 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, receipt :Text,
           receipts :List(Text)) -> (stale :List(Text)) $Recipe.sessionless;
@@ -157,6 +162,16 @@ interface Queues {
            $Recipe.sessionless;
   # Returns a queue's traffic in the complete intervals of the last five minutes, oldest first, and
   # up to 100 consumers that have called in that time. A change of leader resets both lists.
+
+  release @13 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
+               receipts :List(Text) $Recipe.jsonRequired) -> () $Recipe.sessionless;
+  # Returns messages that the consumer has not begun to handle. They are ready at once, and these
+  # deliveries do not count. Stale receipts are ignored.
+
+  extendMany @14 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
+                  receipts :List(Text) $Recipe.jsonRequired, visibilityMs :Int64)
+             -> (stale :List(Text)) $Recipe.sessionless;
+  # Like `extend`, for a batch. Stale receipts are returned, and the others take effect.
 }
 
 struct StoredMessage {

@@ -19,7 +19,8 @@ RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json"
 # such a type, as tests do, need not give them.
 ADDED_FIELDS = {"Assignment": {"date", "env", "fire_time", "secrets"},
                 "JobFacts": {"failing", "job_set", "last_success_ms"},
-                "RunFacts": {"archived"}, "WorkerFacts": {"features"}}
+                "Message": {"alone"}, "RunFacts": {"archived"}, "TakeResult": {"stale"},
+                "WorkerFacts": {"features"}}
 
 Scalar = Literal["bool", "int", "uint", "float", "string", "bytes", "empty", "json"]
 SCALARS: dict[str, Scalar] = {"boolean": "bool", "integer": "int", "number": "float",
