@@ -95,28 +95,51 @@ struct copied_field {
   std::size_t offset = 0;
 };
 
+/// Returns the offset of `field` in the payload, from `from` on.
+std::optional<std::size_t> find_field(const txn::payload& source, std::string_view field,
+                                      std::size_t from = 0) {
+  const auto data = source.data.view();
+  const auto* const at = static_cast<const char*>(
+      ::memmem(data.data() + from, data.size() - from, field.data(), field.size()));
+  if (at == nullptr) return std::nullopt;
+  return static_cast<std::size_t>(at - data.data());
+}
+
+bool is_still_stored(decision_tree& tree, const txn::payload& source) {
+  const auto now = tree.node(source.path);
+  return now && now->data == source.data;
+}
+
 /// Handlers build their results in the order of their accesses, so each search begins behind the
-/// previous match. The work is linear, even if that leaves a copy undetected.
+/// previous match: in the same znode, which may hold a whole batch, and then in the next ones. The
+/// first search begins in the last znode, to which a handler may have moved such a batch. The work
+/// is linear, even if that leaves a copy undetected.
 std::vector<copied_field> find_copies(decision_tree& tree, const blob& results,
                                       std::span<const txn::payload> payloads) {
   constexpr std::size_t max_checks = 2000, searches_per_payload = 8;
   std::vector<copied_field> copies;
   if (results.size() < txn::payload::min_bytes || payloads.empty()) return copies;
   std::size_t next = 0, checks = 0, searches = searches_per_payload * payloads.size();
+  const auto* likely = &payloads.back();  // Null after a miss, until another search succeeds.
+  std::size_t behind = 0;                 // The end of the previous match in `likely`.
+  const auto add_copy = [&](std::string_view field, const txn::payload& source, std::size_t from) {
+    const auto offset = find_field(source, field, from);
+    if (!offset) return false;
+    ++checks;
+    if (from == 0 && !is_still_stored(tree, source)) return false;
+    copies.push_back({field, &source, *offset});
+    likely = &source;
+    behind = *offset + field.size();
+    return true;
+  };
   content_walk walk{[&](std::string_view field, std::uint64_t) {
-    if (field.size() < txn::payload::min_bytes) return;
+    if (field.size() < txn::payload::min_bytes || checks >= max_checks) return;
     if (field.back() == '\0') field.remove_suffix(1);  // A znode has no terminator for its text.
+    if (likely != nullptr && add_copy(field, *likely, behind)) return;
+    likely = nullptr;
     for (auto left = payloads.size(); left > 0 && searches > 0 && checks < max_checks; --left) {
       --searches;
-      const auto& source = payloads[next++ % payloads.size()];
-      const auto data = source.data.view();
-      const auto* const at =
-          static_cast<const char*>(::memmem(data.data(), data.size(), field.data(), field.size()));
-      if (at == nullptr) continue;
-      ++checks;
-      const auto now = tree.node(source.path);
-      if (!now || now->data != source.data) continue;
-      return copies.push_back({field, &source, static_cast<std::size_t>(at - data.data())});
+      if (add_copy(field, payloads[next++ % payloads.size()], 0)) return;
     }
   }};
   read_in_place(results, [&](auto root) { walk.of_struct(root); });
