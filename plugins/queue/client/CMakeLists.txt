@@ -1,5 +1,5 @@
 # Troupe::queue_pool: troupe/patterns/queue_pool.hpp, a pool of CAF actors that consumes a queue.
-add_library(troupe_queue_pool SHARED queue_pool.cpp)
+add_library(troupe_queue_pool SHARED consumer_core.cpp queue_pool.cpp)
 target_link_libraries(troupe_queue_pool PUBLIC Troupe::server plugin_queue_structs)
 target_include_directories(troupe_queue_pool
                            PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")

@@ -1,8 +1,11 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <random>
+#include <set>
 #include <stdexcept>
 #include <utility>
+#include <variant>
 
 #include <caf/actor_system.hpp>
 
@@ -10,14 +13,24 @@
 #include <troupe/patterns/queue_pool.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "consumer_core.hpp"
+
 namespace troupe::queues {
 namespace {
 
-/// The recipe's limit for the messages of one take.
-constexpr std::size_t max_take = 500;
+monotonic_time steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
 
-/// Invariant: the deliveries, plus the messages that the pending take may return, are at most
-/// `size`.
+consumer_rules rules_of(const pool_options& options) {
+  consumer_rules rules{.queue = options.queue,
+                       .mount = options.mount,
+                       .concurrency = std::max(options.size, options.concurrency),
+                       .prefetch = options.prefetch,
+                       .visibility = options.visibility};
+  if (options.retry_delay != exponential_backoff) rules.retry_delay = options.retry_delay;
+  return rules;
+}
+
+/// Runs the jobs of a `consumer_core` on workers, and its calls in the supervisor's session.
 class queue_pool final : public embed::worker_pool {
 public:
   queue_pool(caf::actor_config& config, endpoint servers, pool_options options,
@@ -26,164 +39,145 @@ public:
                     {std::move(servers), "queue pool " + options.queue, options.session_timeout,
                      options.stop_timeout},
                     std::move(spawn_worker)),
-        pool_(std::move(options)) {}
+        pool_(std::move(options)), core_(rules_of(pool_)) {}
 
 private:
-  /// A message, from its take until the recipe has answered its ack or nack.
-  struct delivery {
+  struct started_job {
     std::string message_id;
-    std::string receipt;
-    std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
-    bool is_settling = false;  ///< The ack or nack is under way.
-    bool is_lost = false;      ///< The receipt is stale, and the worker is being stopped.
-    bool is_overdue = false;   ///< The answer timeout has passed, and the worker is being stopped.
+    monotonic_time started_at;
+    bool is_lost = false;     ///< The receipt is stale, and the worker is being stopped.
+    bool is_overdue = false;  ///< The answer timeout has passed, and the worker is being stopped.
   };
 
   void on_session() override {
-    if (!std::exchange(is_extending_, true)) extend_periodically();
+    if (pool_.answer_timeout && !std::exchange(checks_answers_, true)) abort_overdue_jobs();
+    core_.session_opened();
     advance();
   }
 
   // The end of the session returns its messages, so other consumers may have them by now.
   void on_session_end() override {
-    is_taking_ = false;
-    std::erase_if(deliveries_, [](const auto& entry) { return entry.second.is_settling; });
-    for (const auto& [id, held] : deliveries_)
-      lose(id);
+    core_.session_lost();
+    core_.abandon_messages();
     advance();
   }
 
   void on_stop() override { advance(); }
 
   void advance() {
-    if (is_stopping() && deliveries_.empty()) return finish();
-    if (is_stopping() || is_taking_ || !session() || deliveries_.size() == pool_.size) return;
-    is_taking_ = true;
-    const auto free = std::min(pool_.size - deliveries_.size(), max_take);
-    call(take{.queue = pool_.queue,
-              .max = static_cast<std::uint32_t>(free),
-              .visibility = pool_.visibility,
-              .release_with_session = true,
-              .wait = wait_forever,
-              .mount = pool_.mount},
-         [this](const call_result<take_result>& taken) {
-           const auto take_again = [this] {
-             is_taking_ = false;
-             advance();
-           };
-           if (!taken && is_name_too_long(taken.error())) return fail(taken.error());
-           if (!taken) return retry(taken.error(), take_again);
-           for (const auto& next : taken->messages)
-             deliver(next);
-           take_again();
-         });
+    if (is_stopping()) core_.drain();
+    auto effects = core_.advance(steady_now());
+    for (const auto& next : effects.calls)
+      std::visit([&](const auto& params) { send_call(next.id, params); }, next.params);
+    for (const auto id : effects.aborts) {
+      started_.at(id).is_lost = true;
+      abort_job(id);
+    }
+    for (auto& next : effects.starts)
+      start(std::move(next));
+    for (const auto& notice : effects.notices) {
+      if (notice.what != consumer_core::notice::kind::stale) continue;
+      warn({client::fault::fenced, "fenced",
+            "the pool no longer holds a message, which may be delivered again; if this recurs, "
+            "raise `visibility`, or check the servers with `troupe doctor`"});
+    }
+    if (core_.is_done()) return finish();
+    if (const auto due = core_.deadline()) wake_at(*due);
   }
 
-  /// Other limits of a take are the server's options, which a reload can raise.
-  [[nodiscard]] bool is_name_too_long(const call_error& error) const {
-    return error.is(client::fault::limit_exceeded) && error.size == pool_.queue.size();
+  /// A timer cannot be cancelled, so this sets one only if no earlier one is pending.
+  void wake_at(monotonic_time due) {
+    if (!wakeups_.empty() && *wakeups_.begin() <= due) return;
+    wakeups_.insert(due);
+    after(std::max(std::chrono::ceil<milliseconds>(due - steady_now()), milliseconds{0}),
+          [this, due] {
+            wakeups_.erase(due);
+            advance();
+          });
   }
 
-  void deliver(const queues::message& next) {
-    if (is_finishing()) return;  // The close of the session returns the message.
-    const auto id = next_id_++;
-    deliveries_.emplace(id, delivery{next.id, next.receipt});
-    start_job<handled>(id, next,
-                       [this, id](const result<handled>& outcome) { settle(id, outcome); });
+  template <class Request>
+  void send_call(consumer_core::call_id id, const Request& params) {
+    call(params, [this, id](const call_result<result_for<Request>>& results) {
+      if (results)
+        core_.answered(id, *results, steady_now());
+      else
+        on_refusal(id, results.error());
+      advance();
+    });
+  }
+
+  void on_refusal(consumer_core::call_id id, const call_error& error) {
+    if (core_.refused(id, error, steady_now())) return;
+    // Other limits are the server's options, which a reload can raise.
+    const bool is_name_too_long =
+        error.is(client::fault::limit_exceeded) && error.size == pool_.queue.size();
+    if (is_name_too_long) return fail(error);
+    retry(error, [this, id] {
+      core_.repeat(id);
+      advance();
+    });
+  }
+
+  void start(consumer_core::job next) {
+    started_.emplace(next.id, started_job{next.input.id, steady_now()});
+    start_job<handled>(next.id, std::move(next.input),
+                       [this, id = next.id](const result<handled>& outcome) {
+                         settle(id, outcome);
+                         advance();
+                       });
   }
 
   void settle(job_id id, const result<handled>& outcome) {
-    auto& held = deliveries_.at(id);
-    if (held.is_lost) return forget(id);
-    held.is_settling = true;
-    // After an error, the visibility timeout returns the message.
-    const auto settled = [this, id](const auto& answer) {
-      if (!answer) warn(answer.error());
-      forget(id);
-    };
-    if (outcome)
-      return call(ack{.queue = pool_.queue, .receipt = held.receipt, .mount = pool_.mount},
-                  settled);
-    const auto reason = held.is_overdue
+    const auto ended = std::move(started_.at(id));
+    started_.erase(id);
+    if (ended.is_lost) return core_.stopped(id);
+    if (outcome) return core_.handled(id);
+    const auto reason = ended.is_overdue
                             ? "the worker has not answered within the answer_timeout of " +
                                   std::to_string(pool_.answer_timeout->count()) +
                                   " ms; raise that timeout, or make the worker faster"
                             : outcome.error().message;
     sdk::log::warning("queue_worker_failed",
                       {{"queue", pool_.queue},
-                       {"message", held.message_id},
+                       {"message", ended.message_id},
                        {"reason", reason},
                        {"do", "if this recurs, check the worker; `troupe queue peek QUEUE --dead` "
                               "lists the dead letters"}});
-    call(nack{.queue = pool_.queue,
-              .receipt = held.receipt,
-              .delay = pool_.retry_delay,
-              .reason = reason,
-              .mount = pool_.mount},
-         settled);
+    core_.failed(id, reason, std::random_device{}());
   }
 
-  void forget(job_id id) {
-    deliveries_.erase(id);
-    advance();
-  }
-
-  void lose(job_id id) {
-    const auto found = deliveries_.find(id);
-    if (found == deliveries_.end() || found->second.is_settling) return;
-    found->second.is_lost = true;
-    abort_job(id);
-  }
-
-  /// One timer serves all deliveries. Each round skips those that are younger than one period.
-  void extend_periodically() {
-    const auto shortest =
-        std::min(pool_.visibility, pool_.answer_timeout.value_or(pool_.visibility));
-    after(std::max(shortest / 4, milliseconds{1}), [this, end = next_id_] {
-      for (auto& [id, held] : deliveries_) {
-        if (id >= end || held.is_settling || held.is_lost) continue;
-        extend_visibility(id, held.receipt);
-        abort_if_overdue(id, held);
-      }
-      extend_periodically();
-    });
-  }
-
-  void abort_if_overdue(job_id id, delivery& held) {
-    const auto age =
-        std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - held.started);
-    if (!pool_.answer_timeout || age < *pool_.answer_timeout) return;
-    held.is_overdue = true;
-    abort_job(id);
-  }
-
-  void extend_visibility(job_id id, const std::string& receipt) {
-    call(queues::extend{.queue = pool_.queue,
-                        .receipt = receipt,
-                        .visibility = pool_.visibility,
-                        .mount = pool_.mount},
-         [this, id](const call_result<extend_result>& extended) {
-           if (extended || !deliveries_.contains(id)) return;
-           warn(extended.error());
-           if (extended.error().is(client::fault::fenced)) lose(id);
-         });
+  /// One timer serves all jobs.
+  void abort_overdue_jobs() {
+    const auto now = steady_now();
+    for (auto& [id, job] : started_) {
+      if (std::chrono::floor<milliseconds>(now - job.started_at) < *pool_.answer_timeout) continue;
+      job.is_overdue = true;
+      abort_job(id);
+    }
+    const auto shortest = std::min(pool_.visibility, *pool_.answer_timeout);
+    after(std::max(shortest / 4, milliseconds{1}), [this] { abort_overdue_jobs(); });
   }
 
   const pool_options pool_;
-  std::map<job_id, delivery> deliveries_;
-  job_id next_id_ = 1;
-  bool is_taking_ = false;     ///< A take, or the pause after a failed one, is pending.
-  bool is_extending_ = false;  ///< The timer of `extend_periodically` runs.
+  consumer_core core_;
+  std::map<job_id, started_job> started_;
+  std::set<monotonic_time> wakeups_;  ///< The times of the pending timers of `wake_at`.
+  bool checks_answers_ = false;       ///< The timer of `abort_overdue_jobs` runs.
 };
 
 }  // namespace
 
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker) {
-  if (options.size == 0 || options.visibility <= milliseconds{0} ||
+  const auto subject = "troupe: the pool of queue \"" + options.queue + "\" ";
+  if (options.size == 0 || options.concurrency == 0 || options.visibility <= milliseconds{0} ||
       options.answer_timeout.value_or(milliseconds{1}) <= milliseconds{0})
-    throw std::invalid_argument{"troupe: the pool of queue \"" + options.queue +
-                                "\" needs a positive size, visibility and answer_timeout"};
+    throw std::invalid_argument{
+        subject + "needs a positive concurrency, size, visibility and answer_timeout"};
+  if (options.size != 1 && options.concurrency != 1 && options.size != options.concurrency)
+    throw std::invalid_argument{subject + "has both `concurrency` and its older name `size`; set "
+                                          "only `concurrency`"};
   return system.spawn<queue_pool>(std::move(servers), std::move(options), std::move(spawn_worker));
 }
 

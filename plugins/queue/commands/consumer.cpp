@@ -5,19 +5,32 @@
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
+#include <optional>
 #include <ostream>
+#include <random>
+#include <utility>
+#include <variant>
 
-#include <troupe/commands/lifecycle.hpp>
+#include <troupe/commands/shutdown_signals.hpp>
+
+#include "client/consumer_core.hpp"
+#include "commands/command_set.hpp"
+#include "commands/pending_calls.hpp"
 
 namespace queues {
 namespace {
 
 namespace cli = troupe::cli;
-using cli::json_value;
 using troupe::milliseconds;
+using troupe::queues::consumer_core;
 
 constexpr int cannot_execute = 126, not_found = 127;
 constexpr milliseconds session_check_interval{250};
+
+troupe::monotonic_time steady_now() {
+  return {std::chrono::steady_clock::now().time_since_epoch()};
+}
 
 /// Every further command would fail, and its message become a dead letter.
 bool is_stdout_closed() {
@@ -25,146 +38,198 @@ bool is_stdout_closed() {
   return ::poll(&output, 1, 0) > 0;
 }
 
-/// One message, from its take until it is acknowledged or returned.
-class delivery {
-public:
-  delivery(cli::lifecycle& life, std::ostream& err, const consumer_options& options,
-           const json_value& message)
-      : life_(life), err_(err), options_(options), message_(message) {}
+troupe::queues::consumer_rules rules_of(const consumer_options& options, const std::string& mount) {
+  troupe::queues::consumer_rules rules{.queue = options.queue,
+                                       .mount = mount,
+                                       .concurrency = options.concurrency,
+                                       .prefetch = options.prefetch,
+                                       .visibility =
+                                           milliseconds{cli::to_milliseconds(options.visibility_s)},
+                                       .max_jobs = options.count};
+  if (options.retry_delay_s >= 0)
+    rules.retry_delay = milliseconds{cli::to_milliseconds(options.retry_delay_s)};
+  return rules;
+}
 
-  /// Returns the command's exit code, or nothing if the command was stopped.
-  std::optional<int> handle() {
-    const auto code = run_command();
-    if (is_stale_) return code;
-    if (!code) {
-      // The end of the session returns the message too, so this does not wait for a new session.
-      report("nack", {{"reason", "the consumer was stopped"}});
-    } else if (*code == 0) {
-      report_outcome("ack", json_value::object());
-    } else {
-      const auto reason = "the command exited with " + std::to_string(*code);
-      const auto results = report_outcome(
-          "nack", {{"reason", reason}, {"delay_ms", cli::to_milliseconds(options_.retry_delay_s)}});
-      complain(reason + (results.value("dead", false)
-                             ? "; the message is now a dead letter, which `troupe queue redrive` "
-                               "returns to the queue"
-                             : "; check the command's output"));
+std::string text_of(const consumer_core::notice& notice) {
+  switch (notice.what) {
+  case consumer_core::notice::kind::returned:
+    return notice.reason + "; check the command's output";
+  case consumer_core::notice::kind::dead:
+    return notice.reason +
+           "; the message is now a dead letter, which `troupe queue redrive` returns to the queue";
+  case consumer_core::notice::kind::stale:
+    break;
+  }
+  return "this consumer no longer holds the message, which may be delivered again; the usual cause "
+         "is an expired visibility timeout or session. If this recurs, raise --visibility, or "
+         "check the servers with `troupe doctor`";
+}
+
+/// Runs the jobs of a `consumer_core` as commands. One thread waits for them, for answers and for
+/// signals, because a `lifecycle` has only one command and one call at a time.
+class consumer_loop {
+public:
+  consumer_loop(cli::recipe_client& client, const consumer_options& options,
+                cli::shutdown_signals& signals)
+      : client_(client), queue_(options.queue), signals_(signals),
+        core_(rules_of(options, client.mount())), sessions_(client.at, options.max_outage_s),
+        commands_(options.command, signals.blocked()) {}
+
+  int run() {
+    begin_session();
+    warn_if_missing();
+    for (;;) {
+      read_signals();
+      collect_commands();
+      carry_out(core_.advance(steady_now()));
+      if (core_.is_done()) return exit_code_;
+      wait_for_event();
+      const bool has_session = sessions_.has_session();
+      has_paused_ = false;
+      calls_->run_handlers();
+      if (!has_session) replace_session();
     }
-    return code;
   }
 
 private:
-  /// Keeps the message invisible until the command has ended.
-  std::optional<int> run_command() {
-    using clock = std::chrono::steady_clock;
-    cli::supervised_command command{
-        life_,
-        {.words = options_.command,
-         .variables = {{"TROUPE_QUEUE", options_.queue},
-                       {"TROUPE_MESSAGE_ID", message_.at("id")},
-                       {"TROUPE_MESSAGE_GROUP", message_.at("group")},
-                       {"TROUPE_MESSAGE_DELIVERIES", message_.at("deliveries").dump()}},
-         .input = cli::data_in(message_)}};
-    const auto visibility_ms = cli::to_milliseconds(options_.visibility_s);
-    const milliseconds period{std::clamp<std::int64_t>(visibility_ms / 3, 1, 60'000)};
-    auto& sessions = life_.sessions();
-    auto holder = sessions.session_number();
-    auto due = clock::now() + period;
-    while (!is_stale_ && !command.ends_within(std::min(period, session_check_interval))) {
-      if (!sessions.ensure_session([&] { return command.has_ended(); })) break;
-      // The first extension in a new session also moves the message to that session.
-      if (holder == sessions.session_number() && clock::now() < due) continue;
-      if (!report("extend", {{"visibility_ms", visibility_ms}})) continue;
-      holder = sessions.session_number();
-      due = clock::now() + period;
+  void begin_session() {
+    calls_.emplace(sessions_.current().native());
+    core_.session_opened();
+  }
+
+  /// Waits for a server also during a drain, because finished commands would otherwise run again.
+  void replace_session() {
+    calls_.reset();
+    core_.session_lost();
+    const bool is_open = sessions_.ensure_session([this] {
+      read_signals();
+      collect_commands();
+      carry_out(core_.advance(steady_now()));
+      return core_.is_done();
+    });
+    if (is_open) begin_session();
+  }
+
+  /// A mistyped name would otherwise look like an empty queue.
+  void warn_if_missing() {
+    calls_->send(troupe::queues::stats{.queue = queue_, .mount = client_.mount()},
+                 [this](const troupe::call_result<troupe::queues::stats_result>& results) {
+                   // `take` reports the other refusals, if they concern it too.
+                   if (!results && results.error().is(troupe::client::fault::no_node))
+                     report("the queue " + cli::harmless(queue_) +
+                            " does not exist yet; `troupe queue list` shows the queues");
+                 });
+  }
+
+  void wait_for_event() const {
+    std::vector<pollfd> watched{{signals_.descriptor(), POLLIN, 0},
+                                {calls_->descriptor(), POLLIN, 0}};
+    for (const int descriptor : commands_.descriptors())
+      watched.push_back({descriptor, POLLIN, 0});
+    auto timeout = session_check_interval;
+    if (const auto due = core_.deadline())
+      timeout = std::clamp(std::chrono::ceil<milliseconds>(*due - steady_now()), milliseconds{0},
+                           session_check_interval);
+    ::poll(watched.data(), watched.size(), static_cast<int>(timeout.count()));
+  }
+
+  void read_signals() {
+    while (const auto request = signals_.next()) {
+      report(request->event + ": " + request->explanation);
+      if (request->what == cli::shutdown_signals::request::kind::drain)
+        core_.drain();
+      else if (!commands_.stop_all())
+        ::_exit(128 + request->signal);
     }
-    if (is_stale_) command.stop();
-    return command.wait();
   }
 
-  /// Returns nothing if the call must be repeated.
-  std::optional<json_value> report(const std::string& method, json_value params) {
-    params["queue"] = options_.queue;
-    params["receipt"] = message_.at("receipt");
-    try {
-      return life_.try_call(method, params);
-    } catch (const cli::recipe_refusal& refusal) {
-      if (refusal.error != troupe::error_code::fenced) throw;
-      is_stale_ = true;
-      complain("this consumer no longer holds the message, which may be delivered again; the usual "
-               "cause is an expired visibility timeout or session. If this recurs, raise "
-               "--visibility, or check the servers with `troupe doctor`");
-      return json_value::object();
+  void collect_commands() {
+    for (const auto& [id, code] : commands_.collect()) {
+      if (!code)
+        core_.stopped(id);
+      else if (*code == 0)
+        core_.handled(id);
+      else
+        core_.failed(id, "the command exited with " + std::to_string(*code),
+                     std::random_device{}());
+      if (exit_code_ == cli::exit_ok) drain_if_broken(code.value_or(0));
     }
   }
 
-  /// Waits for a server also during a drain, because the command would otherwise run again.
-  json_value report_outcome(const std::string& method, const json_value& params) {
-    for (;;) {
-      life_.sessions().ensure_session();
-      if (auto results = report(method, params)) return *std::move(results);
+  /// A mistyped command would otherwise turn the whole queue into dead letters.
+  void drain_if_broken(int code) {
+    if (is_stdout_closed()) {
+      exit_code_ = cli::exit_failure;
+    } else if (code == cannot_execute || code == not_found) {
+      exit_code_ = code;
+      report("the command, or a program that it calls, cannot be run, so this consumer stops; "
+             "check their paths and permissions");
     }
+    if (exit_code_ != cli::exit_ok) core_.drain();
   }
 
-  void complain(const std::string& what) const {
-    err_ << "troupe: " << cli::harmless(message_.at("id").get<std::string>()) << ": " << what
-         << '\n';
+  void carry_out(const consumer_core::effects& effects) {
+    for (const auto& next : effects.calls)
+      std::visit([&](const auto& params) { send_call(next.id, params); }, next.params);
+    for (const auto& notice : effects.notices)
+      report(cli::harmless(notice.message_id) + ": " + text_of(notice));
+    for (const auto id : effects.aborts)
+      commands_.stop(id);
+    for (const auto& [id, message] : effects.starts)
+      commands_.start(id,
+                      {{"TROUPE_QUEUE", queue_},
+                       {"TROUPE_MESSAGE_ID", message.id},
+                       {"TROUPE_MESSAGE_GROUP", message.group},
+                       {"TROUPE_MESSAGE_DELIVERIES", std::to_string(message.deliveries)}},
+                      message.data);
   }
 
-  cli::lifecycle& life_;
-  std::ostream& err_;
-  const consumer_options& options_;
-  const json_value& message_;
-  bool is_stale_ = false;  ///< The queue no longer accepts the receipt.
+  template <class Request>
+  void send_call(consumer_core::call_id id, const Request& params) {
+    calls_->send(params, [this, id](const troupe::call_result<troupe::result_for<Request>>& got) {
+      if (!got) return on_refusal(id, got.error());
+      sessions_.attempt([&](cli::workplace&) { core_.answered(id, *got, steady_now()); });
+    });
+  }
+
+  /// The reconnector reports a temporary refusal and pauses, and lets any other end the command.
+  /// Refusals that arrive together share one pause.
+  void on_refusal(consumer_core::call_id id, const troupe::call_error& error) {
+    if (core_.refused(id, error, steady_now())) return;
+    if (!std::exchange(has_paused_, true)) {
+      sessions_.attempt([&](cli::workplace&) {
+        throw cli::recipe_refusal{troupe::client::to_error_code(error.kind), error.message};
+      });
+    }
+    core_.repeat(id);
+  }
+
+  void report(const std::string& text) const {
+    client_.at.err << "troupe: " + text + "\n" << std::flush;
+  }
+
+  cli::recipe_client& client_;
+  const std::string queue_;
+  cli::shutdown_signals& signals_;
+  consumer_core core_;
+  cli::reconnector sessions_;
+  command_set commands_;  ///< After `sessions_`, so that commands end before their session does.
+  std::optional<pending_calls> calls_;  ///< Empty during an outage.
+  bool has_paused_ = false;
+  int exit_code_ = cli::exit_ok;
 };
-
-/// A mistyped name would otherwise look like an empty queue.
-void warn_if_missing(cli::lifecycle& life, std::ostream& err, const std::string& queue) {
-  try {
-    life.try_call("stats", {{"queue", queue}});
-  } catch (const cli::recipe_refusal& refusal) {
-    // `take` reports the other refusals, if they concern it too.
-    if (refusal.error == troupe::error_code::no_node)
-      err << "troupe: the queue " << cli::harmless(queue)
-          << " does not exist yet; `troupe queue list` shows the queues\n";
-  }
-}
-
-/// Returns the next message, or none after a signal or a failure.
-json_value take_next(cli::lifecycle& life, const consumer_options& options) {
-  json_value params{{"queue", options.queue},
-                    {"visibility_ms", cli::to_milliseconds(options.visibility_s)},
-                    {"release_with_session", true}};
-  // A signal discards the result of a waiting call, which costs the message one of its deliveries.
-  // A consumer therefore waits only at an empty queue.
-  auto results = life.try_call("take", params);
-  if (results && results->at("messages").empty()) {
-    params["wait_ms"] = -1;
-    results = life.wait("take", params);
-  }
-  return results ? results->at("messages") : json_value::array();
-}
 
 }  // namespace
 
 int consume(cli::recipe_client& client, const consumer_options& options) {
-  cli::lifecycle life{
-      client, {.max_outage_s = options.max_outage_s, .drain = "a running command finishes first"}};
-  warn_if_missing(life, client.at.err, options.queue);
-  for (std::uint64_t handled = 0;
-       (options.count == 0 || handled < options.count) && life.keep_going();) {
-    for (const auto& message : take_next(life, options)) {
-      ++handled;
-      const int code = delivery{life, client.at.err, options, message}.handle().value_or(0);
-      if (is_stdout_closed()) return cli::exit_failure;
-      if (code != cannot_execute && code != not_found) continue;
-      // A mistyped command would otherwise turn the whole queue into dead letters.
-      client.at.err << "troupe: the command, or a program that it calls, cannot be run, so this "
-                       "consumer stops; check their paths and permissions\n";
-      return code;
-    }
-  }
-  return cli::exit_ok;
+  cli::shutdown_signals signals{options.concurrency == 1 ? "a running command finishes first"
+                                                         : "running commands finish first"};
+  // The shell decides what a signal means for itself. It gets the signal when `signals` goes.
+  const auto pass_signal = kj::defer([&] {
+    if (client.at.in_shell && signals.first_signal() != 0) ::raise(signals.first_signal());
+  });
+  return consumer_loop{client, options, signals}.run();
 }
 
 }  // namespace queues

@@ -13,8 +13,9 @@ namespace queues {
 struct consumer_options {
   std::string queue;
   std::vector<std::string> command;
+  std::uint32_t concurrency = 1, prefetch = 0;
   double visibility_s = 30;
-  double retry_delay_s = 1;
+  double retry_delay_s = -1;  ///< Negative: exponential backoff.
   double max_outage_s = troupe::cli::unlimited_outage;
   std::uint64_t count = 0;  ///< Deliveries after which the consumer ends. Zero: no limit.
 };

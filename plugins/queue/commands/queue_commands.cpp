@@ -186,11 +186,22 @@ void add_consume(const cli::recipe_commands& commands) {
       add(commands, "consume", "Run a command for each message; exit code 0 acknowledges it",
           run_consumer);
   auto& options = given.consumer;
+  command
+      .add_option("--concurrency", options.concurrency,
+                  "The maximum number of commands that run at a time")
+      ->between(1, 500)
+      ->show_default();
+  command
+      .add_option("--prefetch", options.prefetch,
+                  "How many further messages to take ahead, which saves calls")
+      ->between(0, 500)
+      ->show_default();
   cli::add_duration(
       command, "--visibility", options.visibility_s,
       "The visibility timeout, which is extended while the command runs (default: 30s)");
   cli::add_duration(command, "--retry-delay", options.retry_delay_s,
-                    "How long to delay a message after its command has failed (default: 1s)");
+                    "A fixed delay for a message whose command has failed (default: twice as long "
+                    "each time, from 1s to 5m)");
   command.add_option("-n,--count", options.count, "Exit after this many deliveries");
   cli::add_max_outage(command, options.max_outage_s);
   command.add_program("COMMAND", options.command, "The command to run, with the message on stdin")

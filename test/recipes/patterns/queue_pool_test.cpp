@@ -55,6 +55,30 @@ TEST_CASE("queue pool: it takes a message only for a free worker", "[embed]") {
   CHECK(world.started->is_empty());
 }
 
+TEST_CASE("queue pool: prefetched messages wait for a worker, and return uncharged", "[embed]") {
+  queue_pool_world world{6, {.concurrency = 2, .prefetch = 3}};
+  const auto first = world.started->pop(), second = world.started->pop();
+  CHECK(world.stats().in_flight == 5);
+
+  caf::anon_send_exit(world.pool, caf::exit_reason::user_shutdown);
+  world.call_until(queues::stats{"orders"}, [](const auto& now) { return now.ready == 4; });
+  for (const auto& left : world.call(queues::peek{"orders"}).messages)
+    CHECK(left.deliveries == 0);
+  caf::anon_send(first.worker, queues::handled{});
+  caf::anon_send(second.worker, queues::handled{});
+  CHECK(exit_reason_of(world.pool) == caf::exit_reason::user_shutdown);
+  CHECK(world.stats().in_flight == 0);
+  CHECK(world.started->is_empty());
+}
+
+TEST_CASE("queue pool: the two names of its concurrency must agree", "[embed]") {
+  pattern_world world{"queue", "/troupe/queues"};
+  CHECK_THROWS_WITH(queues::spawn_pool(world.app.system, world.servers,
+                                       {.queue = "orders", .size = 2, .concurrency = 3},
+                                       [] { return caf::actor{}; }),
+                    Catch::Contains("set only `concurrency`"));
+}
+
 TEST_CASE("queue pool: an error or the end of a worker returns the message", "[embed]") {
   queue_pool_world world{1, {.retry_delay = milliseconds{0}}};
   const auto first = world.started->pop();

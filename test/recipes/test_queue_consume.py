@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""`troupe queue consume` with several messages at a time."""
+
+import signal
+
+from support.case import main
+from support.messaging import MessagingCase
+from support.python_package import DEADLINE_S
+from support.servers import wait_until
+
+# Prints its message, and ends when the test has created a file of that name.
+GATED = 'm=$(cat); echo "$m"; until test -e "$TROUPE_QUEUE.$m"; do :; done'
+
+
+class Consume(MessagingCase):
+
+    def setUp(self):
+        super().setUp()
+        self.queue = self.client.queue(self.name)
+
+    def consume(self, *words):
+        return self.background("queue", "consume", self.name, *words, "--", "sh", "-c", GATED)
+
+    def started(self, consumer, count=1):
+        return sorted(self.line_of(consumer).strip() for _ in range(count))
+
+    def finish(self, *messages):
+        for message in messages:
+            (self.home / f"{self.name}.{message}").touch()
+
+    def await_in_flight(self, count):
+        wait_until(lambda: self.queue.stats().in_flight == count, f"{count} messages in flight")
+
+    def ready(self):
+        return [(message.data, message.deliveries) for message in self.queue.peek()]
+
+    def test_commands_run_side_by_side_and_a_group_in_order(self):
+        self.queue.put_many(["g1", "g2"], group="g")
+        self.queue.put("other")
+        consumer = self.consume("--concurrency", "3", "--prefetch", "5", "-n", "3")
+        self.assertEqual(self.started(consumer, 2), ["g1", "other"])
+        self.assertEqual(self.queue.stats().blocked, 1)
+        self.finish("g1")
+        self.assertEqual(self.started(consumer), ["g2"])
+        self.finish("g2", "other")
+        self.assertEqual(consumer.wait(DEADLINE_S), 0)
+        self.assertEqual((self.ready(), self.queue.stats().in_flight), ([], 0))
+
+    def test_prefetched_messages_stay_hidden_and_return_uncharged(self):
+        self.queue.put_many(["a", "b", "c"])
+        consumer = self.consume("--prefetch", "2", "--visibility", "1s")
+        self.assertEqual(self.started(consumer), ["a"])
+        self.assertIsNone(self.queue.take(wait=1.5))
+        consumer.terminate()
+        self.await_in_flight(1)
+        self.assertEqual(self.ready(), [(b"b", 0), (b"c", 0)])
+        self.finish("a")
+        self.assertEqual(consumer.wait(DEADLINE_S), 0)
+        self.assertEqual(self.queue.stats().in_flight, 0)
+
+    def test_a_slow_command_holds_back_no_ack(self):
+        self.queue.put_many(["a", "b", "c"])
+        self.finish("a")
+        consumer = self.consume("--prefetch", "2")
+        self.assertEqual(self.started(consumer, 2), ["a", "b"])
+        self.await_in_flight(2)
+
+    def test_the_second_signal_stops_every_command(self):
+        self.queue.put_many(["a", "b"])
+        consumer = self.consume("--concurrency", "2")
+        self.started(consumer, 2)
+        consumer.send_signal(signal.SIGTERM)
+        self.assertIsNone(self.queue.take(wait=0.5))
+        consumer.send_signal(signal.SIGTERM)
+        self.assertEqual(consumer.wait(DEADLINE_S), 0)
+        self.assertEqual([message.reason for message in self.queue.peek()],
+                         ["the consumer was stopped"] * 2)
+
+    def test_a_message_that_has_timed_out_runs_alone(self):
+        self.queue.put_many(["suspect", "b", "c"])
+        self.queue.take(visibility=0.001)
+        self.await_in_flight(0)
+        consumer = self.consume("--concurrency", "3")
+        self.assertEqual(self.started(consumer), ["suspect"])
+        self.assertEqual(self.ready(), [(b"b", 0), (b"c", 0)])
+        self.finish("suspect")
+        self.assertEqual(self.started(consumer, 2), ["b", "c"])
+
+    def test_a_message_that_has_often_failed_waits_for_minutes(self):
+        self.queue.put("a")
+        for _ in range(8):
+            self.queue.take().nack()
+        self.troupe("queue", "consume", self.name, "-n", "1", "--", "false")
+        self.assertIsNone(self.queue.take(wait=1.5))
+        self.assertEqual(self.queue.stats().delayed, 1)
+
+
+if __name__ == "__main__":
+    main()
