@@ -5,6 +5,7 @@
 
 #include <troupe/sdk/plugin.hpp>
 
+#include "consuming.hpp"
 #include "inspection.hpp"
 #include "methods.hpp"
 #include "upkeep.hpp"
@@ -55,7 +56,7 @@ std::vector<sdk::option_spec> option_specs() {
               .between(1s, 168h)};
 }
 
-void define(sdk::recipe& recipe) {
+void define(sdk::recipe& recipe, const layout_choice& writes_leases) {
   const auto& given = recipe.options();
   const auto number = [&](const char* name) {
     return static_cast<std::uint64_t>(given.integer(name));
@@ -78,22 +79,29 @@ void define(sdk::recipe& recipe) {
                .delivered = events("delivered"),
                .acked = events("acked"),
                .returned = events("returned"),
+               .released = events("released"),
                .dead = events("dead"),
-               .expired = events("expired")});
+               .expired = events("expired"),
+               .writes_leases = writes_leases});
   recipe.hold_bulk_data();
   serve_methods(recipe, options);
+  serve_consumers(recipe, options);
   serve_inspection(recipe, options);
   define_upkeep(recipe, options);
 }
 
 }  // namespace
 
+sdk::component_type queue_type(const layout_choice& writes_leases) {
+  return sdk::recipe_type(
+      {.name = "recipe.queue",
+       .summary = "Work queues with priorities, delays, groups and dead letters.",
+       .options = option_specs(),
+       .define = [writes_leases](sdk::recipe& recipe) { define(recipe, writes_leases); }});
+}
+
 void register_types(sdk::catalog& types) {
-  types.add(
-      sdk::recipe_type({.name = "recipe.queue",
-                        .summary = "Work queues with priorities, delays, groups and dead letters.",
-                        .options = option_specs(),
-                        .define = define}));
+  types.add(queue_type([](sdk::txn& txn) { return txn.has_level(troupe::feature_level::v0_4); }));
 }
 
 }  // namespace queues

@@ -16,7 +16,8 @@ namespace queues {
 
 /// Lives in the leader's memory for one epoch. It has every message that was taken with a session
 /// in that epoch, and a scan adds the older ones. A refused transaction can leave a surplus entry,
-/// so the stored message decides. `now` is always the id of the calling transaction.
+/// so the stored message decides. An `id` names a message's record or a lease.
+/// `now` is always the id of the calling transaction.
 class holder_index {
 public:
   /// Returns the id behind which a scan must continue, or nothing if the queue is fully indexed.
@@ -40,7 +41,7 @@ public:
 private:
   struct queue_index {
     std::optional<std::string> scan_position{std::in_place};
-    /// By session and message id: the transaction that has added the entry.
+    /// By session and id: the transaction that has added the entry.
     std::map<std::pair<std::uint64_t, std::string>, troupe::zxid> held;
   };
 

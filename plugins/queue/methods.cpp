@@ -1,13 +1,15 @@
 #include "methods.hpp"
 
 #include <algorithm>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "core/message_names.hpp"
 #include "queue_store.hpp"
 #include "schemas/queue.capnp.h"
 #include "upkeep.hpp"
@@ -19,29 +21,11 @@ namespace api = troupe::api::queues;
 using api::Queues;
 using troupe::error_code;
 
-constexpr std::size_t max_text_bytes = 256;
 constexpr std::size_t max_put_bytes = std::size_t{3} << 20U;
-/// A take looks at so many messages that are not for it, and then finds nothing.
-constexpr std::size_t max_skipped = 2000;
-/// The size of a result beside the message's data, at most.
-constexpr std::size_t result_overhead_bytes = 1200;
-
-std::int64_t checked_ms(const char* field, std::int64_t value) {
-  constexpr std::int64_t ten_years = std::int64_t{10} * 365 * 24 * 60 * 60 * 1000;
-  if (value >= 0 && value <= ten_years) return value;
-  sdk::txn::refuse(error_code::bad_arguments, std::string{field} + " must be from 0 to ten years");
-}
 
 std::string checked_text(const char* limit, capnp::Text::Reader text, const queue_store& queue) {
   sdk::txn::check_limit(limit, text.size(), max_text_bytes, queue.root());
   return std::string{sdk::view_of(text)};
-}
-
-queue_store open_for_consumer(sdk::txn& txn, const settings& options, capnp::Text::Reader name) {
-  queue_store queue{txn, options, sdk::view_of(name)};
-  queue.require(troupe::permission_read);
-  queue.require(troupe::permission_delete);
-  return queue;
 }
 
 // ---------------------------------------------------------------- put
@@ -115,7 +99,7 @@ void put(sdk::txn& txn, const settings& options, Queues::PutParams::Reader param
     auto added = checked_message(txn, options, queue, all[i]);
     const auto dedup_id =
         checked_text("the maximum length of a dedup_id", all[i].getDedupId(), queue);
-    const auto key = dedup_prefix + dedup_id;
+    const auto key = dedup_id.empty() ? std::string{} : dedup_prefix + dedup_id;
     if (const auto first = dedup_id.empty() ? std::nullopt : txn.recall(key)) {
       ids.set(i, *first);
       results.setDuplicates(results.getDuplicates() + 1);
@@ -145,199 +129,6 @@ void put_from_recipe(sdk::txn& txn, const settings& options, const troupe::recip
                  .put_at_ms = txn.now().ms});
   txn.count(options.put);
   queue.note({.put = 1});
-}
-
-// ---------------------------------------------------------------- take and peek
-
-/// The messages for one answer, which must fit into the znode that remembers it.
-class answer {
-public:
-  explicit answer(std::size_t max) : max_(max) {}
-
-  [[nodiscard]] std::size_t missing() const noexcept { return max_ - messages_.size(); }
-  [[nodiscard]] bool empty() const noexcept { return messages_.empty(); }
-  [[nodiscard]] const std::string& last_id() const { return messages_.back().id; }
-  [[nodiscard]] bool has_room(const message& next) const noexcept {
-    return empty() || (missing() > 0 && bytes_ + next.data.size() <= max_data_bytes);
-  }
-  void add(message next) {
-    bytes_ += next.data.size() + result_overhead_bytes;
-    messages_.push_back(std::move(next));
-  }
-
-  template <class Results>
-  void write(Results results) const {
-    auto list = results.initMessages(static_cast<unsigned>(messages_.size()));
-    for (unsigned i = 0; i < list.size(); ++i) {
-      const auto& from = messages_[i];
-      list[i].setId(from.id);
-      list[i].setData(sdk::data_of(from.data));
-      if (from.token != 0) list[i].setReceipt(from.id + ":" + std::to_string(from.token));
-      list[i].setDeliveries(from.deliveries);
-      list[i].setGroup(from.group);
-      list[i].setPutAtMs(from.put_at_ms);
-      list[i].setReason(from.reason);
-    }
-  }
-
-private:
-  std::size_t max_, bytes_ = 0;
-  std::vector<message> messages_;
-};
-
-/// Calls `visit` with ready messages behind `after` while it returns true and `found` has room.
-template <class Visit>
-void scan_ready(queue_store& queue, std::string after, const answer& found, Visit visit) {
-  for (std::size_t skipped = 0; found.missing() > 0 && skipped < max_skipped;) {
-    const auto ids = queue.ready_ids(after, found.missing() + std::min(skipped, max_batch));
-    if (ids.empty()) return;
-    for (const auto& id : ids) {
-      auto next = queue.find_ready(id);
-      if (!next)
-        ++skipped;
-      else if (!found.has_room(*next) || !visit(*std::move(next)))
-        return;
-    }
-    after = ids.back();
-  }
-}
-
-troupe::wall_time deadline_of(sdk::txn& txn, const settings& options, std::int64_t visibility_ms) {
-  const auto given = checked_ms("visibility_ms", visibility_ms);
-  return {txn.elapsed().ms + (given != 0 ? given : options.visibility.count())};
-}
-
-void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader params,
-          Queues::TakeResults::Builder results) {
-  auto queue = open_for_consumer(txn, options, params.getQueue());
-  const auto deadline = deadline_of(txn, options, params.getVisibilityMs());
-  if (params.getReleaseWithSession() && !txn.session())
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "release_with_session needs a session; open one, or omit that field");
-  answer taken{queue.checked_batch(params.getMax())};
-  const auto consumer = consumer_of(txn);
-  std::size_t removed = 0, delivered = 0;
-  scan_ready(queue, {}, taken, [&](message next) {
-    const bool is_shared = queue.is_shared(next.id);
-    queue.remove_ready(next);
-    if (next.reason == queue_store::malformed && next.deliveries == 0) {
-      queue.bury(std::move(next));
-    } else if (next.expires_at_ms != 0 && next.expires_at_ms <= txn.elapsed().ms) {
-      txn.count(options.expired);
-      queue.finish(next);
-    } else {
-      ++next.deliveries;
-      next.token = txn.id().value;
-      if (params.getReleaseWithSession()) next.session = txn.session();
-      next.delivery = {.consumer = consumer, .taken_at_ms = txn.now().ms, .shows_data = is_shared};
-      queue.hold(next, deadline);
-      ++delivered;
-      txn.count(options.delivered);
-      taken.add(std::move(next));
-    }
-    return ++removed < max_batch && queue.has_budget();
-  });
-  taken.write(results);
-  if (txn.find(queue.root())) queue.note({.delivered = delivered}, consumer);
-  if (taken.empty() && removed > 0) return txn.run_again();
-  if (taken.empty() && options.curator) queue.schedule_curator_wakeup();
-  if (taken.empty()) return txn.wait_for(queue.parent(state::ready), sdk::wake::one_per_child);
-  if (params.getReleaseWithSession()) watch_consumer(txn, queue);
-  // Further items of one znode in Curator's format have not woken a waiting call.
-  if (options.curator && queue.count(state::ready) > 0) wake_consumer(txn, queue);
-}
-
-void peek(sdk::txn& txn, const settings& options, Queues::PeekParams::Reader params,
-          Queues::PeekResults::Builder results) {
-  queue_store queue{txn, options, sdk::view_of(params.getQueue())};
-  queue.require(troupe::permission_read);
-  queue.require_exists();
-  answer found{queue.checked_batch(params.getMax())};
-  if (params.getDead()) {
-    for (const auto& id : txn.children(queue.parent(state::dead), found.missing(),
-                                       sdk::view_of(params.getAfter()))) {
-      auto next = queue.find(state::dead, id).value();
-      if (!found.has_room(next)) break;
-      found.add(std::move(next));
-    }
-  } else {
-    scan_ready(queue, params.getAfter(), found, [&](message next) {
-      found.add(std::move(next));
-      return true;
-    });
-  }
-  found.write(results);
-  if (found.empty()) return;
-  const auto following = params.getDead()
-                             ? txn.children(queue.parent(state::dead), 1, found.last_id())
-                             : queue.ready_ids(found.last_id(), 1);
-  if (!following.empty()) results.setNext(found.last_id());
-}
-
-// ---------------------------------------------------------------- receipts
-
-std::optional<message> find_delivery(queue_store& queue, capnp::Text::Reader receipt) {
-  const auto text = sdk::view_of(receipt);
-  const auto colon = text.rfind(':');
-  if (colon == text.npos || colon == 0 || text.find('/') != text.npos)
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "the receipt is not valid; pass the one that take has returned");
-  auto held = queue.find(state::in_flight, text.substr(0, colon));
-  if (held && std::to_string(held->token) != text.substr(colon + 1)) held.reset();
-  return held;
-}
-
-message require_delivery(queue_store& queue, capnp::Text::Reader receipt) {
-  if (auto held = find_delivery(queue, receipt)) return *std::move(held);
-  sdk::txn::refuse(error_code::fenced, "the receipt is stale, or is not from the queue " +
-                                           queue.name() +
-                                           "; if the receipt and the queue's name are correct, the "
-                                           "delivery has ended, so stop working on the message");
-}
-
-void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader params,
-         Queues::AckResults::Builder results) {
-  auto queue = open_for_consumer(txn, options, params.getQueue());
-  const auto complete = [&](const message& held) {
-    queue.remove(state::in_flight, held);
-    queue.finish(held);
-    txn.count(options.acked);
-    queue.note({.acked = 1}, held.delivery.consumer);
-  };
-  if (params.hasReceipt() || !params.hasReceipts())
-    complete(require_delivery(queue, params.getReceipt()));
-  sdk::txn::check_limit("the maximum size of a batch", params.getReceipts().size(), max_batch,
-                        queue.root());
-  std::vector<capnp::Text::Reader> stale;
-  for (const auto receipt : params.getReceipts()) {
-    if (const auto held = find_delivery(queue, receipt))
-      complete(*held);
-    else
-      stale.push_back(receipt);
-  }
-  results.setStale(kj::arrayPtr(std::as_const(stale).data(), stale.size()));
-}
-
-void nack(sdk::txn& txn, const settings& options, Queues::NackParams::Reader params,
-          Queues::NackResults::Builder results) {
-  auto queue = open_for_consumer(txn, options, params.getQueue());
-  // A long reason is cut, because a refusal would leave the message in flight.
-  std::string reason{troupe::utf8_prefix(sdk::view_of(params.getReason()), max_text_bytes)};
-  results.setDead(queue.give_back(require_delivery(queue, params.getReceipt()),
-                                  reason.empty() ? "the consumer returned the message" : reason,
-                                  checked_ms("delay_ms", params.getDelayMs())));
-}
-
-void extend(sdk::txn& txn, const settings& options, Queues::ExtendParams::Reader params,
-            Queues::ExtendResults::Builder /*results*/) {
-  auto queue = open_for_consumer(txn, options, params.getQueue());
-  auto held = require_delivery(queue, params.getReceipt());
-  queue.remove(state::in_flight, held);
-  if (held.session && txn.session()) {
-    held.session = txn.session();
-    watch_consumer(txn, queue);
-  }
-  queue.hold(held, deadline_of(txn, options, params.getVisibilityMs()));
 }
 
 // ---------------------------------------------------------------- administration
@@ -384,13 +175,42 @@ void purge(sdk::txn& txn, const settings& options, Queues::PurgeParams::Reader p
   start_purge(txn, queue, params.getDead());
 }
 
+/// Returns the ids of up to `limit` dead letters, in the order of their puts. Ids sort by priority
+/// first, so this merges the ids of each priority.
+std::vector<std::string> oldest_dead_ids(sdk::txn& txn, const settings& options,
+                                         const queue_store& queue, std::size_t limit) {
+  constexpr std::size_t max_priorities = 1000;
+  const auto dead = queue.parent(state::dead);
+  if (options.curator) return txn.children(dead, limit);
+  const auto next_id = [&](std::string_view after) {
+    const auto names = txn.children(dead, 1, after);
+    return names.empty() ? std::string{} : names.front();
+  };
+  std::set<std::pair<std::string, std::string>> heads;  // The put order, and the id.
+  const auto add_head = [&](const std::string& id) {
+    heads.emplace(id.substr(priority_prefix(id).size()), id);
+  };
+  for (auto id = next_id({}); !id.empty() && heads.size() < max_priorities;
+       id = next_id(behind_priority(id)))
+    add_head(id);
+  std::vector<std::string> ids;
+  while (!heads.empty() && ids.size() < limit) {
+    const auto id = heads.extract(heads.begin()).value().second;
+    ids.push_back(id);
+    const auto prefix = priority_prefix(id);
+    if (const auto next = next_id(id); !prefix.empty() && next.starts_with(prefix)) add_head(next);
+  }
+  return ids;
+}
+
 void redrive(sdk::txn& txn, const settings& options, Queues::RedriveParams::Reader params,
              Queues::RedriveResults::Builder results) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
   queue.require(troupe::permission_delete);
   queue.require(troupe::permission_create);
   queue.require_exists();
-  for (const auto& id : queue.oldest_dead_ids(queue.checked_batch(params.getMax()))) {
+  for (const auto& id :
+       oldest_dead_ids(txn, options, queue, queue.checked_batch(params.getMax()))) {
     if (!queue.has_budget()) break;
     auto revived = queue.find(state::dead, id).value();
     queue.remove(state::dead, revived);
@@ -412,7 +232,7 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   queue.require_one_format();
   // A purge leaves a message with children, so the advice below would not help.
   for (const auto& id : queue.ready_ids({}, 1))
-    sdk::require_no_children(txn, sdk::znode{queue.parent(state::ready).path() + "/" + id});
+    sdk::require_no_children(txn, existing_child(queue.parent(state::ready), id));
   if (queue.has_messages()) {
     sdk::txn::refuse(
         error_code::not_empty,
@@ -429,11 +249,6 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
 void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   using methods = Queues::Client;
   recipe.serve(&methods::putRequest, options, put);
-  recipe.serve(&methods::takeRequest, options, take);
-  recipe.serve(&methods::ackRequest, options, ack);
-  recipe.serve(&methods::nackRequest, options, nack);
-  recipe.serve(&methods::extendRequest, options, extend);
-  recipe.serve(&methods::peekRequest, options, peek);
   recipe.serve(&methods::statsRequest, options, stats);
   recipe.serve(&methods::purgeRequest, options, purge);
   recipe.serve(&methods::redriveRequest, options, redrive);

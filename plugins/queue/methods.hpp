@@ -1,4 +1,4 @@
-/// The methods of `Queues` (queue.capnp).
+/// The methods of `Queues` (queue.capnp) for producers and administrators.
 #pragma once
 
 #include <troupe/sdk/typed_recipe.hpp>

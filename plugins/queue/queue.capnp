@@ -154,8 +154,8 @@ interface Queues {
 
   inFlight @11 (queue :Text $Recipe.jsonRequired, max :UInt32 = 10, after :Text)
            -> (deliveries :List(Delivery), next :Text) $Recipe.sessionless;
-  # Returns messages that were taken and not yet acknowledged, following the id `after`, without
-  # their receipts. Unless `next` is empty, pass it as `after` to continue.
+  # Returns messages that were taken and not yet acknowledged, without their receipts. Unless `next`
+  # is empty, pass it as `after` to continue. An id as `after` selects the ids that follow it.
 
   activity @12 (queue :Text $Recipe.jsonRequired)
            -> (intervalMs :Int64, traffic :List(Traffic), consumers :List(Consumer))
@@ -198,4 +198,42 @@ struct StoredDelivery {
   takenAtMs @2 :Int64;
   deadlineMs @3 :Int64;
   showsData @4 :Bool;
+}
+
+struct StoredLease {
+  # The messages of one take. The record never changes; `StoredTerms` holds what does.
+
+  messages @0 :List(LeasedMessage);
+  delivery @1 :StoredDelivery;
+  session @2 :UInt64;
+  # Set for a take with `release_with_session`.
+  timer @3 :Text;
+  hasGroups @4 :Bool;
+}
+
+struct LeasedMessage {
+  id @0 :Text;
+  data @1 :Data;
+  group @2 :Text;
+  reason @3 :Text;
+  deliveries @4 :UInt32;
+  putAtMs @5 :Int64;
+  expiresAtMs @6 :Int64;
+  showsData @7 :Bool;
+}
+
+struct StoredTerms {
+  ended @0 :List(Bool);
+  # For each message of the lease: it was acknowledged or returned.
+  extensions @1 :List(StoredExtension);
+  timer @2 :Text;
+  # If set, it replaces the lease's timer.
+}
+
+struct StoredExtension {
+  # Replaces the lease's deadline and session for some of its messages.
+
+  positions @0 :List(UInt16);
+  deadlineMs @1 :Int64;
+  session @2 :UInt64;
 }

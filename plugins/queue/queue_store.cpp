@@ -2,30 +2,39 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
+#include <charconv>
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
-#include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/curator_frame.hpp"
 #include "core/message_names.hpp"
-#include "schemas/queue.capnp.h"
+#include "lease.hpp"
 
 namespace queues {
 namespace {
-
-using troupe::api::queues::StoredMessage;
 
 constexpr std::string_view curator_prefix = "queue-";
 /// Leaves room for a suffix within the limit of a name.
 constexpr std::size_t max_id_bytes = 180;
 constexpr std::size_t frame_bytes = 10;
 constexpr std::size_t max_writes = 5000;
-constexpr std::size_t max_priorities = 1000;
+/// The width is fixed, so that an acknowledgement needs no room in a quota.
+constexpr std::size_t surplus_digits = 10;
 
-/// For names that exist in the tree, where they need not follow the SDK's rules.
+activity_log::moment moment_of(const sdk::txn& txn) { return {txn.id().epoch(), txn.elapsed().ms}; }
+
+/// Without leases the surplus is zero, whatever a corrupt one has left in the counter.
+std::uint32_t stored_surplus(const troupe::tree_view::node_facts& leases) {
+  std::uint32_t surplus = 0;
+  const auto text = leases.data.view();
+  if (leases.stat.num_children > 0) std::from_chars(text.begin(), text.end(), surplus);
+  return surplus;
+}
+
+}  // namespace
+
 sdk::znode existing_child(const sdk::znode& parent, std::string_view name) {
   const auto& above = parent.path();
   std::string path(above.size() + 1 + name.size(), '/');
@@ -34,57 +43,13 @@ sdk::znode existing_child(const sdk::znode& parent, std::string_view name) {
   return sdk::znode{std::move(path)};
 }
 
-delivery_info decode_delivery(troupe::api::queues::StoredDelivery::Reader stored) {
-  return {{std::string{sdk::view_of(stored.getConsumer())}, stored.getSession()},
-          stored.getTakenAtMs(),
-          stored.getDeadlineMs(),
-          stored.getShowsData()};
-}
-
-void encode_delivery(const delivery_info& from, troupe::api::queues::StoredDelivery::Builder to) {
-  to.setConsumer(from.consumer.name);
-  to.setSession(from.consumer.session);
-  to.setTakenAtMs(from.taken_at_ms);
-  to.setDeadlineMs(from.deadline_ms);
-  to.setShowsData(from.shows_data);
-}
-
-activity_log::moment moment_of(const sdk::txn& txn) { return {txn.id().epoch(), txn.elapsed().ms}; }
-
-std::optional<message> decode_message(const troupe::blob& record) {
-  if (record.size() == 0) return std::nullopt;
-  try {
-    return sdk::read_params<StoredMessage>(record, [](StoredMessage::Reader stored) {
-      return message{stored.getId(),
-                     std::string{sdk::view_of(stored.getData())},
-                     std::string{sdk::view_of(stored.getGroup())},
-                     stored.getReason(),
-                     stored.getTimer(),
-                     stored.getDeliveries(),
-                     stored.getPutAtMs(),
-                     stored.getDueAtMs(),
-                     stored.getExpiresAtMs(),
-                     stored.getToken(),
-                     troupe::session_id{stored.getSession()},
-                     false,
-                     decode_delivery(stored.getDelivery())};
-    });
-  } catch (const sdk::bad_call&) {
-    return std::nullopt;
-  }
-}
-
-}  // namespace
-
 sdk::znode private_queues(sdk::txn& txn) { return txn.private_data() / "queues"; }
 
-consumer_id consumer_of(const sdk::txn& txn) {
-  consumer_id consumer{txn.policy().describe(txn.caller()), txn.session().value};
-  if (!txn.caller()) return consumer;
-  const auto address = std::ranges::find(*txn.caller(), "ip", &troupe::identity::scheme);
-  if (address != txn.caller()->end() && !consumer.name.ends_with(" " + address->id))
-    consumer.name += " at " + address->id;
-  return consumer;
+std::int64_t checked_ms(const char* field, std::int64_t value) {
+  constexpr std::int64_t ten_years = std::int64_t{10} * 365 * 24 * 60 * 60 * 1000;
+  if (value >= 0 && value <= ten_years) return value;
+  sdk::txn::refuse(troupe::error_code::bad_arguments,
+                   std::string{field} + " must be from 0 to ten years");
 }
 
 bool is_queue_name(std::string_view name) {
@@ -151,6 +116,28 @@ bool queue_store::has_curator_messages() {
          has_child_with_prefix(curator_delay_prefix);
 }
 
+std::size_t queue_store::count(state of) {
+  const auto records = txn_.child_count(parent(of));
+  const auto all = of == state::in_flight ? txn_.find(leases()) : std::nullopt;
+  if (!all) return records;
+  return records + static_cast<std::size_t>(all->stat.num_children) + stored_surplus(*all);
+}
+
+sdk::znode queue_store::ensure_leases() {
+  auto node = leases();
+  if (!txn_.find(node)) txn_.put(node, sdk::sortable_name(0, surplus_digits));
+  return node;
+}
+
+void queue_store::add_surplus(std::int64_t change) {
+  const auto node = leases();
+  const auto all = txn_.find(node).value();
+  const auto surplus = all.stat.num_children > 0 ? stored_surplus(all) + change : 0;
+  const auto text = sdk::sortable_name(
+      static_cast<std::uint64_t>(std::max<std::int64_t>(surplus, 0)), surplus_digits);
+  if (text != all.data.view()) txn_.put(node, text);
+}
+
 std::size_t queue_store::size() {
   return count(state::ready) + count(state::in_flight) + count(state::delayed) +
          count(state::blocked) + count(state::dead);
@@ -167,33 +154,27 @@ std::optional<message> queue_store::read(const sdk::znode& node, bool named_by_i
   if (!found) return std::nullopt;
   auto stored = decode_message(found->data);
   if (stored && (named_by_id ? stored->id == node.name() : !stored->id.empty())) return stored;
-  return message{.id = node.name(),
-                 .data = std::string{found->data.view().substr(0, max_data_bytes)},
-                 .reason = "the message's znode held no valid record",
-                 .put_at_ms = found->stat.ctime_ms,
-                 .is_corrupt = true};
+  return corrupt_message(node.name(), found->data.view(), found->stat.ctime_ms);
+}
+
+bool queue_store::may_have_details() {
+  if (!has_details_) has_details_ = txn_.child_count(details()) > 0;
+  return *has_details_;
 }
 
 std::optional<message> queue_store::read_details(const std::string& id) {
+  if (!may_have_details()) return std::nullopt;
   auto known = read(existing_child(details(), id));
   return known && known->is_corrupt ? std::nullopt : std::move(known);
 }
 
-void queue_store::write(const sdk::znode& node, const message& stored, bool with_data) {
-  sdk::write_record<StoredMessage>(txn_, node, [&](auto record) {
-    record.setId(stored.id);
-    if (with_data) record.setData(sdk::data_of(stored.data));
-    if (!stored.group.empty()) record.setGroup(stored.group);
-    if (!stored.reason.empty()) record.setReason(stored.reason);
-    if (!stored.timer.empty()) record.setTimer(stored.timer);
-    record.setDeliveries(stored.deliveries);
-    record.setPutAtMs(stored.put_at_ms);
-    record.setDueAtMs(stored.due_at_ms);
-    record.setExpiresAtMs(stored.expires_at_ms);
-    record.setToken(stored.token);
-    record.setSession(stored.session.value);
-    if (stored.delivery.deadline_ms != 0) encode_delivery(stored.delivery, record.initDelivery());
-  });
+void queue_store::write_details(const message& stored) {
+  write_message(txn_, existing_child(details(), stored.id), stored, false);
+  has_details_ = true;
+}
+
+void queue_store::write(const sdk::znode& node, const message& stored) {
+  write_message(txn_, node, stored, true);
   bytes_written_ += stored.data.size();
 }
 
@@ -204,26 +185,39 @@ std::optional<message> queue_store::find(state in, std::string_view name) {
 // ---------------------------------------------------------------- ids
 
 /// Grows from transaction to transaction, and within one store.
-std::string queue_store::unique_suffix() {
-  return "-" + sdk::sortable_name(txn_.id().value, 19) + "-" + sdk::sortable_name(suffixes_++, 3);
+void queue_store::append_unique_suffix(std::string& name) {
+  append_number(name += '-', txn_.id().value, zxid_digits);
+  append_number(name += '-', suffixes_++, 3);
+}
+
+std::uint32_t& queue_store::next_sequence() {
+  if (next_sequence_) return *next_sequence_;
+  const auto stat = txn_.find(txn_.ensure(ready_parent())).value().stat;
+  return next_sequence_.emplace(
+      (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) /
+      2);
 }
 
 /// The number is the one that a sequential znode would get, so that the puts of ZooKeeper clients
 /// and native ones stay in order. It wraps around, and the suffix keeps the id unique.
 std::string queue_store::new_id(std::uint16_t priority) {
-  const auto stat = txn_.find(txn_.ensure(ready_parent())).value().stat;
-  const auto created =
-      (static_cast<std::uint32_t>(stat.cversion) + static_cast<std::uint32_t>(stat.num_children)) /
-      2;
-  const auto prefix = options_.curator ? std::string{curator_prefix}
-                                       : "entry-" + sdk::sortable_name(priority, 3) + "-";
-  return prefix + sdk::sortable_name(created, 10) + unique_suffix();
+  constexpr std::size_t id_bytes = 44;
+  std::string id;
+  id.reserve(id_bytes);
+  if (!options_.curator) append_number(id += "entry-", priority, 3);
+  append_number(id += options_.curator ? curator_prefix : "-", next_sequence(), 10);
+  append_unique_suffix(id);
+  return id;
 }
 
-void queue_store::make_id_unique(const sdk::znode& below, message& stored) {
-  const auto stem = stored.id.substr(0, max_id_bytes - 30);
-  while (txn_.find(existing_child(below, stored.id)))
-    stored.id = stem + unique_suffix();
+sdk::znode queue_store::make_id_unique(const sdk::znode& below, message& stored) {
+  auto node = existing_child(below, stored.id);
+  for (const auto stem = std::min(stored.id.size(), max_id_bytes - 30); txn_.find(node);) {
+    stored.id.resize(stem);
+    append_unique_suffix(stored.id);
+    node = existing_child(below, stored.id);
+  }
+  return node;
 }
 
 // ---------------------------------------------------------------- ready messages
@@ -235,6 +229,11 @@ std::vector<std::string> queue_store::ready_ids(std::string_view after, std::siz
   return names;
 }
 
+bool queue_store::is_claimed(const std::string& id) {
+  if (!has_claims_) has_claims_ = txn_.child_count(claims()) > 0;
+  return *has_claims_ && txn_.find(existing_child(claims(), id));
+}
+
 std::optional<message> queue_store::find_ready(const std::string& id) {
   if (options_.curator && pending_curator_delay(id, txn_.now().ms)) return std::nullopt;
   const auto node = existing_child(ready_parent(), id);
@@ -242,19 +241,20 @@ std::optional<message> queue_store::find_ready(const std::string& id) {
   if (!entry || entry->stat.num_children > 0 || id.size() > max_id_bytes ||
       entry->data.size() > max_data_bytes + frame_bytes)
     return std::nullopt;
-  if (!options_.curator && txn_.find(existing_child(claims(), id))) return std::nullopt;
+  if (!options_.curator && is_claimed(id)) return std::nullopt;
   if (!txn_.allows(node, troupe::permission_read, txn_.caller())) return std::nullopt;
 
-  auto found = read_details(id).value_or(message{.id = id, .put_at_ms = entry->stat.ctime_ms});
+  auto found = read_details(id);
+  if (!found) found = message{.id = id, .put_at_ms = entry->stat.ctime_ms};
   auto data = entry->data.view();
   if (options_.curator) {
     const auto items = read_frame(data);
     if (items && !items->empty())
       data = items->front();
     else
-      found.reason = malformed;
+      found->reason = malformed;
   }
-  found.data = data;
+  found->data = data;
   return found;
 }
 
@@ -276,31 +276,6 @@ void queue_store::schedule_curator_wakeup() {
   txn_.set_timer(delay_timer, name_ + "/" + next.front(), {*due});
 }
 
-/// Ids sort by priority first, so this merges the ids of each priority.
-std::vector<std::string> queue_store::oldest_dead_ids(std::size_t limit) {
-  const auto dead = parent(state::dead);
-  if (options_.curator) return txn_.children(dead, limit);
-  const auto next_id = [&](std::string_view after) {
-    const auto names = txn_.children(dead, 1, after);
-    return names.empty() ? std::string{} : names.front();
-  };
-  std::set<std::pair<std::string, std::string>> heads;  // The put order, and the id.
-  const auto add_head = [&](const std::string& id) {
-    heads.emplace(id.substr(priority_prefix(id).size()), id);
-  };
-  for (auto id = next_id({}); !id.empty() && heads.size() < max_priorities;
-       id = next_id(behind_priority(id)))
-    add_head(id);
-  std::vector<std::string> ids;
-  while (!heads.empty() && ids.size() < limit) {
-    const auto id = heads.extract(heads.begin()).value().second;
-    ids.push_back(id);
-    const auto prefix = priority_prefix(id);
-    if (const auto next = next_id(id); !prefix.empty() && next.starts_with(prefix)) add_head(next);
-  }
-  return ids;
-}
-
 std::int64_t queue_store::put_time(const std::string& id) {
   if (const auto known = read_details(id)) return known->put_at_ms;
   return txn_.find(existing_child(ready_parent(), id)).value().stat.ctime_ms;
@@ -314,12 +289,12 @@ void queue_store::remove_ready(message& found) {
       // Curator deletes with the version that it has read, so it cannot deliver the item too.
       txn_.put(node, write_frame(std::span{*items}.subspan(1)));
       bytes_written_ += frame.size();
-      found.id += unique_suffix();
+      append_unique_suffix(found.id);
       return;
     }
   }
   txn_.remove(node);
-  txn_.remove_some(existing_child(details(), found.id));
+  if (may_have_details()) txn_.remove_some(existing_child(details(), found.id));
 }
 
 // ---------------------------------------------------------------- moves
@@ -327,47 +302,35 @@ void queue_store::remove_ready(message& found) {
 void queue_store::enqueue(message added) {
   if (added.group.empty()) return schedule(std::move(added));
   const auto marker = marker_of(added.group);
-  if (txn_.find(marker))
-    return write(parent(state::blocked) / (marker.name() + unique_suffix()), added, true);
+  if (txn_.find(marker)) {
+    auto name = marker.name();
+    append_unique_suffix(name);
+    return write(existing_child(parent(state::blocked), name), added);
+  }
   txn_.put(marker, {});
   schedule(std::move(added));
 }
 
 void queue_store::store_with_timer(state in, message& stored, troupe::wall_time due) {
-  make_id_unique(parent(in), stored);
+  const auto node = make_id_unique(parent(in), stored);
   stored.timer = txn_.set_elapsed_timer(in == state::delayed ? delay_timer : visibility_timer,
                                         name_ + "/" + stored.id, due);
-  write(existing_child(parent(in), stored.id), stored, true);
+  write(node, stored);
 }
 
 void queue_store::schedule(message due) {
   if (due.due_at_ms > txn_.elapsed().ms)
     return store_with_timer(state::delayed, due, {due.due_at_ms});
-  const auto ready = txn_.ensure(ready_parent());
-  make_id_unique(ready, due);
+  ++next_sequence();
+  const auto node = make_id_unique(ready_parent(), due);
   const std::string_view item = due.data;
   const auto frame = options_.curator ? write_frame({&item, 1}) : std::string{};
-  txn_.create(existing_child(ready, due.id), options_.curator ? std::string_view{frame} : item);
+  txn_.create(node, options_.curator ? std::string_view{frame} : item);
   bytes_written_ += item.size();
   due.timer.clear();
   if (due.deliveries > 0 || due.expires_at_ms != 0 || !due.group.empty() ||
       due.put_at_ms != txn_.now().ms)
-    write(existing_child(details(), due.id), due, false);
-}
-
-void queue_store::hold(message& taken, troupe::wall_time deadline) {
-  auto& holders = *options_.holders;
-  if (holders.scan_position(txn_.id(), name_) && count(state::in_flight) == 0)
-    holders.set_scan_position(txn_.id(), name_, std::nullopt);
-  taken.delivery.deadline_ms = deadline.ms;
-  store_with_timer(state::in_flight, taken, deadline);
-  if (taken.session) holders.add(txn_.id(), name_, taken.session, taken.id);
-}
-
-void queue_store::forget_holder(troupe::session_id session, const std::string& id) {
-  txn_.after_commit([holders = options_.holders, now = txn_.id(), queue = name_, session, id] {
-    holders->remove(now, queue, session, id);
-  });
+    write_details(due);
 }
 
 void queue_store::note(const traffic_counts& counts, consumer_id consumer) {
@@ -381,13 +344,11 @@ activity_log::report queue_store::activity() const {
 
 void queue_store::remove(state from, const message& found) {
   txn_.remove_some(existing_child(parent(from), found.id));
-  if (found.session) forget_holder(found.session, found.id);
   if (!found.timer.empty()) txn_.cancel_timer(found.timer);
 }
 
-bool queue_store::give_back(message held, std::string reason, std::int64_t delay_ms) {
-  remove(state::in_flight, held);
-  if (!held.is_corrupt) held.reason = std::move(reason);
+bool queue_store::give_back(message held, std::string_view reason, std::int64_t delay_ms) {
+  if (!held.is_corrupt) held.reason = reason;
   held.token = 0;
   held.session = {};
   note({.failed = 1}, std::exchange(held.delivery, {}).consumer);
@@ -402,10 +363,20 @@ bool queue_store::give_back(message held, std::string reason, std::int64_t delay
   return false;
 }
 
+void queue_store::release(message held) {
+  held.token = 0;
+  held.session = {};
+  held.delivery = {};
+  if (held.is_corrupt) return bury(std::move(held));
+  if (held.deliveries > 0) --held.deliveries;
+  txn_.count(options_.released);
+  schedule(std::move(held));
+}
+
 void queue_store::bury(message failed) {
   failed.timer.clear();
-  make_id_unique(parent(state::dead), failed);
-  write(existing_child(parent(state::dead), failed.id), failed, true);
+  const auto node = make_id_unique(parent(state::dead), failed);
+  write(node, failed);
   txn_.count(options_.dead);
   finish(failed);
 }
@@ -428,8 +399,9 @@ void queue_store::finish(const message& gone) {
 
 /// Leaves details without a message, as a ZooKeeper client does that deletes a ready message.
 void queue_store::finish_later(const std::string& group) {
-  const message finished{.id = std::string{finished_prefix} + unique_suffix(), .group = group};
-  write(details() / finished.id, finished, false);
+  message finished{.id = std::string{finished_prefix}, .group = group};
+  append_unique_suffix(finished.id);
+  write_details(finished);
 }
 
 // ---------------------------------------------------------------- cleaning up
@@ -439,8 +411,7 @@ std::optional<std::int64_t> queue_store::review(const std::string& id) {
   if (!known) return std::nullopt;
   if (const auto entry = txn_.find(existing_child(ready_parent(), id))) {
     if (known->expires_at_ms > txn_.elapsed().ms) return known->expires_at_ms;
-    if (known->expires_at_ms == 0 || entry->stat.num_children > 0 ||
-        txn_.find(existing_child(claims(), id)))
+    if (known->expires_at_ms == 0 || entry->stat.num_children > 0 || is_claimed(id))
       return std::nullopt;
     txn_.count(options_.expired);
   }
@@ -459,12 +430,19 @@ void queue_store::discard(state from, const std::string& name) {
 }
 
 bool queue_store::has_messages() {
-  if (!ready_ids({}, 1).empty() || count(state::in_flight) > max_batch ||
+  const auto records = txn_.children(parent(state::in_flight), max_batch);
+  const auto names = txn_.children(leases(), max_batch);
+  if (!ready_ids({}, 1).empty() || records.size() == max_batch || names.size() == max_batch ||
       count(state::delayed) + count(state::blocked) + count(state::dead) > 0)
     return true;
-  return std::ranges::any_of(
-      txn_.children(parent(state::in_flight), max_batch),
-      [&](const std::string& id) { return !find(state::in_flight, id).value().is_corrupt; });
+  const auto is_valid_record = [&](const std::string& id) {
+    return !find(state::in_flight, id).value().is_corrupt;
+  };
+  const auto is_valid_lease = [&](const std::string& name) {
+    return !lease::read(txn_, existing_child(leases(), name)).value().is_corrupt();
+  };
+  return std::ranges::any_of(records, is_valid_record) ||
+         std::ranges::any_of(names, is_valid_lease);
 }
 
 /// A kazoo consumer claims a message before it deletes it. A Curator consumer does not, so its

@@ -9,41 +9,22 @@
 
 #include <troupe/sdk/txn.hpp>
 
+#include "message.hpp"
 #include "settings.hpp"
 
 namespace queues {
 
-/// Set while a message is in flight.
-struct delivery_info {
-  consumer_id consumer = {};
-  std::int64_t taken_at_ms = 0;
-  std::int64_t deadline_ms = 0;  ///< Elapsed time.
-  bool shows_data = false;       ///< Every reader of the queue could read the ready message.
-};
-
-struct message {
-  std::string id;
-  std::string data = {};
-  std::string group = {};
-  std::string reason = {};  ///< Why the last delivery has failed.
-  std::string timer = {};   ///< Ends the delay or the visibility timeout.
-  std::uint32_t deliveries = 0;
-  std::int64_t put_at_ms = 0;
-  std::int64_t due_at_ms = 0;       ///< Elapsed time.
-  std::int64_t expires_at_ms = 0;   ///< Elapsed time. Zero: never.
-  std::uint64_t token = 0;          ///< The zxid of the take, while in flight.
-  troupe::session_id session = {};  ///< If set, its end returns the message.
-  bool is_corrupt = false;  ///< Its znode holds no valid record, and `data` is what it holds.
-  delivery_info delivery = {};
-};
-
-/// A message has exactly one znode, below the parent of its state. Ready messages are in the format
-/// of kazoo or Curator, whose clients take them directly. The others are private records.
+/// A message has exactly one znode, below the parent of its state, unless a lease holds it. Ready
+/// messages are in the format of kazoo or Curator, whose clients take them directly. The others are
+/// private records.
 enum class state : std::uint8_t { ready, in_flight, delayed, blocked, dead };
 
 /// The timers' key is the queue's name, a slash and the message's id.
 inline constexpr const char* visibility_timer = "visibility";
 inline constexpr const char* delay_timer = "delay";
+
+/// For names that exist in the tree, where they need not follow the SDK's rules.
+[[nodiscard]] sdk::znode existing_child(const sdk::znode& parent, std::string_view name);
 
 /// Valid for one transaction. Of each group, one message is ready, delayed or in flight, as long
 /// as the group's marker exists; the later ones are blocked.
@@ -56,9 +37,14 @@ public:
   [[nodiscard]] const sdk::znode& root() const noexcept { return root_; }
   [[nodiscard]] sdk::znode parent(state of) const;
   /// kazoo's consumers mark the ready messages that they handle with a znode here.
-  [[nodiscard]] sdk::znode claims() const { return root_ / "taken"; }
+  [[nodiscard]] sdk::znode claims() const { return existing_child(root_, "taken"); }
   /// Holds what the format of a ready message cannot: its group, TTL and deliveries.
-  [[nodiscard]] sdk::znode details() const { return private_ / "details"; }
+  [[nodiscard]] sdk::znode details() const { return existing_child(private_, "details"); }
+  [[nodiscard]] sdk::znode leases() const { return existing_child(private_, "leases"); }
+  sdk::znode ensure_leases();
+  /// The surplus is the number of messages in all leases, less one for each lease. A take of one
+  /// message thus changes no counter. Call this after the leases have changed.
+  void add_surplus(std::int64_t change);
 
   /// Refuses the call unless the caller has the permission at the queue and at its ready messages,
   /// and the queue is not wholly in another format than the mount.
@@ -69,7 +55,7 @@ public:
   void require_exists();
   /// Returns `max`, or refuses the call if that is no valid size of a batch.
   [[nodiscard]] std::size_t checked_batch(std::uint32_t max) const;
-  [[nodiscard]] std::size_t count(state of) { return txn_.child_count(parent(of)); }
+  [[nodiscard]] std::size_t count(state of);
   /// All messages, including dead letters.
   [[nodiscard]] std::size_t size();
   /// Whether the transaction has room for another move.
@@ -89,8 +75,6 @@ public:
   void schedule_curator_wakeup();
   /// The time of the put of a ready message that exists.
   [[nodiscard]] std::int64_t put_time(const std::string& id);
-  /// Returns the ids of up to `limit` dead letters, in the order of their puts.
-  [[nodiscard]] std::vector<std::string> oldest_dead_ids(std::size_t limit);
   /// Not for ready messages. `name` is the id, except for blocked messages.
   [[nodiscard]] std::optional<message> find(state in, std::string_view name);
 
@@ -99,12 +83,14 @@ public:
   /// Removes a message that `find_ready` has just returned. Its id changes if more items remain.
   void remove_ready(message& found);
   void remove(state from, const message& found);
-  /// A message without a znode goes in flight until `deadline`.
-  void hold(message& taken, troupe::wall_time deadline);
+  /// A message without a znode gets a record that is delayed or in flight until `due`.
+  void store_with_timer(state in, message& stored, troupe::wall_time due);
   /// A message without a znode becomes ready, or delayed until it is due.
   void schedule(message due);
-  /// Ends a delivery that has failed. Returns true if the message has become a dead letter.
-  bool give_back(message held, std::string reason, std::int64_t delay_ms = 0);
+  /// For a message whose delivery has failed. Returns true if it has become a dead letter.
+  bool give_back(message held, std::string_view reason, std::int64_t delay_ms = 0);
+  /// For a message whose delivery does not count.
+  void release(message held);
   void bury(message failed);
   /// A message without a znode is gone for good. Unblocks the next one of its group, or leaves
   /// that to a review if the transaction has no budget left.
@@ -122,8 +108,6 @@ public:
   [[nodiscard]] bool must_keep(const sdk::znode& node);
   /// Deletes some znodes of a queue without messages. Returns true when all are gone.
   [[nodiscard]] bool erase();
-  /// Removes a message from the holder index once the transaction has committed.
-  void forget_holder(troupe::session_id session, const std::string& id);
 
   /// Adds to the queue's activity once the transaction has committed.
   void note(const traffic_counts& counts, consumer_id consumer = {});
@@ -145,11 +129,17 @@ private:
   [[nodiscard]] std::optional<message> read(const sdk::znode& node, bool named_by_id = true);
   /// Returns nothing if the details are missing or corrupt.
   [[nodiscard]] std::optional<message> read_details(const std::string& id);
-  void write(const sdk::znode& node, const message& stored, bool with_data);
+  void write(const sdk::znode& node, const message& stored);
   /// Changes the id if it is taken: ZooKeeper clients reuse names when they create a queue again.
-  void make_id_unique(const sdk::znode& below, message& stored);
-  [[nodiscard]] std::string unique_suffix();
-  void store_with_timer(state in, message& stored, troupe::wall_time due);
+  /// Returns the znode for the message.
+  [[nodiscard]] sdk::znode make_id_unique(const sdk::znode& below, message& stored);
+  void append_unique_suffix(std::string& name);
+  /// The number that the next sequential child of the ready messages' parent would get. Creates
+  /// that parent if it is missing.
+  [[nodiscard]] std::uint32_t& next_sequence();
+  [[nodiscard]] bool is_claimed(const std::string& id);
+  [[nodiscard]] bool may_have_details();
+  void write_details(const message& stored);
 
   sdk::txn& txn_;
   const settings& options_;
@@ -157,11 +147,15 @@ private:
   const sdk::znode root_, entries_, private_;
   std::size_t bytes_written_ = 0;
   std::uint32_t suffixes_ = 0;
+  /// These three are read at their first use, so that a batch looks them up once.
+  std::optional<std::uint32_t> next_sequence_;
+  std::optional<bool> has_claims_, has_details_;
 };
 
 /// The private parent of all queues' private znodes.
 [[nodiscard]] sdk::znode private_queues(sdk::txn& txn);
-[[nodiscard]] consumer_id consumer_of(const sdk::txn& txn);
+/// Returns the duration, or refuses the call if it is negative or absurd.
+[[nodiscard]] std::int64_t checked_ms(const char* field, std::int64_t value);
 /// False for the name of a stray znode that `queue_store` would refuse.
 [[nodiscard]] bool is_queue_name(std::string_view name);
 

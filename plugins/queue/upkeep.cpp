@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/message_names.hpp"
+#include "deliveries.hpp"
 #include "reviewer.hpp"
 
 namespace queues {
@@ -22,8 +23,6 @@ std::int64_t ready_message_age_ms(sdk::txn& txn, queue_store& queue, const std::
 constexpr const char* purge_timer = "purge";
 constexpr const char* release_timer = "release";
 constexpr std::size_t upkeep_page = 200;
-/// Small, because many steps of a batch that writes little run back to back.
-constexpr std::size_t index_page = 32, index_page_bytes = std::size_t{128} << 10U;
 
 /// Splits at the first slash, which no name contains.
 std::pair<std::string, std::string> split_key(std::string_view key) {
@@ -37,8 +36,17 @@ std::pair<std::string, std::string> split_key(std::string_view key) {
 void end_visibility(sdk::txn& txn, const settings& options, const std::string& key) {
   const auto [name, id] = split_key(key);
   queue_store queue{txn, options, name};
-  if (auto held = queue.find(state::in_flight, id))
-    queue.give_back(*std::move(held), "the visibility timeout has passed");
+  deliveries in_flight{txn, options, queue};
+  in_flight.expire_record(id);
+  in_flight.save();
+}
+
+void end_lease(sdk::txn& txn, const settings& options, const std::string& key) {
+  const auto [name, expired] = split_key(key);
+  queue_store queue{txn, options, name};
+  deliveries in_flight{txn, options, queue};
+  in_flight.expire_lease(expired);
+  in_flight.save();
 }
 
 void end_delay(sdk::txn& txn, const settings& options, const std::string& key) {
@@ -53,49 +61,16 @@ void end_delay(sdk::txn& txn, const settings& options, const std::string& key) {
   queue.schedule(*std::move(due));
 }
 
-/// Has one child for each queue from which the session has taken messages.
-sdk::znode queues_of(sdk::txn& txn, const std::string& session) {
-  return txn.private_data() / "sessions" / session;
-}
-
-/// Indexes some of the messages that earlier leaders have handed out. Returns false, and reads
-/// nothing, if the queue is fully indexed.
-bool index_more(sdk::txn& txn, holder_index& holders, queue_store& queue) {
-  const auto after = holders.scan_position(txn.id(), queue.name());
-  if (!after) return false;
-  std::optional<std::string> last;
-  std::size_t bytes = 0;
-  for (const auto& id : txn.children(queue.parent(state::in_flight), index_page, *after)) {
-    const auto held = queue.find(state::in_flight, id).value();
-    if (held.session) holders.add(txn.id(), queue.name(), held.session, id);
-    last = id;
-    bytes += held.data.size();
-    if (bytes > index_page_bytes) break;
-  }
-  holders.set_scan_position(txn.id(), queue.name(), std::move(last));
-  return true;
-}
-
-/// Returns a page of the session's messages to the queue, and advances `after`. Returns true if
-/// none was left.
 bool release_page(sdk::txn& txn, const settings& options, const std::string& name,
                   troupe::session_id session, std::string& after) {
   queue_store queue{txn, options, name};
-  if (!txn.find(queue.parent(state::in_flight))) return true;
-  if (index_more(txn, *options.holders, queue)) return false;
-  const auto ids = options.holders->held_by(txn.id(), name, session, after, upkeep_page);
-  for (const auto& id : ids) {
-    if (!queue.has_budget()) break;
-    after = id;
-    if (auto held = queue.find(state::in_flight, id); held && held->session == session)
-      queue.give_back(*std::move(held), "the consumer's session has ended");
-    else
-      queue.forget_holder(session, id);
-  }
-  return ids.empty();
+  deliveries in_flight{txn, options, queue};
+  const bool is_done = in_flight.release_page(session, after);
+  in_flight.save();
+  return is_done;
 }
 
-/// One step through a session's messages. The key is the session, a slash, and the last id.
+/// One step through a session's messages. The key is the session, a slash, and the position.
 void release_messages(sdk::txn& txn, const settings& options, const std::string& key) {
   auto [session, after] = split_key(key);
   const auto used = queues_of(txn, session);
@@ -210,13 +185,6 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
 
 }  // namespace
 
-void watch_consumer(sdk::txn& txn, const queue_store& queue) {
-  const auto mark = queues_of(txn, std::to_string(txn.session().value)) / queue.name();
-  if (txn.find(mark)) return;
-  txn.ensure(mark);
-  txn.watch_session();
-}
-
 void wake_consumer(sdk::txn& txn, const queue_store& queue) {
   const auto ready = queue.parent(state::ready);
   if (const auto found = txn.find(ready)) txn.put(ready, found->data.view());
@@ -244,6 +212,7 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
     };
   };
   recipe.on_timer(visibility_timer, with_options(end_visibility));
+  recipe.on_timer(lease_timer, with_options(end_lease));
   recipe.on_timer(delay_timer, with_options(end_delay));
   recipe.on_timer(release_timer, with_options(release_messages));
   recipe.on_timer(purge_timer, with_options(resume_purge));

@@ -12,8 +12,6 @@ namespace queues {
 
 void define_upkeep(sdk::recipe& recipe, const shared_settings& options);
 
-/// Returns the session's messages of this queue when the caller's session ends.
-void watch_consumer(sdk::txn& txn, const queue_store& queue);
 /// Runs one waiting `take` again.
 void wake_consumer(sdk::txn& txn, const queue_store& queue);
 /// Deletes the waiting messages, or the dead letters: some at once, and the rest in the background.

@@ -61,6 +61,7 @@ troupe_process_test(recipes:mixed_locks test_mixed_locks.py 180 SERIAL
 troupe_process_test(recipes:quarantine test_quarantine.py 120 SERIAL
                     ENVIRONMENT ${unstable_plugins})
 troupe_process_test(recipes:queues test_queues.py 180)
+troupe_process_test(recipes:queue_batches test_queue_batches.py 120)
 troupe_process_test(recipes:queue_consume test_queue_consume.py 120)
 troupe_process_test(recipes:recipe_costs test_recipe_costs.py 120)
 troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120)

@@ -89,7 +89,7 @@ class Strays(MessagingCase):
             queue.take().ack()
             queue.put_many(["a", "b", "c"], group="g")
             self.plant(f"{private}/blocked/{self.children(f'{private}/blocked')[0]}", garbage)
-            for state in ("in_flight", "delayed", "dead", "details"):
+            for state in ("in_flight", "leases", "delayed", "dead", "details"):
                 self.plant(f"{private}/{state}/stray/child")
             queue.take().ack()
             message = queue.take(wait=DEADLINE_S)
@@ -102,10 +102,12 @@ class Strays(MessagingCase):
 
     def test_a_session_releases_its_messages_behind_a_corrupt_one(self):
         queue, consumer = self.client.queue(self.name), self.connect()
-        first, _ = queue.put_many(["a", "b"])
-        consumer.recipe("queues").take(queue=self.name, max=2, visibility_ms=3_600_000,
-                                       release_with_session=True)
-        self.plant(f"queues/.sdk/data/queues/{self.name}/in_flight/{first}")
+        leases = f"queues/.sdk/data/queues/{self.name}/leases"
+        for data in ("a", "b"):
+            queue.put(data)
+            consumer.recipe("queues").take(queue=self.name, visibility_ms=3_600_000,
+                                           release_with_session=True)
+        self.plant(f"{leases}/{self.children(leases)[0]}")
         consumer.close()
         wait_until(lambda: drain(queue) == [b"b"], "the release")
 

@@ -58,10 +58,18 @@ class Caller:
         return self.post_twice(f"/recipes/{method}", parameters)
 
 
+def without_added_fields(value, other):
+    if isinstance(value, dict) and isinstance(other, dict):
+        return {name: without_added_fields(value.get(name), other.get(name))
+                for name in min(value, other, key=len)}
+    if isinstance(value, list) and isinstance(other, list) and len(value) == len(other):
+        return list(map(without_added_fields, value, other))
+    return value
+
+
 def expect_same_result(retry, first, path):
-    """A member of a newer release may add fields."""
-    shared = min(retry, first, key=len)
-    expect({name: retry.get(name) for name in shared}, {name: first.get(name) for name in shared},
+    """A member of a newer release may add fields, also to a nested object."""
+    expect(without_added_fields(retry, first), without_added_fields(first, retry),
            f"the retry of {path}")
 
 

@@ -1,5 +1,6 @@
 #include "message_names.hpp"
 
+#include <array>
 #include <charconv>
 
 namespace queues {
@@ -42,13 +43,20 @@ std::string behind_priority(std::string_view name) {
   return std::string{prefix.substr(0, prefix.size() - 1)} + '.';  // It follows '-' in ASCII.
 }
 
+void append_number(std::string& text, std::uint64_t number, std::size_t min_digits) {
+  std::array<char, 20> digits{};
+  const auto* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
+  const auto count = static_cast<std::size_t>(end - digits.data());
+  if (count < min_digits) text.append(min_digits - count, '0');
+  text.append(digits.data(), count);
+}
+
 std::optional<std::uint64_t> zxid_in_id(std::string_view id) {
-  constexpr std::ptrdiff_t zxid_digits = 19;
   for (auto dash = id.find('-'); dash != id.npos; dash = id.find('-', dash + 1)) {
     const auto rest = id.substr(dash + 1);
     std::uint64_t zxid = 0;
-    if (std::from_chars(rest.begin(), rest.end(), zxid).ptr - rest.begin() == zxid_digits)
-      return zxid;
+    const auto digits = std::from_chars(rest.begin(), rest.end(), zxid).ptr - rest.begin();
+    if (static_cast<std::size_t>(digits) == zxid_digits) return zxid;
   }
   return std::nullopt;
 }

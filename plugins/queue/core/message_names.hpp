@@ -1,6 +1,7 @@
 /// What kazoo and Curator encode in the name of a message's znode.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,6 +25,11 @@ inline constexpr std::string_view curator_delay_prefix = "queue-|";
 /// Returns a text that sorts behind all names with the priority of `name`, and before all later
 /// names. For a name without a priority, that is the name itself.
 [[nodiscard]] std::string behind_priority(std::string_view name);
+
+inline constexpr std::size_t zxid_digits = 19;
+
+/// Appends a decimal number, with leading zeros up to `min_digits`.
+void append_number(std::string& text, std::uint64_t number, std::size_t min_digits = 1);
 
 /// Returns the zxid of the put that has made an id. The ids of ZooKeeper clients have none.
 [[nodiscard]] std::optional<std::uint64_t> zxid_in_id(std::string_view id);

@@ -15,7 +15,11 @@ namespace {
 /// Each client has one call in flight, and begins the next when that is answered.
 class workload {
 public:
-  explicit workload(std::uint64_t seed) : test_(", max_deliveries: 0", seed), random_(seed) {
+  /// The seed also chooses the layout: leases, records, or first records and then leases.
+  explicit workload(std::uint64_t seed)
+      : test_(seed % 3 == 0 ? layout::leases : layout::records,
+              ", max_deliveries: 0, visibility: 300ms", seed),
+        random_(seed), upgrades_(seed % 3 == 1) {
     for (const auto* group : {"a", "b", ""})
       produce(group);
     for (int consumers = 0; consumers < 3; ++consumers)
@@ -68,6 +72,7 @@ private:
     if (!producing_ || put_.size() >= 60) return;
     put_.push_back(static_cast<int>(put_.size()));
     ++puts_open_;
+    if (upgrades_ && put_.size() == 20) test_.use(layout::leases);
     const put_options how{.priority = static_cast<std::uint16_t>(random_.below(3)),
                           .delay_ms = random_.chance(1, 8) ? 100 : 0,
                           .group = group};
@@ -78,35 +83,62 @@ private:
     });
   }
 
-  void consume() {
-    then(test_.begin_take({.wait_ms = 500}, random_.chance(1, 5) ? 30 : 300),
-         [this](const auto& reply) {
-           if (reply->getMessages().size() == 0) return consume();
-           const auto message = reply->getMessages()[0];
-           const std::string receipt = message.getReceipt();
-           const int number = std::stoi(std::string{troupe::sdk::view_of(message.getData())});
-           deliveries_[message.getGroup()][std::stoull(receipt.substr(receipt.rfind(':') + 1))] =
-               number;
-           settle(receipt, number);
+  /// The numbers of messages, by their receipts.
+  using held_messages = std::map<std::string, int>;
+
+  /// Returns the zxid of the take, with which a lease's receipt begins and a record's ends.
+  static std::uint64_t token_of(const std::string& receipt) {
+    return std::stoull(receipt.substr(receipt.rfind(':') + 1));
+  }
+
+  void consume(const held_messages& handled = {}) {
+    texts acks;
+    for (const auto& [receipt, number] : handled)
+      acks.push_back(receipt);
+    const auto visibility_ms = random_.chance(1, 5) ? 30 : 300;
+    const auto max = static_cast<std::uint32_t>(1 + random_.below(4));
+    then(test_.begin_take({.wait_ms = 500}, visibility_ms, max, acks),
+         [this, handled](const auto& reply) {
+           const auto stale = texts_of(reply->getStale());
+           for (const auto& [receipt, number] : handled)
+             if (std::ranges::count(stale, receipt) == 0) acked_.push_back(number);
+           held_messages held;
+           for (const auto message : reply->getMessages()) {
+             const std::string receipt = message.getReceipt();
+             held[receipt] = std::stoi(std::string{troupe::sdk::view_of(message.getData())});
+             deliveries_[message.getGroup()][token_of(receipt)] = held[receipt];
+           }
+           settle(held, {});
          });
   }
 
-  /// Abandons the message, returns it, or acknowledges it, sometimes twice.
-  void settle(const std::string& receipt, int number) {
-    const auto choice = random_.below(10);
-    if (choice == 0) return consume();
-    if (choice == 1)
-      return then(test_.begin_with_receipt(&methods::nackRequest, receipt),
-                  [this](const auto&) { consume(); });
-    then(test_.begin_with_receipt(&methods::ackRequest, receipt), [=, this](const auto& reply) {
-      REQUIRE((reply.error == error_code::ok || reply.error == error_code::fenced));
-      if (reply.error == error_code::ok) acked_.push_back(number);
-      choice == 2 ? settle(receipt, number) : consume();
-    });
+  /// Abandons each message, returns it, extends it, or acknowledges it: with the next take, or at
+  /// once and then sometimes twice.
+  void settle(held_messages held, held_messages handled) {
+    if (held.empty()) return consume(handled);
+    const auto first = *held.begin();
+    const auto choice = random_.below(12);
+    if (choice > 1) held.erase(first.first);
+    if (choice > 7) handled.insert(first);
+    if (choice > 6) return settle(held, handled);
+    const auto go_on = [this, held, handled](const auto&) { settle(held, handled); };
+    if (choice == 0)
+      return then(test_.begin_with_receipts(&methods::extendManyRequest, {first.first}), go_on);
+    if (choice == 2)
+      return then(test_.begin_with_receipt(&methods::nackRequest, first.first), go_on);
+    if (choice == 3)
+      return then(test_.begin_with_receipts(&methods::releaseRequest, {first.first}), go_on);
+    then(test_.begin_with_receipt(&methods::ackRequest, first.first),
+         [this, first, go_on](const auto& reply) {
+           REQUIRE((reply.error == error_code::ok || reply.error == error_code::fenced));
+           if (reply.error == error_code::ok) acked_.push_back(first.second);
+           go_on(reply);
+         });
   }
 
   world test_;
   troupe::prng random_;
+  const bool upgrades_;
   std::vector<std::function<bool()>> steps_;  ///< Each returns true when it has run.
   bool producing_ = true;
   int puts_open_ = 0;

@@ -19,7 +19,7 @@ TEST_CASE("messages come by priority, then in order, and not before their delay"
 
 TEST_CASE("a receipt is stale after its visibility timeout, unless that is extended",
           "[simulation]") {
-  world test;
+  world test{each_layout()};
   test.put("a");
   const auto first = test.take({}, 1000);
   const auto second = test.take({.wait_ms = 5000}, 1000);
@@ -35,7 +35,7 @@ TEST_CASE("a receipt is stale after its visibility timeout, unless that is exten
 
 TEST_CASE("a failing message becomes a dead letter, unblocks its group, and can return",
           "[simulation]") {
-  world test{", max_deliveries: 2"};
+  world test{each_layout(), ", max_deliveries: 2"};
   test.put("poison", {.group = "g"});
   test.put("next", {.priority = 0, .group = "g"});
   CHECK_FALSE(test.nack(test.take())->getDead());
@@ -46,6 +46,93 @@ TEST_CASE("a failing message becomes a dead letter, unblocks its group, and can 
   CHECK(test.drain() == texts{"poison"});
   CHECK(test.on_queue(&methods::deleteRequest).error == error_code::ok);
   CHECK(test.on_queue(&methods::statsRequest).error == error_code::no_node);
+}
+
+TEST_CASE("a take acknowledges first, reports stale receipts, and then does not wait",
+          "[simulation]") {
+  world test{each_layout()};
+  test.put("first", {.group = "g"});
+  test.put("second", {.group = "g"});
+  const auto first = test.take();
+  CHECK(test.finish(test.begin_take({}, 0, 1, {first, "nonsense"})).error ==
+        error_code::bad_arguments);
+  const auto next = test.finish(test.begin_take({}, 0, 10, {"gone:1", first, first}));
+  CHECK(texts_of(next->getStale()) == texts{"gone:1", first});
+  REQUIRE(next->getMessages().size() == 1);
+  CHECK(troupe::sdk::view_of(next->getMessages()[0].getData()) == "second");
+  const texts acks{next->getMessages()[0].getReceipt().cStr()};
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto last = test.finish(test.begin_take({.wait_ms = -1, .request_id = 7}, 0, 1, acks));
+    CHECK(last->getMessages().size() + last->getStale().size() == 0);
+  }
+  CHECK(test.on_queue(&methods::deleteRequest).error == error_code::ok);
+}
+
+TEST_CASE("a message that crashes its consumers takes no neighbour to the dead letters",
+          "[simulation]") {
+  world test{each_layout(), ", max_deliveries: 3"};
+  for (const auto* data : {"a", "poison", "b"})
+    test.put(data);
+  const bool by_timeout = GENERATE(false, true);
+  const auto crash = [&] {
+    if (!by_timeout) REQUIRE(test.ensemble().client(1).close());
+    test.run_for(2s);
+  };
+  const auto take = [&] { return test.take_many(10, {test.session(1)}, by_timeout ? 1000 : 0); };
+  REQUIRE(take().size() == 3);
+  crash();
+  test.put("c");
+  for (const bool is_poison : {false, true, true, false, false}) {
+    const auto receipts = take();
+    REQUIRE(receipts.size() == 1);
+    if (is_poison)
+      crash();
+    else
+      CHECK(test.ack(receipts[0]) == error_code::ok);
+  }
+  CHECK(test.on_queue(&methods::redriveRequest)->getMoved() == 1);
+  CHECK(test.drain() == texts{"poison"});
+}
+
+TEST_CASE("a release costs no delivery, and keeps the order of a group", "[simulation]") {
+  world test{each_layout(), ", max_deliveries: 1"};
+  test.put("first", {.group = "g"});
+  test.put("second", {.group = "g"});
+  for (int i = 0; i < 2; ++i)
+    test.finish(test.begin_with_receipts(&methods::releaseRequest, test.take_many(10)));
+  CHECK(test.on_queue(&methods::peekRequest)->getMessages()[0].getDeliveries() == 0);
+  CHECK(test.drain() == texts{"first", "second"});
+}
+
+TEST_CASE("batches of receipts may cover more data than one transaction holds", "[simulation]") {
+  world test{each_layout()};
+  for (int i = 0; i < 20; ++i)
+    test.put(std::string(250'000, 'x'));
+  texts receipts{"gone:1"};
+  while (receipts.size() <= 20) {
+    const auto batch = test.take_many(500, {}, 10'000);
+    REQUIRE(batch.size() == 4);
+    receipts.insert(receipts.end(), batch.begin(), batch.end());
+  }
+  CHECK(test.extend_many(receipts, 60'000) == texts{"gone:1"});
+  test.run_for(11s);
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getInFlight() == 20);
+  test.finish(test.begin_with_receipts(&methods::releaseRequest, receipts));
+  CHECK(test.on_queue(&methods::statsRequest)->getStats().getReady() == 20);
+}
+
+TEST_CASE("the messages of one take time out one by one after extensions", "[simulation]") {
+  world test{each_layout()};
+  for (const auto* data : {"unchanged", "longer", "shorter", "acked"})
+    test.put(data);
+  const auto receipts = test.take_many(4, {}, 10'000);
+  test.extend_many({receipts.at(1)}, 20'000);
+  test.extend_many({receipts.at(2), receipts.at(3)}, 2000);
+  test.ack(receipts.at(3));
+  for (const auto* due : {"shorter", "unchanged", "longer"}) {
+    test.run_for(7s);
+    CHECK(test.drain() == texts{due});
+  }
 }
 
 TEST_CASE("a deduplication id holds for its window", "[simulation]") {
@@ -87,7 +174,7 @@ TEST_CASE("one message ends the oldest of the waiting calls", "[simulation]") {
 }
 
 TEST_CASE("the end of a session returns its messages and no others", "[simulation]") {
-  world test;
+  world test{each_layout()};
   test.put("mine");
   test.put("other");
   const auto receipt = test.take({test.session(1)});
@@ -99,7 +186,7 @@ TEST_CASE("the end of a session returns its messages and no others", "[simulatio
 }
 
 TEST_CASE("a new leader expires and releases the messages of its predecessor", "[simulation]") {
-  world test;
+  world test{each_layout()};
   const auto leader = test.ensemble().leader().value(), follower = leader % 3 + 1;
   const auto session = test.session(follower);
   test.fill(100);
@@ -133,7 +220,7 @@ TEST_CASE("a group goes on after a ZooKeeper client has deleted its message", "[
 }
 
 TEST_CASE("an extension moves a message to the caller's session", "[simulation]") {
-  world test;
+  world test{each_layout()};
   test.put("a");
   const auto receipt = test.take({.session = test.session(1)});
   REQUIRE(test.call(&methods::extendRequest, {.session = test.session(2)},
@@ -169,7 +256,7 @@ TEST_CASE("a redrive keeps the order of a group with mixed priorities", "[simula
 }
 
 TEST_CASE("a purge keeps later messages and those in flight", "[simulation]") {
-  world test;
+  world test{each_layout()};
   test.put("taken");
   const auto receipt = test.take();
   test.put("first", {.group = "g"});
@@ -245,7 +332,7 @@ TEST_CASE("a message that kazoo has claimed is skipped until the claim ends", "[
 
 TEST_CASE("each item of a Curator znode is a message, and a malformed znode a dead letter",
           "[simulation]") {
-  world test{", format: curator"};
+  world test{each_layout(), ", format: curator"};
   test.put("native");
   const std::vector<std::string_view> items{"a", "b"};
   test.zookeeper_client().create("/queues/q/queue-0000000001", "garbage");
@@ -256,7 +343,7 @@ TEST_CASE("each item of a Curator znode is a message, and a malformed znode a de
 
 TEST_CASE("visibility, delays and TTLs count elapsed time", "[simulation][clock]") {
   const auto step = GENERATE(as<troupe::milliseconds>{}, -45s, 8760h);
-  world test;
+  world test{each_layout()};
   test.step_calendar(-step);
   test.put("taken");
   REQUIRE_FALSE(test.take({}, 100'000).empty());

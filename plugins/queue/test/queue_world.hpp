@@ -1,8 +1,12 @@
 /// The queue "q" on three simulated servers.
 #pragma once
 
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
+
+#include <catch2/catch.hpp>
 
 #include <troupe/testing/recipe_fixture.hpp>
 
@@ -23,9 +27,32 @@ struct put_options {
   std::string group = {}, dedup_id = {};
 };
 
+/// What a take stores: a lease, or a record for each message, as below feature level 4.
+enum class layout : std::uint8_t { leases, records };
+
+/// Runs the calling test once for each layout.
+inline layout each_layout() { return GENERATE(layout::leases, layout::records); }
+
+inline texts texts_of(capnp::List<capnp::Text>::Reader list) {
+  texts all;
+  for (const auto text : list)
+    all.emplace_back(text.cStr());
+  return all;
+}
+
+inline void fill_list(capnp::List<capnp::Text>::Builder list, const texts& all) {
+  for (unsigned i = 0; i < list.size(); ++i)
+    list.set(i, all[i]);
+}
+
 struct world : troupe::testing::recipe_fixture {
   explicit world(const std::string& options = {}, std::uint64_t seed = 1)
       : recipe_fixture(seed, queues::register_types, "/queues", "type: recipe.queue" + options) {}
+  explicit world(layout first, const std::string& options = {}, std::uint64_t seed = 1)
+      : world(std::make_shared<layout>(first), options, seed) {}
+
+  /// Only for a world that was made with a layout.
+  void use(layout next) { *layout_ = next; }
 
   auto begin_put(const std::string& data, const put_options& how = {}) {
     return begin(&methods::putRequest, {}, [&](auto params) {
@@ -54,18 +81,53 @@ struct world : troupe::testing::recipe_fixture {
   }
 
   auto begin_take(const troupe::testing::call_settings& how = {}, std::int64_t visibility_ms = 0,
-                  std::uint32_t max = 1) {
+                  std::uint32_t max = 1, const texts& acks = {}) {
     return begin(&methods::takeRequest, how, [&](auto params) {
       params.setQueue("q");
       params.setMax(max);
       params.setVisibilityMs(visibility_ms);
       params.setReleaseWithSession(static_cast<bool>(how.session));
+      if (!acks.empty()) fill_list(params.initAcks(static_cast<unsigned>(acks.size())), acks);
     });
   }
   /// Returns the receipt.
   std::string take(const troupe::testing::call_settings& how = {}, std::int64_t visibility_ms = 0) {
     const auto taken = finish(begin_take(how, visibility_ms));
     return taken->getMessages().size() == 0 ? "" : taken->getMessages()[0].getReceipt().cStr();
+  }
+  /// Returns the receipts.
+  texts take_many(std::uint32_t max, const troupe::testing::call_settings& how = {},
+                  std::int64_t visibility_ms = 0) {
+    const auto taken = finish(begin_take(how, visibility_ms, max));
+    texts receipts;
+    for (const auto message : taken->getMessages())
+      receipts.emplace_back(message.getReceipt().cStr());
+    return receipts;
+  }
+
+  template <class Method>
+  auto begin_with_receipts(Method method, const texts& receipts) {
+    return begin(method, {}, [&](auto params) {
+      params.setQueue("q");
+      fill_list(params.initReceipts(static_cast<unsigned>(receipts.size())), receipts);
+    });
+  }
+  /// Returns the stale receipts.
+  texts extend_many(const texts& receipts, std::int64_t visibility_ms,
+                    const troupe::testing::call_settings& how = {}) {
+    const auto extended = call(&methods::extendManyRequest, how, [&](auto params) {
+      params.setQueue("q");
+      fill_list(params.initReceipts(static_cast<unsigned>(receipts.size())), receipts);
+      params.setVisibilityMs(visibility_ms);
+    });
+    return texts_of(extended->getStale());
+  }
+  auto list_in_flight(const std::string& after, std::uint32_t max) {
+    return call(&methods::inFlightRequest, {}, [&](auto params) {
+      params.setQueue("q");
+      params.setAfter(after);
+      params.setMax(max);
+    });
   }
 
   template <class Method>
@@ -101,6 +163,19 @@ struct world : troupe::testing::recipe_fixture {
   troupe::testing::sim_client& zookeeper_client() {
     return ensemble().client(ensemble().leader().value());
   }
+
+private:
+  world(const std::shared_ptr<layout>& current, const std::string& options, std::uint64_t seed)
+      : recipe_fixture(
+            seed,
+            [current](troupe::sdk::catalog& types) {
+              types.add(queues::queue_type(
+                  [current](troupe::sdk::txn&) { return *current == layout::leases; }));
+            },
+            "/queues", "type: recipe.queue" + options),
+        layout_(current) {}
+
+  std::shared_ptr<layout> layout_;
 };
 
 }  // namespace queue_tests

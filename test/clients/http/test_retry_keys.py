@@ -96,6 +96,15 @@ class Keys(MessagingCase):
                          (504, "outcome_unknown"))
         self.assertEqual(self.ready(), 1)
 
+    def test_the_record_of_a_take_refers_to_all_payloads_of_its_batch(self):
+        messages = [{"data": f"{number:02}" * 5000} for number in range(50)]
+        self.api.call("queues", "put", queue=self.name, messages=messages).ok()
+        before = self.metric("troupe_tree_retry_bytes")
+        first = self.keyed.call("queues", "take", queue=self.name, max=50).ok().json
+        self.assertEqual(len(first["messages"]), 50)
+        self.assertLess(self.metric("troupe_tree_retry_bytes") - before, 100_000)
+        self.assertEqual(self.keyed.call("queues", "take", queue=self.name, max=50).json, first)
+
     def test_a_retry_does_not_revert_a_job(self):
         def define(api, task):
             return api.call("tasks", "define_job",

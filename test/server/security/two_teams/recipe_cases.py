@@ -85,10 +85,12 @@ def locks():
 def queues():
     queue = calls_on(queue=NAME)
     taken = calls_on(queue=NAME, receipt=Result("take", "messages", 0, "receipt"))
+    batch = calls_on(queue=NAME, receipts=[Result("take", "messages", 0, "receipt")])
     return [queue("put", messages=[{"data": SECRET}] * 3), queue("take", visibility_ms=600_000),
             queue("peek"), queue("stats"), queue("in_flight"), queue("activity"),
             Call("list", {}, lists=True)], [
             taken("extend", visibility_ms=600_000), taken("ack"), queue("take"), taken("nack"),
+            queue("take"), batch("extend_many"), batch("release"),
             queue("redrive"), queue("purge"), queue("delete")]
 
 

@@ -1,0 +1,318 @@
+#include "consuming.hpp"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/text.hpp>
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "deliveries.hpp"
+#include "schemas/queue.capnp.h"
+#include "upkeep.hpp"
+
+namespace queues {
+namespace {
+
+using troupe::error_code;
+using troupe::api::queues::Queues;
+using receipt_list = capnp::List<capnp::Text>::Reader;
+
+/// A take looks at so many messages that are not for it, and then finds nothing. Acknowledgements
+/// leave less of the transaction's budget for that.
+constexpr std::size_t max_skipped = 2000, max_skipped_after_acks = 500;
+/// The size of a message in a result or a lease beside its data, at most.
+constexpr std::size_t result_overhead_bytes = 1200;
+
+queue_store open_for_consumer(sdk::txn& txn, const settings& options, capnp::Text::Reader name) {
+  queue_store queue{txn, options, sdk::view_of(name)};
+  queue.require(troupe::permission_read);
+  queue.require(troupe::permission_delete);
+  return queue;
+}
+
+consumer_id consumer_of(const sdk::txn& txn) {
+  consumer_id consumer{txn.policy().describe(txn.caller()), txn.session().value};
+  if (!txn.caller()) return consumer;
+  const auto address = std::ranges::find(*txn.caller(), "ip", &troupe::identity::scheme);
+  if (address != txn.caller()->end() && !consumer.name.ends_with(" " + address->id))
+    consumer.name += " at " + address->id;
+  return consumer;
+}
+
+troupe::wall_time deadline_of(sdk::txn& txn, const settings& options, std::int64_t visibility_ms) {
+  const auto given = checked_ms("visibility_ms", visibility_ms);
+  return {txn.elapsed().ms + (given != 0 ? given : options.visibility.count())};
+}
+
+// ---------------------------------------------------------------- receipts
+
+[[noreturn]] void refuse_stale(const queue_store& queue) {
+  sdk::txn::refuse(error_code::fenced, "the receipt is stale, or is not from the queue " +
+                                           queue.name() +
+                                           "; if the receipt and the queue's name are correct, the "
+                                           "delivery has ended, so stop working on the message");
+}
+
+receipt_list checked_receipts(const queue_store& queue, receipt_list receipts) {
+  sdk::txn::check_limit("the maximum size of a batch", receipts.size(), max_batch, queue.root());
+  return receipts;
+}
+
+/// For a call that may commit in several runs, and must be refused before the first commit.
+receipt_list well_formed_receipts(const queue_store& queue, receipt_list receipts) {
+  for (const auto receipt : checked_receipts(queue, receipts))
+    checked_receipt(sdk::view_of(receipt));
+  return receipts;
+}
+
+template <class Results>
+void set_stale(Results results, const std::vector<capnp::Text::Reader>& stale) {
+  results.setStale(kj::arrayPtr(stale.data(), stale.size()));
+}
+
+/// Returns the stale receipts.
+std::vector<capnp::Text::Reader> ack_all(deliveries& in_flight, receipt_list receipts) {
+  std::vector<capnp::Text::Reader> stale;
+  for (const auto receipt : receipts)
+    if (!in_flight.ack(sdk::view_of(receipt))) stale.push_back(receipt);
+  return stale;
+}
+
+void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader params,
+         Queues::AckResults::Builder results) {
+  auto queue = open_for_consumer(txn, options, params.getQueue());
+  deliveries in_flight{txn, options, queue};
+  if ((params.hasReceipt() || !params.hasReceipts()) &&
+      !in_flight.ack(sdk::view_of(params.getReceipt())))
+    refuse_stale(queue);
+  set_stale(results, ack_all(in_flight, checked_receipts(queue, params.getReceipts())));
+  in_flight.save();
+}
+
+void nack(sdk::txn& txn, const settings& options, Queues::NackParams::Reader params,
+          Queues::NackResults::Builder results) {
+  auto queue = open_for_consumer(txn, options, params.getQueue());
+  const auto delay_ms = checked_ms("delay_ms", params.getDelayMs());
+  deliveries in_flight{txn, options, queue};
+  auto held = in_flight.remove(sdk::view_of(params.getReceipt()));
+  if (!held) refuse_stale(queue);
+  // A long reason is cut, because a refusal would leave the message in flight.
+  const std::string reason{troupe::utf8_prefix(sdk::view_of(params.getReason()), max_text_bytes)};
+  results.setDead(queue.give_back(
+      *std::move(held), reason.empty() ? "the consumer returned the message" : reason, delay_ms));
+  in_flight.save();
+}
+
+/// In a further run, the receipts of the earlier ones are stale.
+void release(sdk::txn& txn, const settings& options, Queues::ReleaseParams::Reader params,
+             Queues::ReleaseResults::Builder /*results*/) {
+  auto queue = open_for_consumer(txn, options, params.getQueue());
+  deliveries in_flight{txn, options, queue};
+  for (const auto receipt : well_formed_receipts(queue, params.getReceipts())) {
+    if (!queue.has_budget()) {
+      txn.run_again();
+      break;
+    }
+    if (auto held = in_flight.remove(sdk::view_of(receipt))) queue.release(*std::move(held));
+  }
+  in_flight.save();
+}
+
+void extend(sdk::txn& txn, const settings& options, Queues::ExtendParams::Reader params,
+            Queues::ExtendResults::Builder /*results*/) {
+  auto queue = open_for_consumer(txn, options, params.getQueue());
+  const auto deadline = deadline_of(txn, options, params.getVisibilityMs());
+  deliveries in_flight{txn, options, queue};
+  if (!in_flight.extend(sdk::view_of(params.getReceipt()), deadline)) refuse_stale(queue);
+  in_flight.save();
+}
+
+/// Extending a record rewrites its data, so a batch may need several runs. The note is the number
+/// of receipts that earlier runs have handled.
+void extend_many(sdk::txn& txn, const settings& options, Queues::ExtendManyParams::Reader params,
+                 Queues::ExtendManyResults::Builder results) {
+  auto queue = open_for_consumer(txn, options, params.getQueue());
+  const auto deadline = deadline_of(txn, options, params.getVisibilityMs());
+  const auto receipts = well_formed_receipts(queue, params.getReceipts());
+  const auto& note = txn.previous_note();
+  const auto handled = note.empty() ? 0U : static_cast<unsigned>(std::stoul(note));
+  deliveries in_flight{txn, options, queue};
+  std::vector<capnp::Text::Reader> stale;
+  for (auto i = handled; i < receipts.size() && !txn.runs_again(); ++i) {
+    if (!queue.has_budget())
+      txn.run_again(std::to_string(i));
+    else if (!in_flight.extend(sdk::view_of(receipts[i]), deadline))
+      stale.push_back(receipts[i]);
+  }
+  for (unsigned i = 0; i < handled && !txn.runs_again(); ++i)
+    if (!in_flight.is_current(sdk::view_of(receipts[i]))) stale.push_back(receipts[i]);
+  set_stale(results, stale);
+  in_flight.save();
+}
+
+// ---------------------------------------------------------------- take and peek
+
+/// The messages for one answer, which must fit into one znode: its lease, or its retry record.
+class answer {
+public:
+  explicit answer(std::size_t max) : max_(max) { messages_.reserve(max); }
+
+  [[nodiscard]] std::size_t missing() const noexcept { return max_ - messages_.size(); }
+  [[nodiscard]] bool empty() const noexcept { return messages_.empty(); }
+  [[nodiscard]] std::span<message> messages() noexcept { return messages_; }
+  [[nodiscard]] const std::string& last_id() const { return messages_.back().id; }
+  [[nodiscard]] bool has_room(const message& next) const noexcept {
+    return empty() || (missing() > 0 && bytes_ + next.data.size() <= max_data_bytes);
+  }
+  void add(message&& next) {
+    bytes_ += next.data.size() + result_overhead_bytes;
+    messages_.push_back(std::move(next));
+  }
+
+  /// `receipts` is empty for a peek.
+  template <class Results>
+  void write(Results results, const std::vector<std::string>& receipts = {}) const {
+    auto list = results.initMessages(static_cast<unsigned>(messages_.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      const auto& from = messages_[i];
+      auto to = list[i];
+      to.setId(from.id);
+      to.setData(sdk::data_of(from.data));
+      if (!receipts.empty()) to.setReceipt(receipts[i]);
+      to.setDeliveries(from.deliveries);
+      if (!from.group.empty()) to.setGroup(from.group);
+      to.setPutAtMs(from.put_at_ms);
+      if (!from.reason.empty()) to.setReason(from.reason);
+      to.setAlone(!receipts.empty() && is_taken_alone(from));
+    }
+  }
+
+private:
+  std::size_t max_, bytes_ = 0;
+  std::vector<message> messages_;
+};
+
+/// Calls `visit` with ready messages behind `after` while it returns true and `found` has room.
+template <class Visit>
+void scan_ready(queue_store& queue, std::string after, const answer& found, std::size_t skip_limit,
+                Visit visit) {
+  for (std::size_t skipped = 0; found.missing() > 0 && skipped < skip_limit;) {
+    const auto ids = queue.ready_ids(after, found.missing() + std::min(skipped, max_batch));
+    if (ids.empty()) return;
+    for (const auto& id : ids) {
+      auto next = queue.find_ready(id);
+      if (!next)
+        ++skipped;
+      else if (!found.has_room(*next) || !visit(*std::move(next)))
+        return;
+    }
+    after = ids.back();
+  }
+}
+
+/// Moves the next ready messages into `taken`. Returns the number of messages that it has removed,
+/// including the expired and malformed ones.
+std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queue, answer& taken,
+                       std::size_t skip_limit) {
+  const auto now_ms = txn.elapsed().ms;
+  std::size_t removed = 0;
+  scan_ready(queue, {}, taken, skip_limit, [&](message&& next) {
+    const bool is_expired = next.expires_at_ms != 0 && next.expires_at_ms <= now_ms;
+    const bool is_alone = !is_expired && is_taken_alone(next);
+    if (is_alone && !taken.empty()) return false;
+    next.delivery.shows_data = queue.is_shared(next.id);
+    queue.remove_ready(next);
+    if (next.reason == queue_store::malformed && next.deliveries == 0) {
+      queue.bury(std::move(next));
+    } else if (is_expired) {
+      txn.count(options.expired);
+      queue.finish(next);
+    } else {
+      ++next.deliveries;
+      taken.add(std::move(next));
+    }
+    return ++removed < max_batch && !is_alone && queue.has_budget();
+  });
+  return removed;
+}
+
+void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader params,
+          Queues::TakeResults::Builder results) {
+  auto queue = open_for_consumer(txn, options, params.getQueue());
+  const auto deadline = deadline_of(txn, options, params.getVisibilityMs());
+  if (params.getReleaseWithSession() && !txn.session())
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "release_with_session needs a session; open one, or omit that field");
+  answer taken{queue.checked_batch(params.getMax())};
+  deliveries in_flight{txn, options, queue};
+  const bool has_acks = params.getAcks().size() > 0;
+  if (has_acks) {
+    // An older leader would refuse the retry of a call that has taken effect.
+    txn.require_level(troupe::feature_level::v0_4, "the field `acks` of `take`");
+    set_stale(results, ack_all(in_flight, checked_receipts(queue, params.getAcks())));
+  }
+  const auto skip_limit = has_acks ? max_skipped_after_acks : max_skipped;
+  const auto removed = queue.has_budget() ? take_ready(txn, options, queue, taken, skip_limit) : 0;
+  const delivery_info delivery{consumer_of(txn), txn.now().ms, deadline.ms};
+  const auto session = params.getReleaseWithSession() ? txn.session() : troupe::session_id{};
+  const auto receipts = in_flight.begin(taken.messages(), delivery, session);
+  in_flight.save();
+  taken.write(results, receipts);
+  if (txn.find(queue.root())) queue.note({.delivered = receipts.size()}, delivery.consumer);
+  if (!taken.empty()) {
+    txn.count(options.delivered, receipts.size());
+    // Further items of one znode in Curator's format have not woken a waiting call.
+    if (options.curator && queue.count(state::ready) > 0) wake_consumer(txn, queue);
+    return;
+  }
+  // A second run would find the acknowledged receipts stale.
+  if (has_acks) return;
+  if (removed > 0) return txn.run_again();
+  if (options.curator) queue.schedule_curator_wakeup();
+  txn.wait_for(queue.parent(state::ready), sdk::wake::one_per_child);
+}
+
+void peek(sdk::txn& txn, const settings& options, Queues::PeekParams::Reader params,
+          Queues::PeekResults::Builder results) {
+  queue_store queue{txn, options, sdk::view_of(params.getQueue())};
+  queue.require(troupe::permission_read);
+  queue.require_exists();
+  answer found{queue.checked_batch(params.getMax())};
+  if (params.getDead()) {
+    for (const auto& id : txn.children(queue.parent(state::dead), found.missing(),
+                                       sdk::view_of(params.getAfter()))) {
+      auto next = queue.find(state::dead, id).value();
+      if (!found.has_room(next)) break;
+      found.add(std::move(next));
+    }
+  } else {
+    scan_ready(queue, params.getAfter(), found, max_skipped, [&](message&& next) {
+      found.add(std::move(next));
+      return true;
+    });
+  }
+  found.write(results);
+  if (found.empty()) return;
+  const auto following = params.getDead()
+                             ? txn.children(queue.parent(state::dead), 1, found.last_id())
+                             : queue.ready_ids(found.last_id(), 1);
+  if (!following.empty()) results.setNext(found.last_id());
+}
+
+}  // namespace
+
+void serve_consumers(sdk::recipe& recipe, const shared_settings& options) {
+  using methods = Queues::Client;
+  recipe.serve(&methods::takeRequest, options, take);
+  recipe.serve(&methods::ackRequest, options, ack);
+  recipe.serve(&methods::nackRequest, options, nack);
+  recipe.serve(&methods::releaseRequest, options, release);
+  recipe.serve(&methods::extendRequest, options, extend);
+  recipe.serve(&methods::extendManyRequest, options, extend_many);
+  recipe.serve(&methods::peekRequest, options, peek);
+}
+
+}  // namespace queues

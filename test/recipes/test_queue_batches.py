@@ -1,0 +1,92 @@
+#!/usr/bin/python3
+"""A queue's batches over HTTP, below feature level 4, and under a quota."""
+
+from support import servers
+from support.case import main
+from support.messaging import MessagingCase, drain
+from support.servers import wait_until
+
+MOUNT = "/troupe/queues"
+HOUR = 3600
+
+
+class BatchCase(MessagingCase):
+
+    def setUp(self):
+        super().setUp()
+        self.queue = self.client.queue(self.name)
+
+    def call(self, method, **parameters):
+        return self.api.call("queues", method, queue=self.name, **parameters)
+
+    def counts(self):
+        stats = self.queue.stats()
+        return {"ready": stats.ready, "in_flight": stats.in_flight}
+
+
+class Takes(BatchCase):
+
+    def test_a_take_carries_acknowledgements_and_marks_an_abandoned_message(self):
+        self.queue.put_many(["a", "b", "c"])
+        first = self.call("take", max=2).ok().json
+        self.assertEqual(first["stale"], [])
+        a, b = (message["receipt"] for message in first["messages"])
+        self.call("extend_many", receipts=[b], visibility_ms=1).ok()
+        wait_until(lambda: self.counts() == {"ready": 2, "in_flight": 1}, "the timeout")
+        second = self.call("take", max=2, acks=[b, a]).ok().json
+        self.assertEqual([(message["data"], message["alone"]) for message in second["messages"]],
+                         [("b", True)])
+        self.assertEqual((second["stale"], self.counts()), ([b], {"ready": 1, "in_flight": 1}))
+
+
+class FeatureLevel3(BatchCase):
+    options = {"broadcast.max_level": "3", "clients.super_digest": servers.SUPER_DIGEST}
+
+    def setUp(self):
+        super().setUp()
+        self.admin, self.private = self.kazoo(), f"{MOUNT}/.sdk/data/queues/{self.name}"
+        self.admin.add_auth("digest", "super:test")
+
+    def test_a_session_releases_its_records_behind_a_corrupt_one(self):
+        first, _ = self.queue.put_many(["a", "b"])
+        consumer = self.connect()
+        consumer.queue(self.name).take_many(2, visibility=HOUR, release_with_session=True)
+        self.admin.set(f"{self.private}/in_flight/{first}", b"garbage")
+        consumer.close()
+        wait_until(lambda: drain(self.queue) == [b"b"], "the release")
+
+    def test_the_old_layout_is_written_and_only_acks_in_a_take_are_refused(self):
+        self.queue.put_many(["a", "b", "c"])
+        receipts = [message.receipt for message in self.queue.take_many(3)]
+        self.assertEqual(self.admin.get_children(self.private), ["in_flight"])
+        refused = self.call("take", acks=receipts)
+        self.assertEqual(refused.outcome, (501, "unimplemented"))
+        self.assertIn("max_level", refused.json["detail"])
+        self.assertEqual(self.call("extend_many", receipts=receipts).ok().json, {"stale": []})
+        self.call("release", receipts=receipts).ok()
+        self.assertEqual(self.queue.take().deliveries, 1)
+
+
+class Quotas(BatchCase):
+    options = {"tree.enforce_quota": "true"}
+
+    def used_bytes(self):
+        stats = self.kazoo().get(f"/zookeeper/quota{MOUNT}/zookeeper_stats")[0].decode()
+        return int(stats.rpartition("bytes=")[2])
+
+    def test_a_quota_counts_messages_in_flight_and_refuses_no_acknowledgement(self):
+        self.queue.put_many([bytes(10_000)] * 20)
+        self.troupe("quota-set", MOUNT, "-B", "1MiB")
+        leased = self.queue.take_many(10, visibility=HOUR)
+        self.assertGreater(self.used_bytes(), 200_000)
+        self.troupe("quota-set", MOUNT, "-B", str(self.used_bytes() + 20_000))
+        beyond_the_room = self.queue.take_many(10, visibility=HOUR)
+        self.assertEqual(self.counts(), {"ready": 0, "in_flight": 20})
+        self.troupe("quota-set", MOUNT, "-B", "1")
+        for message in leased + beyond_the_room:
+            message.ack()
+        self.assertLess(self.used_bytes(), 1000)
+
+
+if __name__ == "__main__":
+    main()
