@@ -47,6 +47,11 @@ func (c Queues) Extend(ctx context.Context, p QueuesExtendParams) error {
 	return Do(ctx, c.Caller, c.route("extend", false), p)
 }
 
+// ExtendMany: Like `extend`, for a batch. Stale receipts are returned, and the others take effect.
+func (c Queues) ExtendMany(ctx context.Context, p QueuesExtendManyParams) (QueuesExtendManyResult, error) {
+	return Send[QueuesExtendManyResult](ctx, c.Caller, c.route("extend_many", false), p)
+}
+
 // InFlight: Returns messages that were taken and not yet acknowledged, following the id `after`,
 // without their receipts. Unless `next` is empty, pass it as `after` to continue.
 func (c Queues) InFlight(ctx context.Context, p QueuesInFlightParams) (QueuesInFlightResult, error) {
@@ -88,6 +93,12 @@ func (c Queues) Redrive(ctx context.Context, p QueuesRedriveParams) (QueuesRedri
 	return Send[QueuesRedriveResult](ctx, c.Caller, c.route("redrive", false), p)
 }
 
+// Release: Returns messages that the consumer has not begun to handle. They are ready at once, and
+// these deliveries do not count. Stale receipts are ignored.
+func (c Queues) Release(ctx context.Context, p QueuesReleaseParams) error {
+	return Do(ctx, c.Caller, c.route("release", false), p)
+}
+
 // Stats: Counts the messages of a queue.
 func (c Queues) Stats(ctx context.Context, p QueuesStatsParams) (QueuesStatsResult, error) {
 	return Send[QueuesStatsResult](ctx, c.Caller, c.route("stats", false), p)
@@ -95,7 +106,9 @@ func (c Queues) Stats(ctx context.Context, p QueuesStatsParams) (QueuesStatsResu
 
 // Take: Returns up to `max` messages, or none when the wait is over. A message is delivered again
 // unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
-// `release_with_session`, the end of the caller's session ends that time early.
+// `release_with_session`, the end of the caller's session ends that time early. The call first
+// acknowledges the receipts in `acks`, and returns the stale ones. A call with `acks` does not
+// wait, and needs feature level 4.
 func (c Queues) Take(ctx context.Context, p QueuesTakeParams) (QueuesTakeResult, error) {
 	return Send[QueuesTakeResult](ctx, c.Caller, c.route("take", false), p)
 }
@@ -155,6 +168,18 @@ type QueuesExtendParams struct {
 	VisibilityMs *int64 `json:"visibility_ms,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type QueuesExtendManyParams struct {
+	Queue        string   `json:"queue"`
+	Receipts     []string `json:"receipts"`
+	VisibilityMs *int64   `json:"visibility_ms,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type QueuesExtendManyResult struct {
+	Stale []string `json:"stale"`
 }
 
 type QueuesInFlightParams struct {
@@ -238,7 +263,10 @@ type QueuesPeekResult struct {
 }
 
 type QueuesMessage struct {
-	Data []byte `json:"data"`
+	// A timeout or the end of a session has ended the last delivery, so `take` returns this message by
+	// itself. It may crash the consumer, which should hold no other message while handling it.
+	Alone bool   `json:"alone"`
+	Data  []byte `json:"data"`
 	// How often `take` has returned the message, including this time.
 	Deliveries int64  `json:"deliveries"`
 	Group      string `json:"group"`
@@ -312,6 +340,13 @@ type QueuesRedriveResult struct {
 	Remaining int64 `json:"remaining"`
 }
 
+type QueuesReleaseParams struct {
+	Queue    string   `json:"queue"`
+	Receipts []string `json:"receipts"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
 type QueuesStatsParams struct {
 	Queue string `json:"queue"`
 }
@@ -330,6 +365,7 @@ type QueuesStatsResult struct {
 }
 
 type QueuesTakeParams struct {
+	Acks []string `json:"acks,omitempty"`
 	// Default: 1.
 	Max                *int64 `json:"max,omitempty"`
 	Queue              string `json:"queue"`
@@ -341,4 +377,5 @@ type QueuesTakeParams struct {
 
 type QueuesTakeResult struct {
 	Messages []QueuesMessage `json:"messages"`
+	Stale    []string        `json:"stale"`
 }

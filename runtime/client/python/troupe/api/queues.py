@@ -55,6 +55,17 @@ class Queues(_api.Calls[_api.CallerT]):
             "queue": queue, "receipt": receipt, "visibility_ms": visibility_ms, "wait_ms": wait_ms})
 
     @_api.method
+    def extend_many(self, *, queue: str, receipts: Sequence[str], visibility_ms: int | None = None,
+                    wait_ms: int | None = None) -> _api.Request[ExtendManyResult]:
+        """Like `extend`, for a batch. Stale receipts are returned, and the others take effect.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "extend_many", ExtendManyResult, {
+            "queue": queue, "receipts": receipts, "visibility_ms": visibility_ms,
+            "wait_ms": wait_ms})
+
+    @_api.method
     def in_flight(self, *, after: str | None = None, max: int | None = None,
                   queue: str) -> _api.Request[InFlightResult]:
         """Returns messages that were taken and not yet acknowledged, following the id `after`,
@@ -138,23 +149,36 @@ class Queues(_api.Calls[_api.CallerT]):
             "max": max, "queue": queue, "wait_ms": wait_ms})
 
     @_api.method
+    def release(self, *, queue: str, receipts: Sequence[str],
+                wait_ms: int | None = None) -> _api.Request[None]:
+        """Returns messages that the consumer has not begun to handle. They are ready at once, and
+        these deliveries do not count. Stale receipts are ignored.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "release", None, {
+            "queue": queue, "receipts": receipts, "wait_ms": wait_ms})
+
+    @_api.method
     def stats(self, *, queue: str) -> _api.Request[StatsResult]:
         """Counts the messages of a queue."""
         return _api.recipe(self, "stats", StatsResult, {"queue": queue})
 
     @_api.method
-    def take(self, *, max: int | None = None, queue: str, release_with_session: bool | None = None,
-             visibility_ms: int | None = None,
+    def take(self, *, acks: Sequence[str] | None = None, max: int | None = None, queue: str,
+             release_with_session: bool | None = None, visibility_ms: int | None = None,
              wait_ms: int | None = None) -> _api.Request[TakeResult]:
         """Returns up to `max` messages, or none when the wait is over. A message is delivered again
         unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
-        `release_with_session`, the end of the caller's session ends that time early.
+        `release_with_session`, the end of the caller's session ends that time early. The call first
+        acknowledges the receipts in `acks`, and returns the stale ones. A call with `acks` does not
+        wait, and needs feature level 4.
 
         max: Default: 1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "take", TakeResult, {
-            "max": max, "queue": queue, "release_with_session": release_with_session,
+            "acks": acks, "max": max, "queue": queue, "release_with_session": release_with_session,
             "visibility_ms": visibility_ms, "wait_ms": wait_ms})
 
 
@@ -195,6 +219,11 @@ class Traffic:
     failed: int
     put: int
     start_ms: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class ExtendManyResult:
+    stale: list[str]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -262,11 +291,15 @@ class PeekResult:
 @dataclass(frozen=True, kw_only=True)
 class Message:
     """
+    alone: A timeout or the end of a session has ended the last delivery, so `take` returns this
+        message by itself. It may crash the consumer, which should hold no other message while
+        handling it.
     deliveries: How often `take` has returned the message, including this time.
     put_at_ms: Milliseconds since the Unix epoch.
     reason: Why the last delivery has failed.
     receipt: Identifies this delivery for `ack`, `nack` and `extend`. Only `take` sets it.
     """
+    alone: bool = False
     data: bytes
     deliveries: int
     group: str
@@ -329,3 +362,4 @@ class StatsResult:
 @dataclass(frozen=True, kw_only=True)
 class TakeResult:
     messages: list[Message]
+    stale: list[str] = _api.empty_list()

@@ -51,6 +51,11 @@ public final class Queues {
     route("extend", false).send(caller, params, Empty.class);
   }
 
+  /** Like `extend`, for a batch. Stale receipts are returned, and the others take effect. */
+  public ExtendManyResult extendMany(ExtendManyParams params) {
+    return route("extend_many", false).send(caller, params, ExtendManyResult.class);
+  }
+
   /**
    * Returns messages that were taken and not yet acknowledged, following the id `after`, without
    * their receipts. Unless `next` is empty, pass it as `after` to continue.
@@ -104,6 +109,14 @@ public final class Queues {
     return route("redrive", false).send(caller, params, RedriveResult.class);
   }
 
+  /**
+   * Returns messages that the consumer has not begun to handle. They are ready at once, and these
+   * deliveries do not count. Stale receipts are ignored.
+   */
+  public void release(ReleaseParams params) {
+    route("release", false).send(caller, params, Empty.class);
+  }
+
   /** Counts the messages of a queue. */
   public StatsResult stats(StatsParams params) {
     return route("stats", false).send(caller, params, StatsResult.class);
@@ -112,7 +125,9 @@ public final class Queues {
   /**
    * Returns up to `max` messages, or none when the wait is over. A message is delivered again
    * unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
-   * `release_with_session`, the end of the caller's session ends that time early.
+   * `release_with_session`, the end of the caller's session ends that time early. The call first
+   * acknowledges the receipts in `acks`, and returns the stale ones. A call with `acks` does not
+   * wait, and needs feature level 4.
    */
   public TakeResult take(TakeParams params) {
     return route("take", false).send(caller, params, TakeResult.class);
@@ -176,6 +191,22 @@ public final class Queues {
     /** How long the call may wait, in milliseconds. Default: 0. */
     public ExtendParams waitMs(long value) { waitMs = value; return this; }
   }
+
+  public static final class ExtendManyParams {
+    private String queue;
+    private List<String> receipts;
+    private Long visibilityMs;
+    private Long waitMs;
+    /** Required. */
+    public ExtendManyParams queue(String value) { queue = value; return this; }
+    /** Required. */
+    public ExtendManyParams receipts(List<String> value) { receipts = value; return this; }
+    public ExtendManyParams visibilityMs(long value) { visibilityMs = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public ExtendManyParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record ExtendManyResult(List<String> stale) {}
 
   public static final class InFlightParams {
     private String after;
@@ -252,13 +283,22 @@ public final class Queues {
   public record PeekResult(List<Message> messages, String next) {}
 
   /**
+   * @param alone A timeout or the end of a session has ended the last delivery, so `take` returns
+   *   this message by itself. It may crash the consumer, which should hold no other message while
+   *   handling it.
    * @param deliveries How often `take` has returned the message, including this time.
    * @param putAtMs Milliseconds since the Unix epoch.
    * @param reason Why the last delivery has failed.
    * @param receipt Identifies this delivery for `ack`, `nack` and `extend`. Only `take` sets it.
    */
-  public record Message(byte[] data, long deliveries, String group, String id, long putAtMs,
-      String reason, String receipt) {}
+  public record Message(boolean alone, byte[] data, long deliveries, String group, String id,
+      long putAtMs, String reason, String receipt) {
+    /** Leaves the components of later releases empty. */
+    public Message(byte[] data, long deliveries, String group, String id, long putAtMs,
+        String reason, String receipt) {
+      this(false, data, deliveries, group, id, putAtMs, reason, receipt);
+    }
+  }
 
   public static final class PurgeParams {
     private Boolean dead;
@@ -343,6 +383,18 @@ public final class Queues {
 
   public record RedriveResult(long moved, long remaining) {}
 
+  public static final class ReleaseParams {
+    private String queue;
+    private List<String> receipts;
+    private Long waitMs;
+    /** Required. */
+    public ReleaseParams queue(String value) { queue = value; return this; }
+    /** Required. */
+    public ReleaseParams receipts(List<String> value) { receipts = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public ReleaseParams waitMs(long value) { waitMs = value; return this; }
+  }
+
   public static final class StatsParams {
     private String queue;
     /** Required. */
@@ -358,11 +410,13 @@ public final class Queues {
       String queue, long ready) {}
 
   public static final class TakeParams {
+    private List<String> acks;
     private Long max;
     private String queue;
     private Boolean releaseWithSession;
     private Long visibilityMs;
     private Long waitMs;
+    public TakeParams acks(List<String> value) { acks = value; return this; }
     /** Default: 1. */
     public TakeParams max(long value) { max = value; return this; }
     /** Required. */
@@ -373,5 +427,10 @@ public final class Queues {
     public TakeParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record TakeResult(List<Message> messages) {}
+  public record TakeResult(List<Message> messages, List<String> stale) {
+    /** Leaves the components of later releases empty. */
+    public TakeResult(List<Message> messages) {
+      this(messages, List.of());
+    }
+  }
 }
