@@ -2,8 +2,6 @@ package troupe
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -12,19 +10,26 @@ import (
 // Message is one delivery of a queue's message.
 type Message = api.QueuesMessage
 
+// Backoff is the default RetryDelay: one second after a message's first delivery, and twice as long
+// after each further one, with jitter, up to five minutes. Every other value is a fixed delay.
+const Backoff = time.Second + time.Nanosecond
+
 // Queue is a work queue. Change its fields before its first use. api.Queues has the other methods.
 type Queue struct {
 	Name       string
 	Component  string        // If it is empty, the client finds the component.
 	Visibility time.Duration // For which Consume hides a message at a time; by default 30 s.
-	RetryDelay time.Duration // Before a failed message is delivered again; by default 1 s.
+	RetryDelay time.Duration // Before a failed message is delivered again; by default Backoff.
+
+	Concurrency int // The number of handlers that Consume runs at once; by default 1.
+	Prefetch    int // The number of further messages that may wait for a handler; by default 0.
 
 	client *Client
 }
 
 // Queue returns a work queue. The first put creates it.
 func (c *Client) Queue(name string) *Queue {
-	return &Queue{name, "", 30 * time.Second, time.Second, c}
+	return &Queue{Name: name, Visibility: 30 * time.Second, RetryDelay: Backoff, Concurrency: 1, client: c}
 }
 
 // Put adds a message and returns its id.
@@ -50,107 +55,21 @@ func (q *Queue) PutMessages(ctx context.Context, messages ...api.QueuesNewMessag
 	return result.IDs, err
 }
 
-// Consume calls handler for one message after another, also across outages, and keeps the message
-// hidden meanwhile. A nil result acknowledges the message, and an error or a panic redelivers it.
+// Consume calls handler for each message, also across outages, and keeps the message hidden
+// meanwhile. A nil result acknowledges the message, and an error or a panic redelivers it. With a
+// Concurrency of 1, the handler runs in the calling goroutine.
 //
-// The end of ctx drains: the running handler finishes, its outcome is reported, and Consume returns
-// nil. The handler's context ends only if the consumer loses the message or the client is closed.
+// The end of ctx drains: prefetched messages go back to the queue, the running handlers finish,
+// their outcomes are reported, and Consume returns nil. A handler's context ends only if the
+// consumer loses the message or the client is closed.
 func (q *Queue) Consume(ctx context.Context, handler func(context.Context, Message) error) error {
 	if q.Visibility < time.Millisecond || q.RetryDelay < 0 {
 		return newError(ErrBadRequest, "Visibility must be at least 1 ms, and RetryDelay not negative")
 	}
-	// The end of this session returns a message whose delivery the consumer has missed.
-	own := q.client.newRenewedSession(false)
-	defer own.close()
-	c := consumer{*q, own, api.Queues{Caller: own, Component: q.Component},
-		"the consumer of the queue " + q.Name}
-	// An aborted poll could waste one of a message's deliveries, so the last one may finish.
-	polling, cancel := linger(ctx, 2*pollMs*time.Millisecond)
-	defer cancel()
-	for ctx.Err() == nil {
-		var taken api.QueuesTakeResult
-		var asked time.Time
-		err := c.client.retry(ctx, c.subject, func() (err error) {
-			asked = time.Now()
-			taken, err = c.queues.Take(polling, api.QueuesTakeParams{Queue: c.Name, WaitMs: pollMs,
-				VisibilityMs: api.Ptr(c.Visibility.Milliseconds()), ReleaseWithSession: api.Ptr(true)})
-			return err
-		})
-		if err != nil && ctx.Err() == nil {
-			return err
-		}
-		for _, message := range taken.Messages {
-			if err := c.settle(ctx, message, c.handle(ctx, message, asked, handler)); err != nil {
-				return err
-			}
-		}
+	if q.Concurrency < 1 || q.Prefetch < 0 {
+		return newError(ErrBadRequest, "Concurrency must be at least 1, and Prefetch not negative")
 	}
-	return nil
+	c := &consumer{Queue: *q, handler: handler, subject: "the consumer of the queue " + q.Name,
+		own: q.client.newRenewedSession(false), holdings: newHoldings(*q)}
+	return c.run(ctx)
 }
-
-type consumer struct {
-	Queue
-	own     *renewedSession
-	queues  api.Queues
-	subject string
-}
-
-func (c *consumer) handle(ctx context.Context, message Message, asked time.Time,
-	handler func(context.Context, Message) error) error {
-	ctx, cancel := join(detached{ctx}, c.client.ctx)
-	extended := make(chan struct{})
-	defer func() { cancel(); <-extended }()
-	go func() {
-		defer close(extended)
-		defer cancel()
-		c.keepHidden(ctx, message, asked)
-	}()
-	return c.client.protect(func() error { return handler(ctx, message) })
-}
-
-// keepHidden returns when ctx ends or the message is lost. It also extends the visibility as soon as
-// the session is lost, which moves the message to a new session.
-func (c *consumer) keepHidden(ctx context.Context, message Message, hiddenAt time.Time) {
-	for holder := c.own.last.Load(); sleep(ctx, shorter(checkInterval, c.Visibility/6)); {
-		if holder.Err() == nil && since(hiddenAt) < c.Visibility/3 {
-			continue
-		}
-		sent := time.Now()
-		err := c.queues.Extend(ctx, api.QueuesExtendParams{Queue: c.Name, Receipt: message.Receipt,
-			VisibilityMs: api.Ptr(c.Visibility.Milliseconds())})
-		if err == nil {
-			holder, hiddenAt = c.own.last.Load(), sent
-		} else if isAny(err, ErrFenced, ErrNoNode, ErrAuthFailed, ErrNoAuth) {
-			return
-		}
-	}
-}
-
-// settle reports the handler's outcome. A drain waits one session timeout for an outage to end.
-func (c *consumer) settle(ctx context.Context, message Message, failure error) error {
-	ctx, cancel := linger(ctx, c.client.options.SessionTimeout)
-	defer cancel()
-	if failure != nil {
-		c.client.options.Logf("troupe: the handler of message %s has failed: %v", message.ID, failure)
-	}
-	err := c.client.retry(ctx, c.subject, func() (err error) {
-		if failure == nil {
-			_, err = c.queues.Ack(ctx, api.QueuesAckParams{Queue: c.Name, Receipt: message.Receipt})
-		} else {
-			_, err = c.queues.Nack(ctx, api.QueuesNackParams{Queue: c.Name, Receipt: message.Receipt,
-				DelayMs: api.Ptr(c.RetryDelay.Milliseconds()), Reason: errorText(failure)})
-		}
-		return err
-	})
-	if errors.Is(err, ErrFenced) {
-		c.client.options.Logf("troupe: the queue %s may deliver message %s again: %v", c.Name, message.ID, err)
-		return nil
-	} else if err != nil && ctx.Err() != nil {
-		return newError(ErrOutcomeUnknown, "%s has stopped in an outage, so message %s may be "+
-			"delivered again: %v", c.subject, message.ID, err)
-	}
-	return err
-}
-
-// errorText shortens an error's text to at most 1,000 bytes.
-func errorText(err error) string { return fmt.Sprintf("%.250s", err.Error()) }

@@ -135,7 +135,7 @@ class Conformance(ScenarioCase):
         with dropping(b"/queues/take"):
             consumer = client.consume()
             self.expect(consumer, "message", data=TEXT, deliveries=1)
-        with dropping(b"/queues/ack"):
+        with dropping(b'"acks"', b"/queues/ack"):
             consumer.finish()
             client.wait_for_backlog()
         self.expect_next_message(client, consumer)

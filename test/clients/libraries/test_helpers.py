@@ -1,16 +1,13 @@
 #!/usr/bin/python3
 """Checks every library's mirror, semaphore and observer of elections."""
 
-import contextlib
-
-from driver import DEADLINE_S, Driver, selected_languages
+from driver import DEADLINE_S
+from proxied import ProxiedCase
 from scenario import wait_until
 from support.api import Api
-from support.case import Worker, main
-from support.python_package import CuttingProxy, PythonCase
+from support.case import main
 
 WINDOW_BYTES = 64 * 1024
-SESSION_S = 6
 
 
 def acl(permissions):
@@ -21,30 +18,9 @@ def operation(op, path, **fields):
     return {"op": op, "path": path, **fields}
 
 
-class Helpers(PythonCase):
-    """All tests share one driver for each language, behind a proxy of its own."""
+class Helpers(ProxiedCase):
 
     options = {"tree.change_window": f"{WINDOW_BYTES}B", "sessions.timeout.max": "40s"}
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.drivers = [cls.enterClassContext(Driver(name)) for name in selected_languages()]
-        for driver in cls.drivers:
-            driver.proxy = cls.enterClassContext(contextlib.closing(CuttingProxy(cls.http.port)))
-            driver.connect([driver.proxy.url], session_timeout_s=SESSION_S).result()
-
-    def play(self, scenario):
-        """`scenario` takes a driver, and a name that no other scenario or driver uses."""
-        workers = {driver: Worker(scenario, driver, f"{self._testMethodName}-{driver.language}")
-                   for driver in self.drivers}
-        for driver, worker in workers.items():
-            worker.join()
-            driver.proxy.outages, driver.proxy.rewrites = {}, {}
-            if worker.error is not None:
-                worker.error.add_note(f"The driver's log ends with:\n{driver.log_tail()}")
-            with self.subTest(driver.language):
-                worker.finish()
 
     def create(self, root, *names):
         self.client.transaction(*(operation("create", root + name, data="0")

@@ -296,6 +296,34 @@ class Cancellation(AioCase):
         await self.cancel(consumer)
         await self.wait_for_messages(ready=1)
 
+    async def test_a_cancelled_consumer_ends_all_handlers_and_returns_their_messages(self):
+        async def handle(message):
+            try:
+                begun.put_nowait(message.data)
+                await asyncio.Event().wait()
+            finally:
+                ended.append(message.data)
+        begun, ended, queue = asyncio.Queue(), [], self.client.queue(self.name)
+        await queue.put_many(["a", "b", "c"])
+        consumer = asyncio.create_task(self.slow.queue(self.name).consume(
+            handle, visibility=600, concurrency=2, prefetch=1))
+        self.assertEqual([await soon(begun.get()) for _ in range(2)], [b"a", b"b"])
+        await self.cancel(consumer)
+        await self.wait_for_messages(ready=3)
+        self.assertCountEqual(ended, [b"a", b"b"])
+        self.assertEqual([message.deliveries for message in await queue.peek()], [1, 1, 0])
+
+    async def test_close_waits_for_the_ack_of_a_finished_message(self):
+        handled = asyncio.Event()
+        await self.client.queue(self.name).put("a")
+        consumer = asyncio.create_task(self.slow.queue(self.name).consume(lambda _: handled.set()))
+        async with asyncio.timeout(DEADLINE_S):
+            await handled.wait()
+        await self.slow.close()
+        await self.wait_for_messages(ready=0)
+        with self.assertRaises(troupe.Closed):
+            await soon(consumer)
+
     async def test_a_consumer_acknowledges_a_finished_message(self):
         async def handle(_):
             consumer.cancel()

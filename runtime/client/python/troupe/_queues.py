@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Callable
 
-from ._core import queues
+from ._core import messages, queues
 from ._threads import blocking, run
 
 QueueStats = queues.QueueStats  # Pickles of release 0.2.0 name this module.
@@ -12,7 +12,7 @@ QueueStats = queues.QueueStats  # Pickles of release 0.2.0 name this module.
 class Message:
     """A message of a queue. Its methods raise Fenced once this delivery has ended."""
 
-    def __init__(self, core: queues.Message) -> None:
+    def __init__(self, core: messages.Message) -> None:
         self.id = core.id
         self.data = core.data
         self.group = core.group
@@ -25,9 +25,9 @@ class Message:
     def __repr__(self) -> str:
         return repr(self._core)
 
-    ack = blocking(queues.Message.ack)
-    nack = blocking(queues.Message.nack)
-    extend = blocking(queues.Message.extend)
+    ack = blocking(messages.Message.ack)
+    nack = blocking(messages.Message.nack)
+    extend = blocking(messages.Message.extend)
 
 
 class Queue:
@@ -61,14 +61,20 @@ class Queue:
             count, wait=wait, visibility=visibility, release_with_session=release_with_session))))
 
     def consume(self, handler: Callable[[Message], object], *, visibility: float = 30,
-                retry_delay: float = 1, stop: threading.Event | None = None) -> None:
-        """Calls `handler` for one message after another until `stop` is set, also across outages.
+                retry_delay: float | None = None, stop: threading.Event | None = None,
+                concurrency: int = 1, prefetch: int = 0) -> None:
+        """Calls `handler` for each message until `stop` is set, also across outages.
 
-        A return acknowledges the message; an exception redelivers it after `retry_delay` seconds.
-        The visibility timeout is extended while the handler runs.
+        A return acknowledges the message. An exception redelivers it after `retry_delay` seconds;
+        by default, the delay starts at one second and doubles up to five minutes. Up to
+        `concurrency` handlers run at once, and up to `prefetch` more messages wait for them. The
+        visibility timeouts of all these messages are extended.
+
+        With a `concurrency` of 1, the handler runs in the calling thread.
         """
         run(self._core.consume(lambda message: handler(Message(message)), visibility=visibility,
-                               retry_delay=retry_delay, stop=stop))
+                               retry_delay=retry_delay, stop=stop, concurrency=concurrency,
+                               prefetch=prefetch))
 
     def peek(self, count: int = 10, *, dead: bool = False, after: str = "") -> list[Message]:
         """Returns ready messages, or dead letters, behind the id `after` without taking them."""

@@ -3,25 +3,22 @@
 import asyncio
 import contextlib
 import dataclasses
-import inspect
-import time
-import traceback
 import uuid
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 
-from .._errors import Error, Fenced, Stopped
+from .._errors import Error
 from .._fork import Origin
-from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
-from .._values import Json, bytes_in
-from .calls import POLL_S, Calls, batch, milliseconds, polls
+from .._values import Json
+from .calls import Calls, batch, milliseconds, polls
 from .components import Component
+from .consumer import Consumer
+from .holdings import Settings
+from .messages import MAX_BATCH, Message
 from .port import Event
 from .runner import Runner, is_set
 from .session import Session, Sessions
 
-SESSION_CHECK_S = 0.25
-MAX_BATCH = 500
 HANDOVER_S = 0.25  # The message of a cancelled take waits this long for the client's next take.
 
 
@@ -35,40 +32,6 @@ class QueueStats:
     blocked: int  #: Behind an earlier message of their group.
     dead: int
     next_age_ms: int  #: The time since the put of the first ready message.
-
-
-class Message:
-    """A message of a queue. Its methods raise Fenced once this delivery has ended."""
-
-    def __init__(self, call: Calls, fields: Json) -> None:
-        self.id: str = fields["id"]
-        self.data = bytes_in(fields, "data")
-        self.group: str = fields["group"]
-        self.deliveries: int = fields["deliveries"]  #: Including this one.
-        self.put_at_ms: int = fields["put_at_ms"]
-        self.reason: str = fields["reason"]  #: Why the last delivery has failed.
-        self.receipt: str = fields["receipt"]  #: Empty after `peek`.
-        self._call = call
-        self._settled = False  # `ack` or `nack` has succeeded.
-
-    def __repr__(self) -> str:
-        return f"<troupe.Message {self.id}, {len(self.data)} bytes>"
-
-    async def ack(self) -> None:
-        """Deletes the message, because it was handled."""
-        await self._call("ack", receipt=self.receipt)
-        self._settled = True
-
-    async def nack(self, *, delay: float = 0, reason: str = "") -> bool:
-        """Returns the message to the queue. The result says whether it became a dead letter."""
-        results = await self._call("nack", receipt=self.receipt, delay_ms=milliseconds(delay),
-                                   reason=reason.encode(errors="replace").decode())
-        self._settled = True
-        return bool(results["dead"])
-
-    async def extend(self, visibility: float | None = None) -> None:
-        """Restarts the visibility timeout, with these seconds or the mount's default."""
-        await self._call("extend", receipt=self.receipt, visibility_ms=milliseconds(visibility))
 
 
 @dataclasses.dataclass(eq=False)
@@ -164,26 +127,19 @@ class Queue:
                     await entry.message.nack(reason="the take was cancelled")
 
     async def consume(self, handler: Callable[[Message], object], *, visibility: float = 30,
-                      retry_delay: float = 1, stop: Event | None = None) -> None:
-        """Calls `handler` for one message after another until `stop` is set, also across outages.
+                      retry_delay: float | None = None, stop: Event | None = None,
+                      concurrency: int = 1, prefetch: int = 0) -> None:
+        """Calls `handler` for each message until `stop` is set, also across outages.
 
-        A return acknowledges the message; an exception redelivers it after `retry_delay` seconds.
-        The visibility timeout is extended while the handler runs.
+        A return acknowledges the message. An exception redelivers it after `retry_delay` seconds;
+        by default, the delay starts at one second and doubles up to five minutes. Up to
+        `concurrency` handlers run at once, and up to `prefetch` more messages wait for them. The
+        visibility timeouts of all these messages are extended.
         """
-        if visibility <= 0 or retry_delay < 0:
-            raise ValueError("visibility must be positive, and retry_delay must not be negative")
-        with (Runner(self._sessions, f"the consumer of the queue {self.name}",
-                     is_set(stop)) as runner, contextlib.suppress(Stopped)):
-            while not runner.should_stop():
-                message = await runner.retry(lambda: self.take(wait=POLL_S, visibility=visibility,
-                                                               release_with_session=True))
-                if message is None:
-                    continue
-                try:
-                    await _handle(runner, self._sessions, message, handler, visibility, retry_delay)
-                except Fenced as error:
-                    log.warning("the queue %s may deliver message %s again: %s", self.name,
-                                message.id, error)
+        settings = Settings(visibility, retry_delay, concurrency, prefetch)
+        with Runner(self._sessions, f"the consumer of the queue {self.name}",
+                    is_set(stop)) as runner:
+            await Consumer(self._sessions, runner, self._call, handler, settings).run()
 
     async def peek(self, count: int = 10, *, dead: bool = False, after: str = "") -> list[Message]:
         """Returns ready messages, or dead letters, behind the id `after` without taking them."""
@@ -211,62 +167,3 @@ class Queue:
     async def delete(self) -> None:
         """Deletes the queue, which must be empty."""
         await self._call("delete")
-
-
-async def _handle(runner: Runner, sessions: Sessions, message: Message,
-                  handler: Callable[[Message], object], visibility: float,
-                  retry_delay: float) -> None:
-    port = sessions.port
-    try:
-        with _kept_invisible(sessions, message, visibility):
-            result = await port.complete(handler(message))
-    except Exception as error:
-        log.exception("the handler of message %s failed", message.id)
-        if not message._settled:
-            reason = "".join(traceback.format_exception_only(type(error), error)).strip()
-            await port.shielded(runner.retry(
-                lambda: message.nack(delay=retry_delay, reason=reason), Intent.FINISH))
-    except BaseException:
-        if not runner.is_inherited:
-            await port.clean_up(message.nack(reason="the consumer was stopped"))
-        raise
-    else:
-        if message._settled:
-            return
-        if inspect.iscoroutine(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
-            await message.nack(reason="the handler did not run")
-            raise TypeError("the handler did not run, because it uses `yield`, or `async def` "
-                            "outside troupe.aio; pass a plain function, or use troupe.aio")
-        await port.shielded(runner.retry(message.ack, Intent.FINISH))
-
-
-@contextlib.contextmanager
-def _kept_invisible(sessions: Sessions, message: Message, visibility: float) -> Iterator[None]:
-    """Also extends as soon as there is a new session, which moves the message to that session."""
-    async def extend() -> None:
-        # The handler cannot be interrupted, so `max_outage` applies only to its acknowledgement.
-        outage = Outage(f"the handler of message {message.id}",
-                        Limits(sessions.limits.session_timeout), log.warning)
-        session, due = sessions.shared.last, time.monotonic() + visibility / 3
-        while not await sessions.port.wait(done, min(SESSION_CHECK_S, visibility / 3)):
-            if origin.is_inherited:  # The child runs its parent's event loop.
-                return
-            if time.monotonic() < due and session is not None and not session.lost:
-                continue
-            try:
-                renewed, sent = await sessions.shared(), time.monotonic()
-                await message.extend(visibility)
-                session, due = renewed, sent + visibility / 3
-                outage.succeeded(time.monotonic())
-            except INTERRUPTIONS as error:
-                outage.failed(error, time.monotonic(), Intent.WORK, is_stopping=False)
-            except Error as error:
-                log.info("cannot extend the visibility of message %s: %s", message.id, error)
-                return
-
-    done, origin = sessions.port.event(), Origin()
-    try:
-        sessions.port.spawn(extend(), "troupe-queue")
-        yield
-    finally:
-        done.set()

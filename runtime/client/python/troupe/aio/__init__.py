@@ -8,8 +8,9 @@ Its exceptions and values, such as `troupe.NoNode` and `troupe.Stat`, are those 
 """
 
 from .._core.locks import HeldLock
+from .._core.messages import Message
 from .._core.mirror import Mirror
-from .._core.queues import Message, Queue
+from .._core.queues import Queue
 from .._core.services import Service
 from .._core.session import Session
 from .._core.watch import Watch

@@ -23,7 +23,7 @@ class Command:
         self.copy = None
         self.stopping = asyncio.Event()
         self.on_stop = self.stopping.set
-        self.outcomes = asyncio.Queue()
+        self.outcomes = {}  # By the data of each handler, and by "" for the newest one.
         self.task = asyncio.create_task(self.run(**fields))
 
     def emit(self, event, **fields):
@@ -71,8 +71,8 @@ class Command:
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}
 
-    async def finish(self, target, data, fail):
-        commands[target].outcomes.put_nowait((data, fail))
+    async def finish(self, target, data, fail, message=""):
+        commands[target].outcomes[message].put_nowait((data, fail))
 
     async def log(self, target, data):
         commands[target].attempt.log.write(data)
@@ -130,11 +130,12 @@ class Command:
     async def add(self, counter):
         return str((await self.client.recipe("sync").add(name=counter))["value"])
 
-    async def consume(self, queue, visibility_ms):
+    async def consume(self, queue, visibility_ms, retry_delay_ms=None, **options):
         async def handle(message):
             await self._handle("message", data=message.data.decode(), deliveries=message.deliveries)
+        delay = {} if retry_delay_ms is None else {"retry_delay": retry_delay_ms / 1000}
         await self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
-                                               stop=self.stopping)
+                                               stop=self.stopping, **delay, **options)
 
     async def work(self, label, secrets_dir):
         @self.client.worker(labels=[label], secrets_dir=secrets_dir or None)
@@ -150,10 +151,10 @@ class Command:
         await worker.run()
 
     async def _handle(self, event, **fields):
-        self.outcomes = asyncio.Queue()
+        outcomes = self.outcomes[""] = self.outcomes[fields["data"]] = asyncio.Queue()
         self.emit(event, **fields)
         try:
-            data, fail = await self.outcomes.get()
+            data, fail = await outcomes.get()
         except asyncio.CancelledError:
             self.emit("cancelled")
             raise

@@ -25,21 +25,23 @@ type command struct {
 
 	Servers                     []string
 	Kind                        api.LocksWantedLockKind
-	Counter                     string
+	Counter, Message            string
+	Concurrency, Prefetch       int
 	SecretsDir                  string `json:"secrets_dir"`
 	Port, Count, Permits        int64
 	WaitMs                      int64 `json:"wait_ms"`
 	Ephemeral, Sequential, Fail bool
-	SessionTimeoutMs            time.Duration `json:"session_timeout_ms"`
-	TimeoutMs                   time.Duration `json:"timeout_ms"`
-	VisibilityMs                time.Duration `json:"visibility_ms"`
+	SessionTimeoutMs            time.Duration  `json:"session_timeout_ms"`
+	TimeoutMs                   time.Duration  `json:"timeout_ms"`
+	VisibilityMs                time.Duration  `json:"visibility_ms"`
+	RetryDelayMs                *time.Duration `json:"retry_delay_ms"`
 
 	target   *command
 	stop     context.CancelFunc
 	lock     atomic.Pointer[troupe.Lock]
 	copy     atomic.Pointer[troupe.Mirror]
 	task     atomic.Pointer[troupe.Task]
-	finishes atomic.Pointer[chan *command] // Of the newest handler.
+	finishes sync.Map // Channels by the data of each handler, and by "" for the newest one.
 }
 
 var (
@@ -88,8 +90,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 			api.Operation{Op: "create", Path: c.Path, Data: data, Sequential: api.Ptr(true)})
 		return nil, err
 	case "finish":
-		if finishes := c.target.finishes.Swap(nil); finishes != nil {
-			*finishes <- c
+		if finishes, found := c.target.finishes.LoadAndDelete(c.Message); found {
+			finishes.(chan *command) <- c
 		}
 		return nil, nil
 	case "log":
@@ -127,7 +129,13 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return fmt.Sprint(sum.Value), err
 	case "consume":
 		queue := client.Queue(c.Queue)
-		queue.Visibility = c.VisibilityMs * time.Millisecond
+		queue.Visibility, queue.Prefetch = c.VisibilityMs*time.Millisecond, c.Prefetch
+		if c.Concurrency != 0 {
+			queue.Concurrency = c.Concurrency
+		}
+		if c.RetryDelayMs != nil {
+			queue.RetryDelay = *c.RetryDelayMs * time.Millisecond
+		}
 		return nil, queue.Consume(ctx, func(ctx context.Context, message troupe.Message) error {
 			_, err := c.handle(ctx, "message",
 				fields{"data": string(message.Data), "deliveries": message.Deliveries})
@@ -257,7 +265,8 @@ func (c *command) take(ctx context.Context, queues api.Queues) error {
 
 func (c *command) handle(ctx context.Context, event string, line fields) ([]byte, error) {
 	finishes := make(chan *command, 1)
-	c.finishes.Store(&finishes)
+	c.finishes.Store("", finishes)
+	c.finishes.Store(line["data"], finishes)
 	c.emit(event, line)
 	select {
 	case finish := <-finishes:

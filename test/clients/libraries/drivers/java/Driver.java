@@ -38,7 +38,8 @@ public final class Driver {
 
   private final JsonNode command;
   private final CompletableFuture<Void> stopping = new CompletableFuture<>();
-  private volatile BlockingQueue<Driver> finishes = new LinkedBlockingQueue<>();
+  /** By the data of each handler, and by "" for the newest one. */
+  private final Map<String, BlockingQueue<Driver>> finishes = new ConcurrentHashMap<>();
   private volatile Lock held;
   private volatile Mirror copy;
   private volatile Task task;
@@ -104,7 +105,7 @@ public final class Driver {
           .messages(List.of(new Topics.NewMessage().data(data()))));
       case "write" -> client.transaction(target().held.guard(), new Server.Operation()
           .op(Server.OperationOp.CREATE).path(text("path")).data(data()).sequential(true));
-      case "finish" -> target().finishes.add(this);
+      case "finish" -> target().finishes.get(command.path("message").asText()).add(this);
       case "log" -> target().task.log().print(text("data"));
       case "stop" -> target().stopping.complete(null);
       case "watch" -> watch();
@@ -114,10 +115,7 @@ public final class Driver {
       case "permits" -> hold(client.semaphore(text("path"), (int) number("permits"),
           (int) number("count"), data(), duration("wait_ms")));
       case "take" -> take();
-      case "consume" -> loop(client.queue(text("queue"))
-          .consumer(message -> handle("message", "data", message.text(), "deliveries",
-              message.deliveries()))
-          .visibility(duration("visibility_ms")));
+      case "consume" -> consume();
       case "work" -> work();
       case "register" -> register();
       default -> throw new IllegalArgumentException("unknown op in " + command);
@@ -201,6 +199,17 @@ public final class Driver {
     }
   }
 
+  private void consume() throws InterruptedException {
+    var consumer = client.queue(text("queue"))
+        .consumer(message -> handle("message", "data", message.text(), "deliveries",
+            message.deliveries()))
+        .visibility(duration("visibility_ms"));
+    if (command.has("concurrency")) consumer.concurrency((int) number("concurrency"));
+    if (command.has("prefetch")) consumer.prefetch((int) number("prefetch"));
+    if (command.has("retry_delay_ms")) consumer.retryDelay(duration("retry_delay_ms"));
+    loop(consumer);
+  }
+
   private void work() throws InterruptedException {
     var worker = client.worker(started -> {
       task = started;
@@ -220,11 +229,14 @@ public final class Driver {
     loop.run();
   }
 
+  /** The first field must be the data. */
   private byte[] handle(String event, Object... namesAndValues) throws IOException {
-    finishes = new LinkedBlockingQueue<>();
+    var own = new LinkedBlockingQueue<Driver>();
+    finishes.put("", own);
+    finishes.put((String) namesAndValues[1], own);
     emit(event, namesAndValues);
     try {
-      Driver finish = finishes.take();
+      Driver finish = own.take();
       if (finish.flag("fail")) throw new IOException(finish.text("data"));
       return finish.data();
     } catch (InterruptedException cancellation) {

@@ -25,7 +25,7 @@ class Command:
         self.copy = None
         self.stopping = threading.Event()
         self.on_stop = self.stopping.set
-        self.outcomes = queue.Queue()
+        self.outcomes = {}  # By the data of each handler, and by "" for the newest one.
 
     def emit(self, event, **fields):
         with output_mutex:
@@ -70,8 +70,8 @@ class Command:
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}
 
-    def finish(self, target, data, fail):
-        commands[target].outcomes.put((data, fail))
+    def finish(self, target, data, fail, message=""):
+        commands[target].outcomes[message].put((data, fail))
 
     def log(self, target, data):
         commands[target].attempt.log.write(data)
@@ -124,12 +124,13 @@ class Command:
     def add(self, counter):
         return str(self.client.sync.counter(counter).add())
 
-    def consume(self, queue, visibility_ms):
+    def consume(self, queue, visibility_ms, retry_delay_ms=None, **options):
         def handle(message):
             self._handle(threading.Event(), "message", data=message.data.decode(),
                          deliveries=message.deliveries)
+        delay = {} if retry_delay_ms is None else {"retry_delay": retry_delay_ms / 1000}
         self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
-                                         stop=self.stopping)
+                                         stop=self.stopping, **delay, **options)
 
     def work(self, label, secrets_dir):
         @self.client.worker(labels=[label], secrets_dir=secrets_dir or None)
@@ -145,11 +146,11 @@ class Command:
         worker.run()
 
     def _handle(self, cancelled, event, **fields):
-        self.outcomes = queue.Queue()
+        outcomes = self.outcomes[""] = self.outcomes[fields["data"]] = queue.Queue()
         self.emit(event, **fields)
         while not cancelled.is_set():
             try:
-                data, fail = self.outcomes.get(timeout=CHECK_INTERVAL_S)
+                data, fail = outcomes.get(timeout=CHECK_INTERVAL_S)
             except queue.Empty:
                 continue
             if fail:

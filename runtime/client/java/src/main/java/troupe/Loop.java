@@ -2,6 +2,7 @@ package troupe;
 
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** A consumer, a worker or a candidate. It runs once, outlasts outages, and drains on a stop. */
 public abstract sealed class Loop implements AutoCloseable permits Candidate, QueueConsumer, Worker {
@@ -11,7 +12,8 @@ public abstract sealed class Loop implements AutoCloseable permits Candidate, Qu
   private final Signal ended = new Signal();
   private final Duration maxDrainOutage;
   private volatile boolean isStopping;
-  private Deadline drainEnd; // Null unless a drain waits for a server. Only `run` uses it.
+  /** Null unless a drain waits for a server. */
+  private final AtomicReference<Deadline> drainEnd = new AtomicReference<>();
 
   Loop(Sessions sessions) {
     maxDrainOutage = sessions.timeout;
@@ -59,14 +61,14 @@ public abstract sealed class Loop implements AutoCloseable permits Candidate, Qu
   /** Notes that an outage delays the report of finished work, and ends an overdue drain. */
   final void reportFailed(TroupeException error) {
     if (!isStopping) return;
-    if (drainEnd == null) drainEnd = Deadline.after(maxDrainOutage);
-    if (!drainEnd.hasPassed()) return;
+    var limit = Deadline.after(maxDrainOutage);
+    if (!drainEnd.updateAndGet(end -> end == null ? limit : end).hasPassed()) return;
     throw new TroupeException.OutcomeUnknown("the drain has ended in an outage, so its last "
         + "message or tasks may run again: " + error.getMessage());
   }
 
   final void resetDrainLimit() {
-    drainEnd = null;
+    drainEnd.set(null);
   }
 
   abstract void work();

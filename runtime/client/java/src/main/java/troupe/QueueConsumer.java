@@ -6,24 +6,40 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import troupe.Holdings.Delivery;
+import troupe.Holdings.Phase;
 import troupe.api.Queues;
 
-/** Calls a handler for one message after another, and hides each until the handler ends. */
+/** Calls a handler for each message, and hides the message until the handler ends. */
 public final class QueueConsumer extends Loop {
+  // The thread of `run` starts the handlers. Three others take, acknowledge and extend messages, so
+  // that neither a handler nor a waiting take delays an ack or an extension.
+
   private static final long POLL_MS = 1000; // A drain waits for the poll, which may get a message.
   private static final int MAX_REASON_CHARS = 1000;
+  private static final long MAX_BACKOFF_S = 240; // The jitter adds up to a quarter.
+  private static final Duration CHECK = Duration.ofMillis(250); // A stop wakes no thread.
+  private static final Duration ABORT_WAIT = Duration.ofSeconds(3);
 
-  private final Sessions.Renewed sessions; // Its end returns the unacknowledged message.
+  private final Sessions.Renewed sessions; // Its end returns the unacknowledged messages.
   private final Executor threads;
-  private final Queues queues;
-  private final String component;
-  private final String queue;
+  private final Receipts receipts;
   private final Handler handler;
-  private final Outage outage;
+  private final String subject;
+  private final Signal finished = new Signal();
   private Duration visibility = Duration.ofSeconds(30);
-  private Duration retryDelay = Duration.ofSeconds(1);
+  private Duration retryDelay; // Null for the backoff.
+  private int concurrency = 1;
+  private int prefetch;
+  private Holdings holdings; // From the start of `run` on. Its monitor also guards `failure`.
+  private Throwable failure; // The first one, which `run` throws.
 
-  /** Runs in the thread that called {@code run}. */
+  /** With a concurrency of 1, it runs in the thread that called {@code run}. */
   @FunctionalInterface
   public interface Handler {
     /**
@@ -45,11 +61,9 @@ public final class QueueConsumer extends Loop {
     super(all);
     sessions = all.new Renewed();
     threads = all.transport.threads;
-    queues = new Queues(sessions, component);
-    this.component = component;
-    this.queue = queue;
+    receipts = new Receipts(component, queue);
     this.handler = handler;
-    outage = new Outage("the consumer of the queue " + queue);
+    subject = "the consumer of the queue " + queue;
   }
 
   /** Sets how long a message stays hidden without an extension; by default 30 s. */
@@ -58,73 +72,170 @@ public final class QueueConsumer extends Loop {
     return this;
   }
 
-  /** Sets the delay before a failed message is delivered again; by default 1 s. */
+  /**
+   * Sets a fixed delay before a failed message is delivered again. By default, the delay starts at
+   * one second and doubles up to five minutes, with jitter.
+   */
   public QueueConsumer retryDelay(Duration value) {
     retryDelay = value.isZero() ? value : Options.positive("retryDelay", value);
     return this;
   }
 
+  /** Sets how many handlers run at once; by default one. */
+  public QueueConsumer concurrency(int count) {
+    if (count < 1) throw new IllegalArgumentException("concurrency must be positive: " + count);
+    concurrency = count;
+    return this;
+  }
+
+  /** Sets how many further messages may wait for a handler; by default none. */
+  public QueueConsumer prefetch(int count) {
+    if (count < 0) throw new IllegalArgumentException("prefetch must not be negative: " + count);
+    prefetch = count;
+    return this;
+  }
+
   @Override
   void work() {
-    var take = new Queues.TakeParams().queue(queue).waitMs(POLL_MS)
-        .visibilityMs(visibility.toMillis()).releaseWithSession(true);
-    isHandlerThread.set(true);
+    holdings = new Holdings(concurrency, prefetch, visibility);
+    ExecutorService pool =
+        Executors.newCachedThreadPool(task -> Transport.daemon("troupe-handler", task));
     try {
-      while (!isStopping()) {
-        Session session;
-        List<Queues.Message> taken;
-        try {
-          session = sessions.get();
-          if (isStopping()) return; // Opening the session may have outlasted an outage.
-          taken = new Queues(session, component).take(take).messages();
-          outage.succeeded();
-        } catch (TroupeException error) {
-          if (!error.isOutage()) throw error;
-          outage.failed(error);
-          continue;
+      spawn(this::supply);
+      spawn(this::acknowledge);
+      spawn(this::keepHidden);
+      for (Delivery next; (next = when(holdings::start)) != null;) {
+        Delivery delivery = next;
+        if (concurrency > 1) {
+          pool.execute(() -> handle(delivery));
+        } else {
+          handle(delivery);
         }
-        for (var message : taken) settle(message, handle(message, session));
       }
     } finally {
-      isHandlerThread.remove();
+      change(() -> holdings.advance(Phase.ABORTING));
+      pool.shutdownNow();
+      awaitAbort();
+      change(() -> holdings.advance(Phase.ABANDONED));
+      finished.set();
       sessions.close();
     }
+    if (failure instanceof Error error) throw error;
+    if (failure != null) throw (RuntimeException) failure;
+  }
+
+  /** After an interruption, waits briefly for acks, releases and the interrupted handlers. */
+  private void awaitAbort() {
+    boolean wasInterrupted = Thread.interrupted();
+    var deadline = Deadline.after(ABORT_WAIT);
+    try {
+      when(() -> holdings.isIdle() || deadline.hasPassed() ? deadline : null);
+    } catch (TroupeException.Interrupted again) {
+      wasInterrupted = true;
+    }
+    if (wasInterrupted) Thread.currentThread().interrupt();
+  }
+
+  private <T> T when(Supplier<T> step) {
+    return when(step, () -> CHECK);
+  }
+
+  /** Repeats the step after each change until it has a result. Returns null after the end. */
+  private <T> T when(Supplier<T> step, Supplier<Duration> delay) {
+    synchronized (holdings) {
+      while (!Thread.currentThread().isInterrupted()) {
+        if (isStopping()) holdings.advance(Phase.DRAINING);
+        T result = holdings.isDone() ? null : step.get();
+        if (result != null || holdings.isDone()) {
+          holdings.notifyAll();
+          return result;
+        }
+        try {
+          TimeUnit.NANOSECONDS.timedWait(holdings, Deadline.min(delay.get(), CHECK).toNanos());
+        } catch (InterruptedException interruption) {
+          break;
+        }
+      }
+    }
+    throw TroupeException.Interrupted.restoringStatus();
+  }
+
+  private void change(Runnable action) {
+    synchronized (holdings) {
+      action.run();
+      holdings.notifyAll();
+    }
+  }
+
+  private boolean hasReached(Phase phase) {
+    synchronized (holdings) {
+      return holdings.hasReached(phase);
+    }
+  }
+
+  /** Lets the running handlers finish, and then makes {@code run} throw the error. */
+  private void fail(Throwable error) {
+    change(() -> {
+      holdings.advance(Phase.ABORTING);
+      if (failure == null) failure = error;
+    });
+  }
+
+  private void spawn(Runnable loop) {
+    threads.execute(() -> {
+      try {
+        loop.run();
+      } catch (RuntimeException | Error defect) {
+        fail(defect);
+        change(() -> holdings.advance(Phase.ABANDONED));
+      }
+    });
+  }
+
+  private void handle(Delivery delivery) {
+    boolean needsAck = false;
+    try {
+      Exception error = callHandler(delivery.message);
+      needsAck = error == null;
+      if (error != null) nack(delivery, error);
+    } catch (RuntimeException | Error error) {
+      fail(error);
+    }
+    boolean hasSucceeded = needsAck;
+    change(() -> holdings.end(delivery, hasSucceeded));
   }
 
   /** Returns the handler's exception, or null. */
-  private Exception handle(Queues.Message message, Session takenIn) {
-    var handled = new Signal();
-    Exception failure = null;
+  private Exception callHandler(Queues.Message message) {
+    Exception error = null;
+    isHandlerThread.set(true);
     try {
-      threads.execute(() -> keepHidden(message, takenIn, handled));
       handler.handle(new Message(message.id(), message.data(), message.group(),
           message.deliveries(), message.reason()));
-    } catch (Exception error) {
-      failure = error;
+    } catch (Exception thrown) {
+      error = thrown;
     } finally {
-      handled.set();
+      isHandlerThread.remove();
     }
     // A handler that restores the interrupt status and returns has probably not finished.
-    if (failure instanceof InterruptedException || Thread.currentThread().isInterrupted()) {
+    if (error instanceof InterruptedException || Thread.currentThread().isInterrupted()) {
       throw TroupeException.Interrupted.restoringStatus();
     }
-    return failure;
+    return error;
   }
 
-  private void settle(Queues.Message message, Exception failure) {
-    try {
-      if (failure == null) {
-        var ack = new Queues.AckParams().queue(queue).receipt(message.receipt());
-        outage.retry(() -> queues.ack(ack), this::reportFailed);
-        return;
-      }
-      Transport.LOG.log(WARNING, "the handler of message " + message.id() + " failed", failure);
-      outage.retry(() -> queues.nack(new Queues.NackParams().queue(queue).receipt(message.receipt())
-          .delayMs(retryDelay.toMillis()).reason(shorten(failure.toString()))), this::reportFailed);
-    } catch (TroupeException.Fenced stale) {
-      Transport.LOG.log(WARNING, "the queue " + queue + " may deliver message " + message.id()
-          + " again: " + stale.getMessage());
-    }
+  private void nack(Delivery delivery, Exception error) {
+    change(() -> holdings.stopExtending(delivery));
+    Transport.LOG.log(WARNING, "the handler of message " + delivery.message.id() + " failed",
+        error);
+    long delayMs = delayMsAfter(delivery.message.deliveries());
+    report(() -> receipts.nack(sessions, List.of(delivery), delayMs, shorten(error.toString())));
+  }
+
+  private long delayMsAfter(long deliveries) {
+    if (retryDelay != null) return retryDelay.toMillis();
+    long baseMs = 1000 * Math.min(1L << Math.min(Math.max(deliveries - 1, 0), 8), MAX_BACKOFF_S);
+    return baseMs + ThreadLocalRandom.current().nextLong(baseMs / 4);
   }
 
   /** Returns valid text of a bounded length. The encoding replaces unpaired surrogates. */
@@ -133,30 +244,115 @@ public final class QueueConsumer extends Loop {
         text.substring(0, Math.min(text.length(), MAX_REASON_CHARS)).getBytes(UTF_8), UTF_8);
   }
 
-  /** Also extends as soon as there is a new session, which moves the message to that session. */
-  private void keepHidden(Queues.Message message, Session session, Signal handled) {
-    var extend = new Queues.ExtendParams().queue(queue).receipt(message.receipt())
-        .visibilityMs(visibility.toMillis());
-    Duration interval = visibility.dividedBy(3);
-    var due = Deadline.after(interval);
-    var extensions = new Outage("the handler of message " + message.id());
-    while (!handled.await(Deadline.min(due.remaining(), Outage.PAUSE))) {
-      if (!due.hasPassed() && !session.isLost()) continue;
+  private void acknowledge() {
+    for (List<Delivery> next; (next = when(holdings::beginAcks, holdings::ackDelay)) != null;) {
+      List<Delivery> acks = next;
       try {
-        Session current = sessions.get();
-        var next = Deadline.after(interval);
-        new Queues(current, component).extend(extend);
-        session = current;
-        due = next;
-        extensions.succeeded();
+        report(() -> receipts.ack(sessions, acks));
       } catch (TroupeException error) {
-        if (handled.isSet()) return;
-        if (!error.isOutage()) {
-          Transport.LOG.log(WARNING, "cannot keep message " + message.id() + " hidden: " + error);
+        fail(error);
+      }
+      change(() -> holdings.endReturn(acks));
+    }
+  }
+
+  /** Sends the outcome of handlers, across outages. The call returns the stale deliveries. */
+  private void report(Supplier<List<Delivery>> call) {
+    warnOfStale(new Outage(subject).retry(call, this::reportFailed));
+    resetDrainLimit();
+  }
+
+  private void warnOfStale(List<Delivery> stale) {
+    for (Delivery delivery : stale) {
+      Transport.LOG.log(WARNING, subject + " had lost message " + delivery.message.id()
+          + " when its handler ended; the queue may deliver it again");
+    }
+  }
+
+  private void supply() {
+    var outage = new Outage(subject);
+    for (Holdings.Supply request; (request = when(holdings::nextRequest)) != null;) {
+      if (request instanceof Holdings.Take take) take(take, outage);
+      if (request instanceof Holdings.Release release) release(release.deliveries());
+      if (request instanceof Holdings.Extension extension) extend(extension.deliveries(), outage);
+    }
+  }
+
+  private void take(Holdings.Take take, Outage outage) {
+    var request = new Queues.TakeParams().queue(receipts.queue()).max(take.count())
+        .waitMs(take.waits() ? POLL_MS : 0).visibilityMs(visibility.toMillis())
+        .releaseWithSession(true);
+    if (!take.acks().isEmpty()) request.acks(Receipts.of(take.acks()));
+    try {
+      Session session = sessions.get();
+      if (isStopping() || hasReached(Phase.DRAINING)) { // Opening may have outlasted an outage.
+        change(() -> holdings.failTake(false));
+        return;
+      }
+      var sent = Deadline.now();
+      var taken = new Queues(session, receipts.component()).take(request);
+      outage.succeeded();
+      warnOfStale(Receipts.select(take.acks(), taken.stale()));
+      change(() -> holdings.endTake(
+          taken.messages().stream().map(each -> new Delivery(each, session, sent)).toList()));
+    } catch (TroupeException error) {
+      boolean wereAcksRefused = !take.acks().isEmpty() && Receipts.isUnsupported(error);
+      if (!wereAcksRefused && !error.isOutage()) fail(error);
+      change(() -> holdings.failTake(wereAcksRefused));
+      if (error.isOutage()) outage.failed(error);
+    }
+  }
+
+  /** Waits for no outage, because the server also takes the messages back by itself. */
+  private void release(List<Delivery> deliveries) {
+    try {
+      receipts.release(sessions, deliveries);
+    } catch (TroupeException error) {
+      Transport.LOG.log(WARNING, subject + " cannot return " + deliveries.size()
+          + " prefetched messages, so their deliveries count: " + error.getMessage());
+    }
+    change(() -> holdings.endReturn(deliveries));
+  }
+
+  private void keepHidden() {
+    var outage = new Outage(subject);
+    while (!finished.await(Deadline.min(CHECK, visibility.dividedBy(6)))) {
+      List<Delivery> due;
+      synchronized (holdings) {
+        due = holdings.dueForExtension();
+      }
+      extend(due, outage);
+    }
+  }
+
+  private void extend(List<Delivery> deliveries, Outage outage) {
+    for (int start = 0; start < deliveries.size(); start += Holdings.MAX_BATCH) {
+      List<Delivery> batch = deliveries.stream().skip(start).limit(Holdings.MAX_BATCH).toList();
+      try {
+        Session session = sessions.get();
+        var sent = Deadline.now();
+        lose(receipts.extend(session, batch, visibility), "the queue has taken it back");
+        change(() -> batch.forEach(each -> each.confirm(session, sent)));
+        outage.succeeded();
+      } catch (TroupeException error) {
+        if (finished.isSet()) return;
+        if (error.isOutage()) {
+          outage.failed(error);
           return;
         }
-        extensions.failed(error);
+        lose(batch, error.toString());
       }
+    }
+  }
+
+  private void lose(List<Delivery> deliveries, String cause) {
+    for (Delivery delivery : deliveries) {
+      synchronized (holdings) {
+        if (!holdings.stopExtending(delivery)) continue;
+        holdings.notifyAll();
+      }
+      Transport.LOG.log(WARNING,
+          subject + " cannot keep message " + delivery.message.id() + " hidden: " + cause);
     }
   }
 }

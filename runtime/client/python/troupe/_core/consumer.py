@@ -1,0 +1,337 @@
+"""The loops of `Queue.consume`."""
+
+import contextlib
+import inspect
+import threading
+import traceback
+from collections.abc import Callable
+
+from .._errors import Closed, Error, Fenced, Stopped
+from .._fork import PerProcess
+from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
+from .._log import log
+from .._values import Json
+from .calls import POLL_S, Calls, milliseconds
+from .holdings import Delivery, Extension, Holdings, Phase, Release, Settings, Take
+from .messages import MAX_BATCH, Message
+from .port import Event, Result, Work
+from .runner import Runner
+from .session import Session, Sessions, now
+
+CHECK_S = 0.25  # A stop and the loss of a session wake no loop.
+ABORT_WAIT_S = 3.0  # How long an interrupted consumer waits for its calls and handlers.
+# A member or a leader of release 0.3.0 refuses a newer call like this, and applies nothing.
+UNSUPPORTED = ("unknown_field", "unknown_method", "unimplemented")
+
+
+def _receipts(deliveries: list[Delivery]) -> list[str]:
+    return [delivery.message.receipt for delivery in deliveries]
+
+
+class Consumer:
+    """Carries out the steps of `Holdings`.
+
+    The caller of `run` starts the handlers. Three jobs take, acknowledge and extend messages, so
+    that neither a handler nor a waiting take delays an ack or an extension.
+    """
+
+    def __init__(self, sessions: Sessions, runner: Runner, call: Calls,
+                 handler: Callable[[Message], object], settings: Settings) -> None:
+        self._sessions = sessions
+        self._port = sessions.port
+        self._runner = runner
+        self._call = call
+        self._handler = handler
+        self._settings = settings
+        self._ended = self._port.event()  # It also cancels the handlers' own asyncio tasks.
+        self._mutex = PerProcess(threading.Lock)  # Guards the following fields.
+        self._holdings = Holdings(settings)
+        self._changed: Event | None = None  # The next change sets it. None while no loop waits.
+        self._failure: BaseException | None = None  # The first one, which `run` raises.
+
+    async def run(self) -> None:
+        self._runner.should_stop()  # From now on, a SIGTERM waits for this thread.
+        try:
+            for loop in (self._supply, self._acknowledge, self._keep_invisible):
+                self._spawn(loop())
+            while (delivery := await self._when(self._holdings.start)) is not None:
+                if self._settings.concurrency > 1:
+                    self._spawn(self._handle(delivery))
+                else:
+                    await self._handle(delivery)
+                    await self._pause_between_handlers()
+        except BaseException:
+            self._advance(Phase.ABORTING)
+            self._ended.set()
+            if not self._runner.is_inherited:
+                await self._port.clean_up(self._await_abort())
+            raise
+        finally:
+            self._advance(Phase.ABANDONED)
+            self._ended.set()
+        self._runner.should_stop()  # In a forked child, this raises Closed.
+        if self._failure is not None:
+            raise self._failure
+
+    async def _pause_between_handlers(self) -> None:
+        if self._settings.prefetch:  # Handlers that never suspend must not block an event loop.
+            await self._port.wait(self._ended, 0)
+        else:  # The asyncio client's `close` waits for a cleanup, and so for this ack.
+            await self._port.clean_up(
+                self._when(lambda _: None if self._holdings.has_acks else True))
+
+    async def _await_abort(self) -> None:
+        deadline = now() + ABORT_WAIT_S
+        await self._when(lambda time: True if time >= deadline else None)
+
+    async def _when(self, step: Callable[[float], Result | None],
+                    delay: Callable[[float], float] = lambda _: CHECK_S) -> Result | None:
+        """Repeats `step` after each change until it has a result. Returns None after the end."""
+        while not self._runner.is_inherited:
+            with self._mutex():
+                self._observe_stop()
+                result = None if self._holdings.is_done else step(now())
+                if result is not None or self._holdings.is_done:
+                    self._notify()
+                    return result
+                if self._changed is None:
+                    self._changed = self._port.event()
+                changed, timeout = self._changed, min(delay(now()), CHECK_S)
+            await self._port.wait(changed, timeout)
+        return None
+
+    def _observe_stop(self) -> None:
+        if self._runner.is_stopping:
+            self._holdings.advance(Phase.DRAINING)
+        if self._sessions.closed.is_set() and not self._holdings.is_done:
+            self._holdings.advance(Phase.ABANDONED)
+            if self._failure is None:
+                self._failure = Closed(f"the client of {self._runner.subject} is closed")
+
+    def _change(self, action: Callable[[], Result]) -> Result:
+        with self._mutex():
+            self._notify()
+            return action()
+
+    def _notify(self) -> None:
+        if self._changed is not None:
+            self._changed.set()
+            self._changed = None
+
+    def _advance(self, phase: Phase) -> None:
+        self._change(lambda: self._holdings.advance(phase))
+
+    def _fail(self, error: BaseException) -> None:
+        """Lets the running handlers finish, and then makes `run` raise the error."""
+        def record() -> None:
+            self._holdings.advance(Phase.ABORTING)
+            if self._failure is None:
+                self._failure = error
+        if not isinstance(error, Stopped):  # The consumer is draining already.
+            self._change(record)
+
+    def _spawn(self, work: Work[None]) -> None:
+        async def guarded() -> None:
+            try:
+                await work
+            except BaseException as error:  # A defect, or the end of the event loop.
+                self._fail(error)
+                self._advance(Phase.ABANDONED)
+        self._port.spawn(guarded(), "troupe-queue")
+
+    async def _handle(self, delivery: Delivery) -> None:
+        needs_ack = False
+        try:
+            needs_ack = await self._run_handler(delivery)
+        except Fenced:
+            self._warn_of_stale([delivery], _receipts([delivery]))
+        except Stopped:
+            pass  # The runner has logged that the nack is lost.
+        except BaseException as error:
+            self._fail(error)
+            if self._settings.concurrency == 1:
+                raise
+        finally:
+            self._change(lambda: self._holdings.end(delivery, needs_ack, now()))
+
+    async def _run_handler(self, delivery: Delivery) -> bool:
+        """Returns whether the message needs an ack. It sends a nack itself."""
+        message, port = delivery.message, self._port
+        try:
+            try:
+                result = self._handler(message)
+                is_own_task = self._settings.concurrency > 1 and inspect.isawaitable(result)
+                result = await port.complete(result, self._ended if is_own_task else None)
+            finally:
+                delivery.needs_extension = False
+        except Exception as error:
+            log.exception("the handler of message %s failed", message.id)
+            if not message._settled:
+                reason = "".join(traceback.format_exception_only(type(error), error)).strip()
+                delay = self._settings.delay_after(message.deliveries)
+                await port.shielded(self._runner.retry(
+                    lambda: message.nack(delay=delay, reason=reason), Intent.FINISH))
+            return False
+        except BaseException:
+            self._advance(Phase.ABORTING)
+            await self._return_interrupted(message)
+            raise
+        if message._settled:
+            return False
+        if inspect.iscoroutine(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+            self._advance(Phase.ABORTING)
+            await port.clean_up(message.nack(reason="the handler did not run"))
+            raise TypeError("the handler did not run, because it uses `yield`, or `async def` "
+                            "outside troupe.aio; pass a plain function, or use troupe.aio")
+        if is_own_task and self._ended.is_set():
+            await self._return_interrupted(message)
+            return False
+        return True
+
+    async def _return_interrupted(self, message: Message) -> None:
+        if not self._runner.is_inherited:
+            await self._port.clean_up(message.nack(reason="the consumer was stopped"))
+
+    async def _supply(self) -> None:
+        while (request := await self._when(self._holdings.next_request)) is not None:
+            if isinstance(request, Take):
+                await self._take(request)
+            elif isinstance(request, Release):
+                await self._release(request.deliveries)
+            elif isinstance(request, Extension):
+                await self._confirm(request)
+
+    async def _taking_session(self) -> Session:
+        """Raises Stopped once the consumer needs no more messages, which ends a retry."""
+        session = await self._sessions.shared()
+        if self._holdings.phase is not Phase.TAKING or self._runner.is_stopping:
+            raise Stopped(f"{self._runner.subject} was stopped")
+        return session
+
+    async def _take(self, take: Take) -> None:
+        async def attempt() -> list[Delivery]:
+            session, sent = await self._taking_session(), now()
+            results = await self._call.in_session(session, "take", request)
+            self._warn_of_stale(take.acks, results.get("stale", []))
+            return [Delivery(Message(self._call, fields), fields.get("alone", False), session, sent)
+                    for fields in results["messages"]]
+
+        request: Json = {"max": take.count, "release_with_session": True,
+                         "visibility_ms": milliseconds(self._settings.visibility),
+                         "wait_ms": milliseconds(POLL_S if take.waits else 0)}
+        if take.acks:
+            request["acks"] = _receipts(take.acks)
+        try:
+            deliveries = await self._runner.retry(attempt)
+        except Error as error:
+            were_acks_refused = bool(take.acks) and error.code in UNSUPPORTED
+            if not were_acks_refused:
+                self._fail(error)
+            self._change(lambda: self._holdings.fail_take(were_acks_refused, now()))
+        else:
+            self._change(lambda: self._holdings.end_take(deliveries))
+
+    async def _confirm(self, extension: Extension) -> None:
+        """The consumer cannot go on without this extension, so `max_outage` applies to it."""
+        async def attempt() -> None:
+            await self._extend(await self._taking_session(), extension.deliveries)
+
+        try:
+            await self._runner.retry(attempt)
+        except Error as error:
+            self._fail(error)
+
+    async def _release(self, deliveries: list[Delivery]) -> None:
+        """Waits for no outage, because the server also takes the messages back by itself."""
+        try:
+            if await self._call_if_supported(await self._sessions.shared(), "release",
+                                             receipts=_receipts(deliveries)) is None:
+                for delivery in deliveries:
+                    with contextlib.suppress(Fenced):
+                        await delivery.message.nack(reason="the consumer was stopped")
+        except Error as error:
+            log.warning("%s cannot return %d prefetched messages, so their deliveries count: %s",
+                        self._runner.subject, len(deliveries), error)
+        self._change(lambda: self._holdings.end_return(deliveries))
+
+    async def _acknowledge(self) -> None:
+        while acks := await self._when(self._holdings.begin_acks, self._holdings.ack_delay):
+            await self._send_acks(acks)
+
+    async def _send_acks(self, acks: list[Delivery]) -> None:
+        try:
+            results = await self._runner.retry(lambda: self._call("ack", receipts=_receipts(acks)),
+                                               Intent.FINISH)
+            self._warn_of_stale(acks, results["stale"])
+        except Error as error:
+            self._fail(error)
+        self._change(lambda: self._holdings.end_return(acks))
+
+    def _warn_of_stale(self, deliveries: list[Delivery], stale: list[str]) -> None:
+        for delivery in deliveries:
+            if delivery.message.receipt in stale:
+                log.warning("%s had lost message %s when its handler ended; the queue may deliver "
+                            "it again", self._runner.subject, delivery.message.id)
+
+    async def _keep_invisible(self) -> None:
+        # A handler cannot be interrupted, so `max_outage` applies only to its acknowledgement.
+        outage = Outage(self._runner.subject, Limits(self._sessions.limits.session_timeout),
+                        log.warning)
+        interval = min(CHECK_S, self._settings.visibility / 6)
+        while not await self._port.wait(self._ended, interval) and not self._runner.is_inherited:
+            with self._mutex():
+                if self._holdings.is_done:
+                    return
+                due = self._holdings.due_for_extension(now())
+            if not due:
+                continue
+            try:
+                await self._extend(await self._sessions.shared(), due)
+                outage.succeeded(now())
+            except INTERRUPTIONS as error:
+                outage.failed(error, now(), Intent.WORK, is_stopping=False)
+            except Error as error:
+                for delivery in due:
+                    self._lose(delivery, error)
+
+    async def _extend(self, session: Session, deliveries: list[Delivery]) -> None:
+        for start in range(0, len(deliveries), MAX_BATCH):
+            batch, sent = deliveries[start:start + MAX_BATCH], now()
+            stale = await self._extend_receipts(session, _receipts(batch))
+            for delivery in batch:
+                if delivery.message.receipt in stale:
+                    self._lose(delivery, "the queue has taken it back")
+            with self._mutex():
+                for delivery in batch:
+                    delivery.session, delivery.confirmed_at = session, sent
+                self._notify()
+
+    async def _extend_receipts(self, session: Session, receipts: list[str]) -> list[str]:
+        """Returns the stale receipts."""
+        visibility = {"visibility_ms": milliseconds(self._settings.visibility)}
+        if len(receipts) > 1 and (results := await self._call_if_supported(
+                session, "extend_many", receipts=receipts, **visibility)) is not None:
+            return list(results["stale"])
+        stale = []
+        for receipt in receipts:
+            try:
+                await self._call.in_session(session, "extend", {"receipt": receipt, **visibility})
+            except Fenced:
+                stale.append(receipt)
+        return stale
+
+    def _lose(self, delivery: Delivery, cause: object) -> None:
+        if self._change(lambda: self._holdings.lose(delivery)):
+            log.warning("%s skips the prefetched message %s: %s", self._runner.subject,
+                        delivery.message.id, cause)
+        else:
+            log.info("cannot extend the visibility of message %s: %s", delivery.message.id, cause)
+
+    async def _call_if_supported(self, session: Session, method: str,
+                                 **parameters: object) -> Json | None:
+        try:
+            return await self._call.in_session(session, method, parameters)
+        except Error as error:
+            if error.code not in UNSUPPORTED:
+                raise
+            return None
