@@ -32,6 +32,9 @@ struct Message {
   # Milliseconds since the Unix epoch.
   reason @6 :Text;
   # Why the last delivery has failed.
+  alone @7 :Bool;
+  # A timeout or the end of a session has ended the last delivery, so `take` returns this message
+  # by itself. It may crash the consumer, which should hold no other message while handling it.
 }
 
 struct Stats {
@@ -99,11 +102,13 @@ interface Queues {
   # A duplicate gets the id of the first message.
 
   take @1 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, max :UInt32 = 1,
-           visibilityMs :Int64, releaseWithSession :Bool)
-       -> (messages :List(Message)) $Recipe.sessionless;
+           visibilityMs :Int64, releaseWithSession :Bool, acks :List(Text) $Recipe.addedIn(4))
+       -> (messages :List(Message), stale :List(Text)) $Recipe.sessionless;
   # Returns up to `max` messages, or none when the wait is over. A message is delivered again unless
   # it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
   # `release_with_session`, the end of the caller's session ends that time early.
+  # The call first acknowledges the receipts in `acks`, and returns the stale ones. A call with
+  # `acks` does not wait, and needs feature level 4.
 
   ack @2 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, receipt :Text,
           receipts :List(Text)) -> (stale :List(Text)) $Recipe.sessionless;
@@ -149,14 +154,24 @@ interface Queues {
 
   inFlight @11 (queue :Text $Recipe.jsonRequired, max :UInt32 = 10, after :Text)
            -> (deliveries :List(Delivery), next :Text) $Recipe.sessionless;
-  # Returns messages that were taken and not yet acknowledged, following the id `after`, without
-  # their receipts. Unless `next` is empty, pass it as `after` to continue.
+  # Returns messages that were taken and not yet acknowledged, without their receipts. Unless `next`
+  # is empty, pass it as `after` to continue. An id as `after` selects the ids that follow it.
 
   activity @12 (queue :Text $Recipe.jsonRequired)
            -> (intervalMs :Int64, traffic :List(Traffic), consumers :List(Consumer))
            $Recipe.sessionless;
   # Returns a queue's traffic in the complete intervals of the last five minutes, oldest first, and
   # up to 100 consumers that have called in that time. A change of leader resets both lists.
+
+  release @13 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
+               receipts :List(Text) $Recipe.jsonRequired) -> () $Recipe.sessionless;
+  # Returns messages that the consumer has not begun to handle. They are ready at once, and these
+  # deliveries do not count. Stale receipts are ignored.
+
+  extendMany @14 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
+                  receipts :List(Text) $Recipe.jsonRequired, visibilityMs :Int64)
+             -> (stale :List(Text)) $Recipe.sessionless;
+  # Like `extend`, for a batch. Stale receipts are returned, and the others take effect.
 }
 
 struct StoredMessage {
@@ -183,4 +198,42 @@ struct StoredDelivery {
   takenAtMs @2 :Int64;
   deadlineMs @3 :Int64;
   showsData @4 :Bool;
+}
+
+struct StoredLease {
+  # The messages of one take. The record never changes; `StoredTerms` holds what does.
+
+  messages @0 :List(LeasedMessage);
+  delivery @1 :StoredDelivery;
+  session @2 :UInt64;
+  # Set for a take with `release_with_session`.
+  timer @3 :Text;
+  hasGroups @4 :Bool;
+}
+
+struct LeasedMessage {
+  id @0 :Text;
+  data @1 :Data;
+  group @2 :Text;
+  reason @3 :Text;
+  deliveries @4 :UInt32;
+  putAtMs @5 :Int64;
+  expiresAtMs @6 :Int64;
+  showsData @7 :Bool;
+}
+
+struct StoredTerms {
+  ended @0 :List(Bool);
+  # For each message of the lease: it was acknowledged or returned.
+  extensions @1 :List(StoredExtension);
+  timer @2 :Text;
+  # If set, it replaces the lease's timer.
+}
+
+struct StoredExtension {
+  # Replaces the lease's deadline and session for some of its messages.
+
+  positions @0 :List(UInt16);
+  deadlineMs @1 :Int64;
+  session @2 :UInt64;
 }
