@@ -13,6 +13,7 @@ from runner import page, paired, tables
 from runner.access_control import ACCESS_CONTROL
 from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
+from runner.consumers import QUEUE_CONSUMERS
 from runner.discovery import DISCOVERY
 from runner.embedded import EMBEDDED
 from runner.envelope import ENVELOPE
@@ -39,7 +40,7 @@ PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= ACCESS_CONTROL
-SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER
+SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS
 MOST_STOLEN = 0.02
 
 
@@ -57,7 +58,9 @@ def arguments():
                "native protocol, locks and the scheduler; `ensemble`: three members of each; "
                "`http` compares the HTTP API with etcd's JSON gateway; `queue` compares work "
                "queues with ZooKeeper's queue recipe and Redis Streams; `jetstream` compares "
-               "queues and topics with NATS JetStream, also in batches of 100; `pick` and "
+               "queues and topics with NATS JetStream and Redis Streams, also in batches of 100; "
+               "`consumers` runs each library's queue consumer; `queue-instructions` counts what "
+               "batches and those consumers cost the server; `pick` and "
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
                "`access-instructions` counts those that access control adds; "

@@ -17,8 +17,9 @@ import tempfile
 from xml.etree import ElementTree
 
 from lying_proxy import LyingProxy
-from runner import (catching_up, discovery, embedded, envelope, ephemerals, http_api, native, page,
-                    page_figures, paired, queues, security, single, snapshots, submit_paths, tables)
+from runner import (catching_up, consumers, discovery, embedded, envelope, ephemerals, http_api,
+                    native, page, page_figures, paired, queues, security, single, snapshots,
+                    submit_paths, tables)
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.jetstream import jetstream
 from runner.neighbours import NEIGHBOURS
@@ -196,6 +197,16 @@ def test_queue(folder):
             queue.run("fill", 2)
             queue.ledger.write_text(states)
             expect_refusal(words, lambda: queue.run("drain"))
+
+
+def test_consumers(folder):
+    """Every library's consumer empties the queue, and one that leaves a message is found."""
+    figures = consumers.consumers(folder, Tiny(), ["troupe"], 30)
+    expect(len(figures) == 12 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
+    with queues.QueueTroupe(folder / "verify") as server:
+        consumers.fill(server, 3)
+        expect_refusal("has not acknowledged every message",
+                       lambda: consumers.Consumer("queue consume", 10, []).run(server, 2))
 
 
 def test_jetstream(folder):

@@ -46,8 +46,8 @@ std::unique_ptr<queue_client> make_http_client(bool request_ids);
 std::unique_ptr<queue_client> make_http_topic_client();
 /// A stream of NATS JetStream with one pull consumer. A topic keeps acknowledged messages.
 std::unique_ptr<queue_client> make_nats_client(std::size_t number, bool is_topic);
-/// Redis Streams with one consumer group.
-std::unique_ptr<queue_client> make_redis_client(std::string consumer);
+/// Redis Streams with one consumer group. A topic keeps acknowledged messages.
+std::unique_ptr<queue_client> make_redis_client(std::string consumer, bool is_topic);
 /// The client-side recipe of kazoo's LockingQueue.
 std::unique_ptr<queue_client> make_zookeeper_client();
 

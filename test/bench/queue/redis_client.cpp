@@ -36,7 +36,8 @@ std::size_t flatten(std::string_view input, words& scalars) {
 
 class redis_client final : public queue_client {
 public:
-  explicit redis_client(std::string consumer) : consumer_(std::move(consumer)) {}
+  redis_client(std::string consumer, bool is_topic)
+      : consumer_(std::move(consumer)), is_topic_(is_topic) {}
 
   void open() override { send({"XGROUP", "CREATE", "bench", "group", "0", "MKSTREAM"}); }
 
@@ -52,11 +53,8 @@ public:
 
   /// Both commands go out together, so they cost one round trip and one sync, as Troupe's ack does.
   void ack() override {
-    for (auto command : {words{"XACK", "bench", "group"}, words{"XDEL", "bench"}}) {
-      for (const auto& message : taken)
-        command.emplace_back(message.receipt);
-      send(command);
-    }
+    send_with_receipts({"XACK", "bench", "group"});
+    if (!is_topic_) send_with_receipts({"XDEL", "bench"});
   }
 
   std::size_t receive(std::string_view input) override {
@@ -75,6 +73,12 @@ public:
   }
 
 private:
+  void send_with_receipts(words command) {
+    for (const auto& message : taken)
+      command.emplace_back(message.receipt);
+    send(command);
+  }
+
   void send(const words& command) {
     out.raw("*" + std::to_string(command.size()) + "\r\n");
     for (const auto word : command) {
@@ -86,12 +90,13 @@ private:
   }
 
   std::string consumer_;
+  bool is_topic_;
 };
 
 }  // namespace
 
-std::unique_ptr<queue_client> make_redis_client(std::string consumer) {
-  return std::make_unique<redis_client>(std::move(consumer));
+std::unique_ptr<queue_client> make_redis_client(std::string consumer, bool is_topic) {
+  return std::make_unique<redis_client>(std::move(consumer), is_topic);
 }
 
 }  // namespace bench

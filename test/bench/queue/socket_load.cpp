@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::string_view usage =
     "usage: queue_bench PROTOCOL HOST:PORT LEDGER_FILE ACTION\n"
-    "PROTOCOL: http | http-ids | http-topic | nats | nats-topic | redis | zookeeper\n"
+    "PROTOCOL: http | http-ids | http-topic | nats | nats-topic | redis | redis-topic | zookeeper\n"
     "ACTION: fill COUNT | cycle WARM_UP_SECONDS SECONDS [BATCH] | drain\n";
 constexpr std::size_t batch_size = 500;
 constexpr int timeout_s = 30;
@@ -29,7 +29,8 @@ std::unique_ptr<queue_client> make_client(const std::string& protocol, std::size
   if (protocol == "http-topic") return make_http_topic_client();
   if (protocol == "nats" || protocol == "nats-topic")
     return make_nats_client(number, protocol != "nats");
-  if (protocol == "redis") return make_redis_client("consumer-" + std::to_string(number));
+  if (protocol == "redis" || protocol == "redis-topic")
+    return make_redis_client("consumer-" + std::to_string(number), protocol != "redis");
   if (protocol == "zookeeper") return make_zookeeper_client();
   throw bench_error("there is no protocol " + protocol);
 }

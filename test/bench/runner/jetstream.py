@@ -1,4 +1,4 @@
-"""Queues and topics beside NATS JetStream, with single messages and in batches."""
+"""Queues and topics beside NATS JetStream and Redis Streams, singly and in batches."""
 
 import pathlib
 import shutil
@@ -7,6 +7,7 @@ import socket
 from support.servers import Server
 
 from .http_api import Figures
+from .native import least
 from .paired import Timing
 from .queues import BACKLOG, Comparison, QueueTroupe, Redis
 from .servers import BenchError
@@ -15,6 +16,7 @@ from .single import figure
 BATCHES = {"single": 1, "batches of 100": 100}
 # The suffix of queue_bench's protocols for each recipe.
 RECIPES = {"queue": "", "topic": "-topic"}
+MIN_BATCHED_SHARE_OF_REDIS = 0.4
 
 
 class Nats(Server):
@@ -43,10 +45,10 @@ def rates(folder: pathlib.Path, timing: Timing, with_others: bool, recipe: str,
     """Returns the messages per second, by the name of the server and of the batch size."""
     troupe = QueueTroupe(folder / "troupe")
     targets: list[tuple[str, Server, str, int]] = [("Troupe", troupe, "http", troupe.http_port)]
-    others: dict[str, Server] = {"NATS": Nats(folder / "nats")} if with_others else {}
-    if with_others and recipe == "queue":
-        others["Redis"] = Redis(folder / "redis")
-    targets += [(name, server, server.kind, server.port) for name, server in others.items()]
+    if with_others:
+        others: dict[str, Server] = {"NATS": Nats(folder / "nats"),
+                                     "Redis": Redis(folder / "redis")}
+        targets += [(name, server, server.kind, server.port) for name, server in others.items()]
     with Comparison() as servers:
         for name, server, protocol, port in targets:
             filled = servers.fill(server, protocol + RECIPES[recipe], port, backlog)
@@ -59,10 +61,18 @@ def rates(folder: pathlib.Path, timing: Timing, with_others: bool, recipe: str,
 
 def jetstream(folder: pathlib.Path, timing: Timing, kinds: list[str],
               backlog: int = BACKLOG) -> Figures:
-    """Messages through a queue and a topic, singly and in batches, beside NATS JetStream."""
-    return [figure(f"{recipe}, {name}", rate, "1/s") for recipe in RECIPES
-            for name, rate in rates(folder / f"jetstream-{recipe}", timing, "zookeeper" in kinds,
-                                    recipe, backlog).items()]
+    """Messages through a queue and a topic, singly and in batches, beside NATS and Redis."""
+    with_others = "zookeeper" in kinds
+    rate = {f"{recipe}, {name}": value for recipe in RECIPES
+            for name, value in rates(folder / f"jetstream-{recipe}", timing, with_others, recipe,
+                                     backlog).items()}
+    figures = [figure(name, value, "1/s") for name, value in rate.items()]
+    if with_others:
+        load = "queue, batches of 100"
+        figures.append(least(f"{load}, beside Redis",
+                             rate[f"{load}, Troupe"] / rate[f"{load}, Redis"],
+                             MIN_BATCHED_SHARE_OF_REDIS))
+    return figures
 
 
 JETSTREAM = {"jetstream": jetstream}

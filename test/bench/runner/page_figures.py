@@ -3,6 +3,7 @@
 import re
 from typing import Any
 
+from .consumers import CONSUMERS, PREFETCHES
 from .jetstream import BATCHES, RECIPES
 from .neighbours import NEIGHBOURS
 from .servers import BenchError
@@ -15,11 +16,17 @@ Results = dict[str, dict[str, Any]]
 PLACEHOLDER = re.compile(r"\{(.*?)\}")
 OPERATIONS = ("read", "write", "lock", "watch")
 SLOWEST_LOADS = 9
+PREFETCH_COLUMNS = tuple(f"prefetch {prefetch}" for prefetch in PREFETCHES)
 
 
 def large_state(label: str, figure: str, unit: str) -> Row:
     return ("envelope", label,
             *(f"{{{figure}, {znodes:,} znodes}} {unit}" for znodes in (10**6, 10**7)))
+
+
+def consumer_rows(workload: str) -> list[Row]:
+    return [(workload, name, *(f"{{{name}, {column}}}" for column in PREFETCH_COLUMNS))
+            for name in CONSUMERS]
 
 
 TABLES: dict[str, tuple[Row, list[Row]]] = {
@@ -79,8 +86,14 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
          "write: {longest write of another client} ms")]),
     "messages": (("messages per s", "Troupe over HTTP", "NATS JetStream", "Redis Streams"), [
         ("jetstream", f"{recipe}, {batch}", f"{{{recipe}, {batch}, Troupe}}",
-         f"{{{recipe}, {batch}, NATS}}", f"{{queue, {batch}, Redis}}" if recipe == "queue" else "")
+         f"{{{recipe}, {batch}, NATS}}", f"{{{recipe}, {batch}, Redis}}")
         for recipe in RECIPES for batch in BATCHES]),
+    "consumers": (("messages per s", *PREFETCH_COLUMNS), consumer_rows("consumers")),
+    "consumer costs": (("the server's instructions per message", *PREFETCH_COLUMNS),
+                       consumer_rows("queue-instructions")),
+    "batch costs": (("put, take and ack", "instructions", "log bytes"), [
+        ("queue-instructions", "per message, in batches of 100", "{message in batches of 100}",
+         "{log of a message in batches of 100}")]),
     "requests": (("pipelined ZooKeeper request", "read", "write"), [
         ("instructions", "instructions", "{pipelined read}", "{pipelined write}"),
         *(("access-instructions", f"added by access control, {label}",

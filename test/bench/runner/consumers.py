@@ -1,0 +1,201 @@
+"""The queue consumers of the libraries: their rates, and what queues cost the server.
+
+The programs in ../consumers take the arguments HOST:PORT COUNT PREFETCH. Each handles COUNT
+messages of the queue `bench`, prints the seconds from the first to the last, and drains.
+"""
+
+import dataclasses
+import itertools
+import json
+import pathlib
+import re
+import shutil
+import socket
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+
+from support.servers import ROOT
+
+from .http_api import Connection, Figures, send
+from .instructions import CountedTroupe, counted
+from .paired import Timing
+from .queues import QueueTroupe, call
+from .servers import BenchError, binary
+from .single import figure
+
+SOURCES = ROOT / "test/bench/consumers"
+LIBRARIES = ROOT / "runtime/client"
+JACKSON = ":".join(f"/usr/share/java/jackson-{name}.jar"
+                   for name in ("core", "databind", "annotations"))
+CONSUMERS = ("actor pool", "Go", "Java", "Python", "asyncio", "queue consume")
+PREFETCHES = (0, 10)
+BATCH = 100
+MESSAGE = "x" * 100
+DEADLINE_S = 600
+MAX_BATCHED_INSTRUCTIONS = 90_000
+MAX_BATCHED_LOG_BYTES = 1200
+MAX_INSTRUCTIONS = {"Go, prefetch 10": 120_000}
+
+
+def output_of(command: Sequence[object], folder: pathlib.Path | None = None) -> str:
+    words = [str(word) for word in command]
+    try:
+        done = subprocess.run(words, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, timeout=DEADLINE_S, check=False)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise BenchError(f"{' '.join(words)}: {error}") from None
+    if done.returncode != 0:
+        raise BenchError(f"{' '.join(words)} failed: {done.stdout[-500:]}{done.stderr[-500:]}")
+    return done.stdout
+
+
+def build_program(name: str, folder: pathlib.Path) -> list[object]:
+    """Returns the command of a library's consumer, without its arguments."""
+    folder.mkdir(parents=True, exist_ok=True)
+    if name == "actor pool":
+        return [binary("pool_bench")]
+    if name == "Go":
+        module = "troupe.example/troupe"
+        (folder / "go.mod").write_text(f"module bench\ngo 1.19\nrequire {module} v0.0.0\n"
+                                       f'replace {module} => "{LIBRARIES / "go"}"\n')
+        shutil.copy(SOURCES / "main.go", folder)
+        output_of(["env", "GOPROXY=off", "GOTOOLCHAIN=local", "GOWORK=off", "go", "build",
+                   "-mod=mod", "-buildvcs=false", "-o", "consumer"], folder)
+        return [folder / "consumer"]
+    if name == "Java":
+        output_of(["javac", "-encoding", "UTF-8", "-cp", JACKSON, "-d", folder, "-sourcepath",
+                   LIBRARIES / "java/src/main/java", SOURCES / "BenchConsumer.java"])
+        return ["java", "-cp", f"{folder}:{JACKSON}", "BenchConsumer"]
+    return ["env", f"PYTHONPATH={LIBRARIES / 'python'}", sys.executable, "-B",
+            SOURCES / "consumer.py", name]
+
+
+@dataclasses.dataclass(frozen=True)
+class Consumer:
+    name: str
+    prefetch: int
+    program: list[object]  # Empty for the command `queue consume`.
+
+    @property
+    def label(self) -> str:
+        return f"{self.name}, prefetch {self.prefetch}"
+
+    def run(self, server: QueueTroupe, count: int) -> float:
+        """Returns the seconds for `count` messages, which must be all that the queue has."""
+        native = f"127.0.0.1:{server.native_port}"
+        if self.program:
+            address = native if self.name == "actor pool" else f"127.0.0.1:{server.http_port}"
+            seconds = float(output_of([*self.program, address, count, self.prefetch]))
+        else:
+            started = time.monotonic()
+            output_of([binary("troupe"), "--server", native, "queue", "consume", "bench",
+                       "--prefetch", self.prefetch, "--count", count, "--", "true"])
+            seconds = time.monotonic() - started
+        require_empty(server, self.label)
+        return seconds
+
+
+def build_consumers(folder: pathlib.Path, names: Sequence[str]) -> list[Consumer]:
+    programs = {name: [] if name == "queue consume" else build_program(name, folder / name)
+                for name in names}
+    return [Consumer(name, prefetch, programs[name])
+            for name, prefetch in itertools.product(names, PREFETCHES)]
+
+
+def fill(server: QueueTroupe, count: int) -> None:
+    for first in range(0, count, BATCH):
+        call(server.http_port, "put", messages=[{"data": MESSAGE}] * min(BATCH, count - first))
+
+
+def require_empty(server: QueueTroupe, label: str) -> None:
+    stats = call(server.http_port, "stats")
+    if any(stats[state] for state in ("ready", "in_flight", "delayed", "dead")):
+        raise BenchError(f"verify: {label} has not acknowledged every message: {stats}")
+
+
+def consumers(folder: pathlib.Path, timing: Timing, _kinds: list[str], count: int = 3000,
+              names: Sequence[str] = CONSUMERS) -> Figures:
+    """One consumer of each library empties a queue, without and with prefetch."""
+    def rate(consumer: Consumer) -> float:
+        fill(server, count)
+        return count / consumer.run(server, count)
+
+    built = build_consumers(folder / "consumer-programs", names)
+    with QueueTroupe(folder / "consumers") as server:
+        rounds = [[rate(consumer) for consumer in built] for _ in range(timing.rounds)]
+    return [figure(consumer.label, statistics.median(rates), "1/s")
+            for consumer, rates in zip(built, zip(*rounds))]
+
+
+class CountedQueueTroupe(CountedTroupe, QueueTroupe):
+    """A server whose instructions can be read while it runs."""
+
+    _dumps = 0
+
+    def instructions(self) -> int:
+        """Returns the instructions since the last call."""
+        output_of(["callgrind_control", "--dump", self.pid])
+        self._dumps += 1
+        return counted(self.folder / f"profile.{self._dumps}")
+
+    def log_bytes(self) -> float:
+        metrics = send(self.http_port, ("GET", "/metrics", ""))
+        total = re.search(r"^troupe_storage_appended_bytes_total\S* (\S+)", metrics, re.MULTILINE)
+        if total is None:
+            raise BenchError("the server has no metric troupe_storage_appended_bytes_total")
+        return float(total[1])
+
+
+def pass_batches(server: QueueTroupe, count: int) -> None:
+    """Puts, takes and acknowledges `count` messages, with one call for each step of a batch."""
+    def post(method: str, **parameters: object) -> bytes:
+        return link.send("POST", f"/v1/recipes/queues/{method}",
+                         json.dumps({"queue": "bench", **parameters}, separators=(",", ":")))
+
+    with socket.create_connection(("127.0.0.1", server.http_port), timeout=DEADLINE_S) as opened:
+        link = Connection(opened)
+        for _ in range(count // BATCH):
+            post("put", messages=[{"data": MESSAGE}] * BATCH)
+            taken = json.loads(post("take", max=BATCH))["messages"]
+            post("ack", receipts=[message["receipt"] for message in taken])
+
+
+def batch_costs(server: CountedQueueTroupe, count: int) -> Figures:
+    pass_batches(server, BATCH)  # The first put creates the queue.
+    logged = server.log_bytes()
+    server.instructions()
+    pass_batches(server, count)
+    instructions = server.instructions()
+    logged = server.log_bytes() - logged
+    require_empty(server, "the load in batches")
+    return [figure("message in batches of 100", instructions / count, "instructions",
+                   MAX_BATCHED_INSTRUCTIONS),
+            figure("log of a message in batches of 100", logged / count, "B",
+                   MAX_BATCHED_LOG_BYTES)]
+
+
+def consumer_cost(server: CountedQueueTroupe, consumer: Consumer, count: int) -> float:
+    """The session and the drain cost the same in a short and a long run, and cancel out."""
+    totals = []
+    for messages in (count // 5, count // 5 + count):
+        fill(server, messages)
+        server.instructions()
+        consumer.run(server, messages)
+        totals.append(server.instructions())
+    return (totals[1] - totals[0]) / count
+
+
+def queue_instructions(folder: pathlib.Path, _timing: Timing, _kinds: list[str], count: int = 1000,
+                       names: Sequence[str] = CONSUMERS) -> Figures:
+    """The server's instructions and log bytes per message, in batches and for each consumer."""
+    built = build_consumers(folder / "consumer-programs", names)
+    with CountedQueueTroupe(folder / "queue-instructions") as server:
+        return [*batch_costs(server, 5 * count),
+                *(figure(consumer.label, consumer_cost(server, consumer, count), "instructions",
+                         MAX_INSTRUCTIONS.get(consumer.label)) for consumer in built)]
+
+
+QUEUE_CONSUMERS = {"consumers": consumers, "queue-instructions": queue_instructions}
