@@ -179,7 +179,7 @@ void consumer_core::accept(std::vector<message> messages, monotonic_time now) {
 bool consumer_core::refused(call_id id, const call_error& error, monotonic_time now) {
   const auto found = calls_.find(id);
   if (found == calls_.end()) return true;
-  auto& pending = found->second;
+  const auto& pending = found->second;
   const auto what = pending.what;
   if (error.is(client::fault::fenced) && (what == method::nack || what == method::extend)) {
     const auto done = calls_.extract(found);
@@ -201,14 +201,16 @@ bool consumer_core::refused(call_id id, const call_error& error, monotonic_time 
     repeat(id);
     return true;
   }
-  if (what == method::take) {
-    // The cause, such as a limit of takes, may not concern the acks.
+  if (what != method::take) return false;
+  if (pending.subjects.empty()) {
     take_ = take_state::waiting;
-    if (!pending.subjects.empty()) acks_due_ = now;
-    for (const auto subject : std::exchange(pending.subjects, {}))
-      queue_report(subject);
+    return false;
   }
-  return false;
+  // The cause, such as a full quota, may not concern the acks. If it lasts, the next take shows it.
+  repeat(id);
+  take_ = take_state::after_acks;
+  acks_due_ = now;
+  return true;
 }
 
 void consumer_core::repeat(call_id id) {
@@ -279,6 +281,10 @@ bool consumer_core::may_start(const delivery& next, monotonic_time now) const {
 }
 
 void consumer_core::send_take() {
+  const auto is_ack = [](const auto& entry) { return entry.second.what == method::ack; };
+  if (take_ == take_state::after_acks && unsent_acks_.empty() &&
+      std::ranges::none_of(calls_, is_ack))
+    take_ = take_state::none;
   if (is_draining_ || take_ != take_state::none || !prefetched_.empty() || runs_alone_) return;
   const auto acks =
       server_ == server_age::current ? std::min(unsent_acks_.size(), max_call_size) : 0;

@@ -121,8 +121,9 @@ private:
   };
   enum class take_state : std::uint8_t {
     none,
-    immediate,  ///< Its answer comes at once, so acks can wait for the next take.
-    waiting,    ///< It waits at an empty queue, or for the pause after a refusal.
+    immediate,   ///< Its answer comes at once, so acks can wait for the next take.
+    waiting,     ///< It waits at an empty queue, or for the pause after a refusal.
+    after_acks,  ///< A take was refused, and the next one follows the answer to its acks.
   };
   /// Release 0.2.0 would ignore the acks in a take, so an `extend_many` tests the server first.
   enum class server_age : std::uint8_t { untested, testing, current, older };

@@ -239,16 +239,20 @@ TEST_CASE("consumer: the acks of a refused take go alone") {
   driven_core one{{}};
   one.begin("a");
   one.finish("a");
-  SECTION("below the feature level") {
-    CHECK(one.refuse("take 1 acks a", client::fault::unimplemented) == lines{"ack a"});
-  }
-  SECTION("during the pause after an error") {
-    const auto id = one.calls.at("take 1 acks a");
-    CHECK_FALSE(one.core.refused(id, {client::fault::throttled}, one.now));
-    CHECK(one.step() == lines{"ack a"});
-    one.core.repeat(id);
-  }
+  CHECK(one.refuse("take 1 acks a", client::fault::unimplemented) == lines{"ack a"});
   CHECK(one.answer("ack a", ack_result{}) == lines{"take 1"});
+}
+
+TEST_CASE("consumer: a full quota becomes an error only after the acks have arrived") {
+  driven_core one{{.prefetch = 2}};
+  one.begin("ab");
+  one.finish("a");
+  CHECK(one.refuse("take 2 acks a", client::fault::quota_exceeded) == lines{"ack a"});
+  CHECK(one.answer("ack a", ack_result{}) == lines{"take 2"});
+  CHECK_FALSE(one.core.refused(one.calls.at("take 2"), {client::fault::quota_exceeded}, one.now));
+  CHECK(one.finish("b") == lines{"ack b"});
+  one.core.repeat(one.calls.at("take 2"));
+  CHECK(one.step() == lines{"take 2"});
 }
 
 TEST_CASE("consumer: the loss of a session") {
