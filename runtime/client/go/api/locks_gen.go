@@ -335,3 +335,21 @@ const (
 	LocksClaimKindRead      LocksClaimKind = "read"
 	LocksClaimKindLeader    LocksClaimKind = "leader"
 )
+
+// The values of troupe.Error.Code that this recipe adds.
+const (
+	LocksErrorCodeFailed       = "failed"
+	LocksErrorCodeBusy         = "busy"
+	LocksErrorCodeTimedOut     = "timed_out"
+	LocksErrorCodeCancelled    = "cancelled"
+	LocksErrorCodeSessionLost  = "session_lost"
+	LocksErrorCodeNotHeld      = "not_held"
+	LocksErrorCodeWrongKind    = "wrong_kind"
+	LocksErrorCodeForeignNode  = "foreign_node"
+	LocksErrorCodeDeadlock     = "deadlock"
+	LocksErrorCodeWrongPermits = "wrong_permits"
+	LocksErrorCodeOverLimit    = "over_limit"
+	LocksErrorCodeBadPath      = "bad_path"
+	LocksErrorCodeBadRequest   = "bad_request"
+	LocksErrorCodeForeignWaits = "foreign_waits"
+)

@@ -157,6 +157,25 @@ class Locks(_api.Calls[_api.CallerT]):
             "wait_ms": wait_ms}, needs_session=True)
 
 
+class ErrorCode:
+    """The values of `troupe.Error.code` that this recipe adds."""
+
+    FAILED = "failed"
+    BUSY = "busy"
+    TIMED_OUT = "timed_out"
+    CANCELLED = "cancelled"
+    SESSION_LOST = "session_lost"
+    NOT_HELD = "not_held"
+    WRONG_KIND = "wrong_kind"
+    FOREIGN_NODE = "foreign_node"
+    DEADLOCK = "deadlock"
+    WRONG_PERMITS = "wrong_permits"
+    OVER_LIMIT = "over_limit"
+    BAD_PATH = "bad_path"
+    BAD_REQUEST = "bad_request"
+    FOREIGN_WAITS = "foreign_waits"
+
+
 WantedLockKind = Literal["exclusive", "write", "read", "leader"]
 ClaimKind = Literal["exclusive", "write", "read", "leader"]
 

@@ -26,8 +26,7 @@ public final class Groups {
    * differ. Fails with `fenced` if this incarnation is no longer a member.
    */
   public AssignmentResult assignment(AssignmentParams params) {
-    return route("assignment", false).send(caller, params,
-        AssignmentResult.class);
+    return route("assignment", false).send(caller, params, AssignmentResult.class);
   }
 
   /**

@@ -30,8 +30,7 @@ public final class Locks {
 
   /** Takes `count` permits of a semaphore that has `permits` in total. */
   public AcquirePermitsResult acquirePermits(AcquirePermitsParams params) {
-    return route("acquire_permits", true).send(caller, params,
-        AcquirePermitsResult.class);
+    return route("acquire_permits", true).send(caller, params, AcquirePermitsResult.class);
   }
 
   /**
@@ -39,8 +38,7 @@ public final class Locks {
    * more, so it also reports the loss of a lock.
    */
   public AwaitRevokeResult awaitRevoke(AwaitRevokeParams params) {
-    return route("await_revoke", true).send(caller, params,
-        AwaitRevokeResult.class);
+    return route("await_revoke", true).send(caller, params, AwaitRevokeResult.class);
   }
 
   /** Lists the holders and waiters of a lock, in order. */
@@ -80,8 +78,7 @@ public final class Locks {
 
   /** Releases the permits that this session took with this token. */
   public ReleasePermitsResult releasePermits(ReleasePermitsParams params) {
-    return route("release_permits", true).send(caller, params,
-        ReleasePermitsResult.class);
+    return route("release_permits", true).send(caller, params, ReleasePermitsResult.class);
   }
 
   /**
@@ -380,4 +377,24 @@ public final class Locks {
   public enum WantedLockKind { EXCLUSIVE, WRITE, READ, LEADER, UNRECOGNIZED }
 
   public enum ClaimKind { EXCLUSIVE, WRITE, READ, LEADER, UNRECOGNIZED }
+
+  /** The values of {@code TroupeException.code()} that this recipe adds. */
+  public static final class ErrorCode {
+    public static final String FAILED = "failed";
+    public static final String BUSY = "busy";
+    public static final String TIMED_OUT = "timed_out";
+    public static final String CANCELLED = "cancelled";
+    public static final String SESSION_LOST = "session_lost";
+    public static final String NOT_HELD = "not_held";
+    public static final String WRONG_KIND = "wrong_kind";
+    public static final String FOREIGN_NODE = "foreign_node";
+    public static final String DEADLOCK = "deadlock";
+    public static final String WRONG_PERMITS = "wrong_permits";
+    public static final String OVER_LIMIT = "over_limit";
+    public static final String BAD_PATH = "bad_path";
+    public static final String BAD_REQUEST = "bad_request";
+    public static final String FOREIGN_WAITS = "foreign_waits";
+
+    private ErrorCode() {}
+  }
 }

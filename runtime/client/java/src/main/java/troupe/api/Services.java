@@ -28,8 +28,7 @@ public final class Services {
 
   /** Removes an instance. With `token`, it leaves a later registration of the same id alone. */
   public DeregisterResult deregister(DeregisterParams params) {
-    return route("deregister", false).send(caller, params,
-        DeregisterResult.class);
+    return route("deregister", false).send(caller, params, DeregisterResult.class);
   }
 
   /** Takes an instance out of the traffic, or with `draining` false puts it back. */
@@ -83,8 +82,7 @@ public final class Services {
    * half of the healthy instances would then be ejected.
    */
   public ReportFailureResult reportFailure(ReportFailureParams params) {
-    return route("report_failure", false).send(caller, params,
-        ReportFailureResult.class);
+    return route("report_failure", false).send(caller, params, ReportFailureResult.class);
   }
 
   /**

@@ -38,8 +38,7 @@ public final class Sync {
 
   /** Replaces a counter's value only if it is `expected`. */
   public CompareAndSetResult compareAndSet(CompareAndSetParams params) {
-    return route("compare_and_set", false).send(caller, params,
-        CompareAndSetResult.class);
+    return route("compare_and_set", false).send(caller, params, CompareAndSetResult.class);
   }
 
   /** Subtracts one from a latch that is above zero, and returns the remaining count. */
@@ -82,8 +81,7 @@ public final class Sync {
 
   /** Returns a counter's value. A missing or empty znode is zero. */
   public GetCounterResult getCounter(GetCounterParams params) {
-    return route("get_counter", false).send(caller, params,
-        GetCounterResult.class);
+    return route("get_counter", false).send(caller, params, GetCounterResult.class);
   }
 
   /**
@@ -91,14 +89,12 @@ public final class Sync {
    * or that wait to enter.
    */
   public GetDoubleBarrierResult getDoubleBarrier(GetDoubleBarrierParams params) {
-    return route("get_double_barrier", false).send(caller, params,
-        GetDoubleBarrierResult.class);
+    return route("get_double_barrier", false).send(caller, params, GetDoubleBarrierResult.class);
   }
 
   /** Returns a bucket's rate and its whole tokens. */
   public GetRateLimitResult getRateLimit(GetRateLimitParams params) {
-    return route("get_rate_limit", false).send(caller, params,
-        GetRateLimitResult.class);
+    return route("get_rate_limit", false).send(caller, params, GetRateLimitResult.class);
   }
 
   /**
@@ -115,8 +111,7 @@ public final class Sync {
    * `next` is empty, pass it as `after` to continue.
    */
   public ListBarriersResult listBarriers(ListBarriersParams params) {
-    return route("list_barriers", false).send(caller, params,
-        ListBarriersResult.class);
+    return route("list_barriers", false).send(caller, params, ListBarriersResult.class);
   }
 
   /**
@@ -124,8 +119,7 @@ public final class Sync {
    * is empty, pass it as `after` to continue.
    */
   public ListCountersResult listCounters(ListCountersParams params) {
-    return route("list_counters", false).send(caller, params,
-        ListCountersResult.class);
+    return route("list_counters", false).send(caller, params, ListCountersResult.class);
   }
 
   /**
@@ -142,8 +136,7 @@ public final class Sync {
    * is empty, pass it as `after` to continue.
    */
   public ListLatchesResult listLatches(ListLatchesParams params) {
-    return route("list_latches", false).send(caller, params,
-        ListLatchesResult.class);
+    return route("list_latches", false).send(caller, params, ListLatchesResult.class);
   }
 
   /**
@@ -151,14 +144,12 @@ public final class Sync {
    * `next` is empty, pass it as `after` to continue.
    */
   public ListRateLimitsResult listRateLimits(ListRateLimitsParams params) {
-    return route("list_rate_limits", false).send(caller, params,
-        ListRateLimitsResult.class);
+    return route("list_rate_limits", false).send(caller, params, ListRateLimitsResult.class);
   }
 
   /** Opens a barrier. `removed` is false if it was already open. */
   public RemoveBarrierResult removeBarrier(RemoveBarrierParams params) {
-    return route("remove_barrier", false).send(caller, params,
-        RemoveBarrierResult.class);
+    return route("remove_barrier", false).send(caller, params, RemoveBarrierResult.class);
   }
 
   /** Adds `count` to a counter, and returns the reserved block of ids, from `first` to `last`. */
@@ -168,14 +159,12 @@ public final class Sync {
 
   /** Closes a barrier. `created` is false if it was already closed. */
   public SetBarrierResult setBarrier(SetBarrierParams params) {
-    return route("set_barrier", false).send(caller, params,
-        SetBarrierResult.class);
+    return route("set_barrier", false).send(caller, params, SetBarrierResult.class);
   }
 
   /** Replaces a counter's value. */
   public SetCounterResult setCounter(SetCounterParams params) {
-    return route("set_counter", false).send(caller, params,
-        SetCounterResult.class);
+    return route("set_counter", false).send(caller, params, SetCounterResult.class);
   }
 
   /** Creates a full token bucket, or changes the rate of one, which keeps its whole tokens. */
@@ -188,8 +177,7 @@ public final class Sync {
    * counts as open if it was removed and set again since then.
    */
   public WaitBarrierResult waitBarrier(WaitBarrierParams params) {
-    return route("wait_barrier", false).send(caller, params,
-        WaitBarrierResult.class);
+    return route("wait_barrier", false).send(caller, params, WaitBarrierResult.class);
   }
 
   /**

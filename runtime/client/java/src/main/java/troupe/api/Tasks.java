@@ -42,8 +42,7 @@ public final class Tasks {
    * backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
    */
   public CheckBackfillResult checkBackfill(CheckBackfillParams params) {
-    return route("check_backfill", false).send(caller, params,
-        CheckBackfillResult.class);
+    return route("check_backfill", false).send(caller, params, CheckBackfillResult.class);
   }
 
   /**
@@ -82,8 +81,7 @@ public final class Tasks {
 
   /** Returns a job with its 100 newest runs, and the current definition or that of `revision`. */
   public DescribeJobResult describeJob(DescribeJobParams params) {
-    return route("describe_job", false).send(caller, params,
-        DescribeJobResult.class);
+    return route("describe_job", false).send(caller, params, DescribeJobResult.class);
   }
 
   /**
@@ -91,14 +89,12 @@ public final class Tasks {
    * time without a run, there is only the text, which explains the job's state.
    */
   public DescribeRunResult describeRun(DescribeRunParams params) {
-    return route("describe_run", false).send(caller, params,
-        DescribeRunResult.class);
+    return route("describe_run", false).send(caller, params, DescribeRunResult.class);
   }
 
   /** Returns a task's inputs and its result. Fails once the run has moved to the history. */
   public DescribeTaskResult describeTask(DescribeTaskParams params) {
-    return route("describe_task", false).send(caller, params,
-        DescribeTaskResult.class);
+    return route("describe_task", false).send(caller, params, DescribeTaskResult.class);
   }
 
   /**
@@ -124,8 +120,7 @@ public final class Tasks {
    * Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
    */
   public ListWorkersResult listWorkers(ListWorkersParams params) {
-    return route("list_workers", false).send(caller, params,
-        ListWorkersResult.class);
+    return route("list_workers", false).send(caller, params, ListWorkersResult.class);
   }
 
   /**

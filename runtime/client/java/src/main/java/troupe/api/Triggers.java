@@ -26,8 +26,7 @@ public final class Triggers {
    * Unless `next` is empty, pass it as `after` to continue.
    */
   public DeadLettersResult deadLetters(DeadLettersParams params) {
-    return route("dead_letters", false).send(caller, params,
-        DeadLettersResult.class);
+    return route("dead_letters", false).send(caller, params, DeadLettersResult.class);
   }
 
   /** Creates or replaces a rule. The rule reads and acts with the caller's identities. */
