@@ -58,9 +58,13 @@ std::string problem_of_identity(const std::string& words) {
 
 /// Without this check, the VALUE of `--set peers.secret VALUE` would be reported as a missing file.
 std::string problem_of_setting(const std::string& setting) {
-  return setting.find('=') == std::string::npos
-             ? "a `=` and a value are missing; write one word, such as log.segment_bytes=1MiB"
-             : "";
+  if (setting.find('=') != std::string::npos) return {};
+  // Any other word may be a secret.
+  const bool is_option = setting.find('.') != std::string::npos &&
+                         setting.find_first_not_of("abcdefghijklmnopqrstuvwxyz_.") ==
+                             std::string::npos;
+  return "a `=` and a value are missing" + (is_option ? " after " + setting : "") +
+         "; write one word, such as log.segment_bytes=1MiB";
 }
 
 std::string problem_of_timeout(const std::string& seconds) {
