@@ -9,7 +9,7 @@ import (
 const (
 	maxBatch      = 500                   // The server's limit for the messages of one call.
 	maxAckDelay   = 50 * time.Millisecond // An ack waits this long for a take that can carry it.
-	refusalMemory = time.Minute           // After this time, the servers may have been upgraded.
+	refusalMemory = time.Minute           // After a refusal of acks inside a take, they go alone for this long.
 )
 
 // A consumer only moves to later phases.

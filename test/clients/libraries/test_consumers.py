@@ -186,6 +186,12 @@ class Consumers(ConsumerCase):
             self.assertEqual(delay_ms(driver, name, 3, retry_delay_ms=1000), 1000)
         self.play(scenario)
 
+    def test_no_refusal_of_a_take_with_acks_ends_the_consumer(self):
+        def scenario(driver, name):
+            driver.proxy.rewrites = {b'"acks"': b'"acks '}
+            self.assertEqual(self.handle_ten(driver, name).count(b'"acks"'), 1)
+        self.play(scenario)
+
     def test_an_older_member_gets_separate_calls(self):
         def scenario(driver, name):
             driver.proxy.rewrites = OLD_MEMBER

@@ -224,7 +224,8 @@ class Consumer:
         try:
             deliveries = await self._runner.retry(attempt)
         except Error as error:
-            were_acks_refused = bool(take.acks) and error.code in UNSUPPORTED
+            # An older server, or one at a hard quota, still accepts the acks and the take apart.
+            were_acks_refused = bool(take.acks) and "status" in error.problem
             if not were_acks_refused:
                 self._fail(error)
             self._change(lambda: self._holdings.fail_take(were_acks_refused, now()))

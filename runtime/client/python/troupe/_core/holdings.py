@@ -14,7 +14,7 @@ from .messages import MAX_BATCH, Message
 from .session import Session
 
 MAX_ACK_DELAY_S = 0.05  # An ack waits this long for a take that can carry it.
-REFUSAL_MEMORY_S = 60.0  # After this time, the servers may have been upgraded.
+REFUSAL_MEMORY_S = 60.0  # After a refusal of acks inside a take, they go alone for this long.
 MAX_BACKOFF_S = 240  # The jitter adds up to a quarter, which makes five minutes.
 
 

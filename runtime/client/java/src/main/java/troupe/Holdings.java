@@ -23,7 +23,7 @@ final class Holdings {
   static final int MAX_BATCH = 500;
   /** An ack waits this long for a take that can carry it. */
   private static final Duration MAX_ACK_DELAY = Duration.ofMillis(50);
-  /** After this time, the servers may have been upgraded. */
+  /** After a refusal of acks inside a take, they go alone for this long. */
   private static final Duration REFUSAL_MEMORY = Duration.ofMinutes(1);
 
   /** A consumer only moves to later phases. */

@@ -296,7 +296,8 @@ public final class QueueConsumer extends Loop {
       change(() -> holdings.endTake(
           taken.messages().stream().map(each -> new Delivery(each, session, sent)).toList()));
     } catch (TroupeException error) {
-      boolean wereAcksRefused = !take.acks().isEmpty() && Receipts.isUnsupported(error);
+      // An older server, or one at a hard quota, still accepts the acks and the take apart.
+      boolean wereAcksRefused = !take.acks().isEmpty() && error.status() != 0 && !error.isOutage();
       if (!wereAcksRefused && !error.isOutage()) fail(error);
       change(() -> holdings.failTake(wereAcksRefused));
       if (error.isOutage()) outage.failed(error);

@@ -15,7 +15,7 @@ record Receipts(String component, String queue) {
       Set.of("unknown_field", "unknown_method", "unimplemented");
 
   /** Recognises how a member or a leader of release 0.3.0 refuses a newer call. */
-  static boolean isUnsupported(TroupeException error) {
+  private static boolean isUnsupported(TroupeException error) {
     return UNSUPPORTED.contains(error.code());
   }
 
