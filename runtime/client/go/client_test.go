@@ -244,6 +244,36 @@ func TestCancelledConsumerLosesNoMessage(t *testing.T) {
 	equal(t, stats.Ready+stats.InFlight+stats.Delayed+stats.Dead, 0)
 }
 
+func TestConcurrentHandlersGetEachMessageOnceAndInOrder(t *testing.T) {
+	ctx, c := connect(t)
+	queue := c.Queue("concurrent")
+	queue.Concurrency, queue.Prefetch = 4, 10
+	var handled [25]int // By group. Only the queue keeps two handlers from sharing an element.
+	var messages []api.QueuesNewMessage
+	for i := 0; i < 8*len(handled); i++ {
+		group, position := byte(i%len(handled)), byte(i/len(handled))
+		messages = append(messages, api.QueuesNewMessage{Data: []byte{group, position}, Group: string('a' + rune(group))})
+	}
+	must(queue.PutMessages(ctx, messages...))
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	var total, misplaced atomic.Int64
+	expect(t, queue.Consume(running, func(_ context.Context, message Message) error {
+		if handled[message.Data[0]] != int(message.Data[1]) || message.Deliveries != 1 {
+			misplaced.Add(1)
+		}
+		handled[message.Data[0]]++
+		if total.Add(1) == int64(len(messages)) {
+			stop()
+		}
+		return nil
+	}), nil)
+	equal(t, total.Load(), int64(len(messages)))
+	equal(t, misplaced.Load(), 0)
+	stats := must(api.NewQueues(c).Stats(ctx, api.QueuesStatsParams{Queue: "concurrent"}))
+	equal(t, stats.Ready+stats.InFlight+stats.Blocked, 0)
+}
+
 func TestPanicRedeliversMessage(t *testing.T) {
 	ctx, c := connect(t)
 	queue := c.Queue("panic")

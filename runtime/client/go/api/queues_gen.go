@@ -52,8 +52,9 @@ func (c Queues) ExtendMany(ctx context.Context, p QueuesExtendManyParams) (Queue
 	return Send[QueuesExtendManyResult](ctx, c.Caller, c.route("extend_many", false), p)
 }
 
-// InFlight: Returns messages that were taken and not yet acknowledged, following the id `after`,
-// without their receipts. Unless `next` is empty, pass it as `after` to continue.
+// InFlight: Returns messages that were taken and not yet acknowledged, without their receipts.
+// Unless `next` is empty, pass it as `after` to continue. An id as `after` selects the ids that
+// follow it.
 func (c Queues) InFlight(ctx context.Context, p QueuesInFlightParams) (QueuesInFlightResult, error) {
 	return Send[QueuesInFlightResult](ctx, c.Caller, c.route("in_flight", false), p)
 }

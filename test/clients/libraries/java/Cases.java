@@ -124,12 +124,13 @@ public final class Cases {
         message -> {
           while (!Thread.currentThread().isInterrupted()) LockSupport.park();
         });
-    for (var handler : handlers) {
+    for (int round = 0; round < 4; round++) {
+      var handler = handlers.get(round % 2);
       var started = new CountDownLatch(1);
       var consumer = new Background(queue.consumer(message -> {
         started.countDown();
         handler.handle(message);
-      }).visibility(Duration.ofHours(1))::run);
+      }).visibility(Duration.ofHours(1)).concurrency(1 + round / 2)::run);
       await(started);
       consumer.interrupt();
       waitUntil(() -> stats("interrupted").ready() == 1);

@@ -68,8 +68,9 @@ class Queues(_api.Calls[_api.CallerT]):
     @_api.method
     def in_flight(self, *, after: str | None = None, max: int | None = None,
                   queue: str) -> _api.Request[InFlightResult]:
-        """Returns messages that were taken and not yet acknowledged, following the id `after`,
-        without their receipts. Unless `next` is empty, pass it as `after` to continue.
+        """Returns messages that were taken and not yet acknowledged, without their receipts. Unless
+        `next` is empty, pass it as `after` to continue. An id as `after` selects the ids that
+        follow it.
 
         max: Default: 10.
         """

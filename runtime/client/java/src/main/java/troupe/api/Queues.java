@@ -57,8 +57,9 @@ public final class Queues {
   }
 
   /**
-   * Returns messages that were taken and not yet acknowledged, following the id `after`, without
-   * their receipts. Unless `next` is empty, pass it as `after` to continue.
+   * Returns messages that were taken and not yet acknowledged, without their receipts. Unless
+   * `next` is empty, pass it as `after` to continue. An id as `after` selects the ids that follow
+   * it.
    */
   public InFlightResult inFlight(InFlightParams params) {
     return route("in_flight", false).send(caller, params, InFlightResult.class);
