@@ -212,7 +212,7 @@ void request_parser::take_chunk_byte(char byte) {
     end_chunk_size();
   } else if (byte != '\r' && (ignored_bytes_ > 0 || byte == ';' || byte == ' ' || byte == '\t')) {
     count_ignored_byte();
-  } else if (line_.size() > max_size_digits) {
+  } else if (ignored_bytes_ == 0 && line_.size() > max_size_digits) {
     fail(invalid_chunk_size);
   }
 }
