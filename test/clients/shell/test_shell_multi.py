@@ -130,7 +130,7 @@ class MultiAndObserve(unittest.TestCase):
                          (0, "elected", next_token.strip()))
 
     def test_observing_what_is_no_election(self):
-        self.assertIn("as MOUNT/NAME", self.refused("observe boss", 2))
+        self.assertIn("/kazoo", self.refused("observe boss --mount nothing", 2))
         self.assertIn("not below a lock mount", self.refused("observe /elsewhere/boss"))
         self.assertIn("troupe: /kazoo/boss: ", self.refused("observe /kazoo/boss --mount /locks"))
 
