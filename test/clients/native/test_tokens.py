@@ -188,10 +188,11 @@ class Python(TokenCase):
     def test_a_call_with_a_replaced_token_is_in_doubt(self):
         proxy = CuttingProxy(self.http_port)
         self.addCleanup(proxy.close)
-        proxy.outages[b"/queues/put"] = 1
         client = self.enterContext(
             troupe.connect(proxy.url, token_file=self.file, session_timeout=40))
         client.create("/troupe/doubt", b"")
+        client.queue("other").put("first")  # The search for the component must not renew the token.
+        proxy.outages[b"/queues/put"] = 1
         replacement = self.new_token()
         self.revoke()
         with mock.patch.object(client._core._transport, "timeout", 2):

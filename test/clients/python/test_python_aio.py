@@ -271,7 +271,7 @@ class Cancellation(AioCase):
 
     async def test_the_message_of_a_take_goes_to_the_next_take(self):
         self.enterContext(mock.patch.object(troupe._core.queues, "HANDOVER_S", DEADLINE_S))
-        await self.client.queue(self.name).put("a")
+        await self.slow.queue(self.name).put("a")  # It reads the list of recipes, with the marker.
         await self.cancel(await self.proxy.stall(
             b'"receipt"', self.slow.queue(self.name).take(visibility=600)))
         message = await until(lambda: self.slow.queue(self.name).take(visibility=600))
@@ -279,7 +279,7 @@ class Cancellation(AioCase):
         await message.ack()
 
     async def test_the_message_of_a_last_take_returns_to_the_queue(self):
-        await self.client.queue(self.name).put("a")
+        await self.slow.queue(self.name).put("a")  # It reads the list of recipes, with the marker.
         await self.cancel(await self.proxy.stall(
             b'"receipt"', self.slow.queue(self.name).take(visibility=600)))
         await self.slow.close()
@@ -352,6 +352,7 @@ class Cancellation(AioCase):
     async def test_a_registration_leaves_no_instance(self):
         async def is_gone():
             return not await self.client.service(self.name).instances()
+        await self.slow.service(self.name).instances()  # The list of recipes has the marker too.
         task = await self.proxy.stall(b'"id"', self.slow.service(self.name).register("::1", 80))
         self.assertFalse(await is_gone())
         task.cancel()

@@ -343,8 +343,9 @@ public final class Cases {
     var first = server.createToken(user);
     Path file = Files.writeString(Path.of("replaced"), first.token());
     var limit = Duration.ofSeconds(6);
-    fault("outage-after-one /queues/put");
     try (var cut = Client.connect(proxy, options().tokenFile(file).timeout(limit))) {
+      cut.queue("other").put("first"); // The search for the component must not renew the token.
+      fault("outage-after-one /queues/put");
       Files.writeString(file, server.createToken(user).token());
       server.revokeToken(new Server.RevokeTokenParams().token(first.id()));
       thrown(TroupeException.OutcomeUnknown.class, () -> cut.queue("replaced").put("once"));
