@@ -70,13 +70,18 @@ std::string text_of(const consumer_core::notice& notice) {
 /// signals, because a `lifecycle` has only one command and one call at a time.
 class consumer_loop {
 public:
-  consumer_loop(cli::recipe_client& client, const consumer_options& options,
-                cli::shutdown_signals& signals)
-      : client_(client), queue_(options.queue), signals_(signals),
-        core_(rules_of(options, client.mount())), sessions_(client.at, options.max_outage_s),
-        commands_(options.command, signals.blocked()) {}
+  consumer_loop(cli::recipe_client& client, const consumer_options& options)
+      : client_(client), queue_(options.queue), core_(rules_of(options, client.mount())),
+        sessions_(client.at, options.max_outage_s),
+        signals_(options.concurrency == 1 ? "a running command finishes first"
+                                          : "running commands finish first"),
+        commands_(options.command, signals_.blocked()) {}
 
   int run() {
+    // The shell decides what a signal means for itself. It gets the signal when `signals_` goes.
+    const auto pass_signal = kj::defer([this] {
+      if (client_.at.in_shell && signals_.first_signal() != 0) ::raise(signals_.first_signal());
+    });
     begin_session();
     warn_if_missing();
     for (;;) {
@@ -211,9 +216,10 @@ private:
 
   cli::recipe_client& client_;
   const std::string queue_;
-  cli::shutdown_signals& signals_;
   consumer_core core_;
   cli::reconnector sessions_;
+  /// After `sessions_`, so that a signal ends the process while a session is slow to close.
+  cli::shutdown_signals signals_;
   command_set commands_;  ///< After `sessions_`, so that commands end before their session does.
   std::optional<pending_calls> calls_;  ///< Empty during an outage.
   bool has_paused_ = false;
@@ -223,13 +229,7 @@ private:
 }  // namespace
 
 int consume(cli::recipe_client& client, const consumer_options& options) {
-  cli::shutdown_signals signals{options.concurrency == 1 ? "a running command finishes first"
-                                                         : "running commands finish first"};
-  // The shell decides what a signal means for itself. It gets the signal when `signals` goes.
-  const auto pass_signal = kj::defer([&] {
-    if (client.at.in_shell && signals.first_signal() != 0) ::raise(signals.first_signal());
-  });
-  return consumer_loop{client, options, signals}.run();
+  return consumer_loop{client, options}.run();
 }
 
 }  // namespace queues
