@@ -1,4 +1,4 @@
-// The driver of the C++ client. It has only the commands that `./dev abandon-test` sends.
+// The driver of the C++ client. It has only the commands that README.md lists for it.
 #include <cstdint>
 #include <cstdlib>
 #include <future>
@@ -89,13 +89,14 @@ private:
   }
 
   std::string text(const char* name) const { return fields_.at(name).get<std::string>(); }
+  std::string optional_text(const char* name) const { return fields_.value(name, ""); }
   std::uint32_t number(const char* name) const { return fields_.at(name).get<std::uint32_t>(); }
 
   template <class Kind>
   Kind kind() const {
     if (text("op") == "elect") return Kind::leader;
-    if (text("kind") == "read") return Kind::read;
-    return text("kind") == "write" ? Kind::write : Kind::exclusive;
+    if (optional_text("kind") == "read") return Kind::read;
+    return optional_text("kind") == "write" ? Kind::write : Kind::exclusive;
   }
 
   std::string execute(connection& server) {
@@ -134,7 +135,7 @@ private:
   void hold_lock(connection& server) {
     troupe::locks::acquire request;
     request.locks.push_back({.path = text("path"), .kind = kind<troupe::locks::lock_kind>()});
-    request.data = text("data");
+    request.data = optional_text("data");
     request.wait = troupe::wait_forever;
     const auto token = server.call(request).locks.at(0).token;
     hold_until_stop(std::to_string(token));
@@ -145,7 +146,7 @@ private:
     troupe::locks::acquire_permits request{.path = text("path")};
     request.count = number("count");
     request.permits = number("permits");
-    request.data = text("data");
+    request.data = optional_text("data");
     request.wait = milliseconds{number("wait_ms")};
     const auto token = server.call(request).locks.at(0).token;
     hold_until_stop(std::to_string(token));
@@ -154,7 +155,7 @@ private:
 
   kj::Promise<native::acquired> acquire_lease(native::locks& locks) {
     if (is_cancelled_) return native::acquired{cancelled(), {}};
-    const native::lock_terms terms{.owner = text("data"), .data = text("data")};
+    const native::lock_terms terms{.owner = optional_text("data"), .data = optional_text("data")};
     auto acquiring =
         text("op") == "permits"
             ? locks.acquire_permits(text("path"), number("count"), number("permits"), terms)
