@@ -91,6 +91,18 @@ private:
     return std::stoull(receipt.substr(receipt.rfind(':') + 1));
   }
 
+  void note_acks(const held_messages& handled, const texts& stale) {
+    for (const auto& [receipt, number] : handled)
+      if (std::ranges::count(stale, receipt) == 0) acked_.push_back(number);
+  }
+
+  void ack_and_consume(const held_messages& handled, const texts& acks) {
+    then(test_.begin_with_receipts(&methods::ackRequest, acks), [this, handled](const auto& reply) {
+      note_acks(handled, texts_of(reply->getStale()));
+      consume();
+    });
+  }
+
   void consume(const held_messages& handled = {}) {
     texts acks;
     for (const auto& [receipt, number] : handled)
@@ -98,10 +110,11 @@ private:
     const auto visibility_ms = random_.chance(1, 5) ? 30 : 300;
     const auto max = static_cast<std::uint32_t>(1 + random_.below(4));
     then(test_.begin_take({.wait_ms = 500}, visibility_ms, max, acks),
-         [this, handled](const auto& reply) {
-           const auto stale = texts_of(reply->getStale());
-           for (const auto& [receipt, number] : handled)
-             if (std::ranges::count(stale, receipt) == 0) acked_.push_back(number);
+         [this, handled, acks](const auto& reply) {
+           // A fault right after the start holds the feature level until the member returns.
+           if (reply.error == error_code::unimplemented && !acks.empty())
+             return ack_and_consume(handled, acks);
+           note_acks(handled, texts_of(reply->getStale()));
            held_messages held;
            for (const auto message : reply->getMessages()) {
              const std::string receipt = message.getReceipt();
