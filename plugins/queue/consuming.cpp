@@ -167,7 +167,8 @@ public:
   [[nodiscard]] bool has_room(const message& next) const noexcept {
     return empty() || (missing() > 0 && bytes_ + next.data.size() <= max_data_bytes);
   }
-  void add(message&& next) {
+  void add(message&& next, bool is_alone = false) {
+    is_alone_ = is_alone;
     bytes_ += next.data.size() + result_overhead_bytes;
     messages_.push_back(std::move(next));
   }
@@ -186,13 +187,14 @@ public:
       if (!from.group.empty()) to.setGroup(from.group);
       to.setPutAtMs(from.put_at_ms);
       if (!from.reason.empty()) to.setReason(from.reason);
-      to.setAlone(!receipts.empty() && is_taken_alone(from));
+      to.setAlone(is_alone_);
     }
   }
 
 private:
   std::size_t max_, bytes_ = 0;
   std::vector<message> messages_;
+  bool is_alone_ = false;  ///< The only message must not be handled beside others.
 };
 
 /// Calls `visit` with ready messages behind `after` while it returns true and `found` has room.
@@ -213,6 +215,12 @@ void scan_ready(queue_store& queue, std::string after, const answer& found, std:
   }
 }
 
+/// A neighbour that crashes the consumer would make this message a dead letter. A first delivery is
+/// exempt, because `max_deliveries: 1` would otherwise allow neither batches nor concurrency.
+bool is_last_retry(const settings& options, const message& ready) {
+  return options.max_deliveries > 1 && ready.deliveries >= options.max_deliveries - 1;
+}
+
 /// Moves the next ready messages into `taken`. Returns the number of messages that it has removed,
 /// including the expired and malformed ones.
 std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queue, answer& taken,
@@ -221,7 +229,7 @@ std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queu
   std::size_t removed = 0;
   scan_ready(queue, {}, taken, skip_limit, [&](message&& next) {
     const bool is_expired = next.expires_at_ms != 0 && next.expires_at_ms <= now_ms;
-    const bool is_alone = !is_expired && is_taken_alone(next);
+    const bool is_alone = !is_expired && (is_taken_alone(next) || is_last_retry(options, next));
     if (is_alone && !taken.empty()) return false;
     next.delivery.shows_data = queue.is_shared(next.id);
     queue.remove_ready(next);
@@ -232,7 +240,7 @@ std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queu
       queue.finish(next);
     } else {
       ++next.deliveries;
-      taken.add(std::move(next));
+      taken.add(std::move(next), is_alone);
     }
     return ++removed < max_batch && !is_alone && queue.has_budget();
   });

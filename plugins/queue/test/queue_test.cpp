@@ -94,6 +94,27 @@ TEST_CASE("a message that crashes its consumers takes no neighbour to the dead l
   CHECK(test.drain() == texts{"poison"});
 }
 
+TEST_CASE("a message's last retry shares no batch with a message that may crash the consumer",
+          "[simulation]") {
+  world test{each_layout(), ", max_deliveries: 2"};
+  test.put("unlucky");
+  REQUIRE_FALSE(test.nack(test.take())->getDead());
+  test.put("poison before", {.priority = 0});
+  test.put("poison behind");
+  CHECK(test.take_many(10, {}, 1000).size() == 1);
+  const auto last = test.finish(test.begin_take({}, 0, 10));
+  REQUIRE(last->getMessages().size() == 1);
+  CHECK(troupe::sdk::view_of(last->getMessages()[0].getData()) == "unlucky");
+  CHECK(last->getMessages()[0].getAlone());
+  CHECK(test.nack(last->getMessages()[0].getReceipt().cStr())->getDead());
+}
+
+TEST_CASE("a queue without retries still delivers batches", "[simulation]") {
+  world test{", max_deliveries: 1"};
+  test.fill(3);
+  CHECK(test.take_many(10).size() == 3);
+}
+
 TEST_CASE("a release costs no delivery, and keeps the order of a group", "[simulation]") {
   world test{each_layout(), ", max_deliveries: 1"};
   test.put("first", {.group = "g"});
