@@ -264,8 +264,9 @@ type QueuesPeekResult struct {
 }
 
 type QueuesMessage struct {
-	// A timeout or the end of a session has ended the last delivery, so `take` returns this message by
-	// itself. It may crash the consumer, which should hold no other message while handling it.
+	// The consumer should hold no other message while handling this one, and `take` returns it by
+	// itself. Either a timeout or the end of a session has ended the previous delivery, so the message
+	// may crash the consumer, or this is its last retry.
 	Alone bool   `json:"alone"`
 	Data  []byte `json:"data"`
 	// How often `take` has returned the message, including this time.

@@ -292,9 +292,9 @@ class PeekResult:
 @dataclass(frozen=True, kw_only=True)
 class Message:
     """
-    alone: A timeout or the end of a session has ended the last delivery, so `take` returns this
-        message by itself. It may crash the consumer, which should hold no other message while
-        handling it.
+    alone: The consumer should hold no other message while handling this one, and `take` returns it
+        by itself. Either a timeout or the end of a session has ended the previous delivery, so the
+        message may crash the consumer, or this is its last retry.
     deliveries: How often `take` has returned the message, including this time.
     put_at_ms: Milliseconds since the Unix epoch.
     reason: Why the last delivery has failed.

@@ -284,9 +284,9 @@ public final class Queues {
   public record PeekResult(List<Message> messages, String next) {}
 
   /**
-   * @param alone A timeout or the end of a session has ended the last delivery, so `take` returns
-   *   this message by itself. It may crash the consumer, which should hold no other message while
-   *   handling it.
+   * @param alone The consumer should hold no other message while handling this one, and `take`
+   *   returns it by itself. Either a timeout or the end of a session has ended the previous
+   *   delivery, so the message may crash the consumer, or this is its last retry.
    * @param deliveries How often `take` has returned the message, including this time.
    * @param putAtMs Milliseconds since the Unix epoch.
    * @param reason Why the last delivery has failed.
