@@ -26,7 +26,7 @@ set_items items_of_setting(const std::string& text) {
   return items;
 }
 
-TEST_CASE("--set reads a list with or without brackets", "[config]") {
+TEST_CASE("overlay: --set reads a list with or without brackets", "[config]") {
   for (const auto* text : {"a,b", "a, b", "[a,b]", "[ a, b ]", "['a', \"b\"]", "[a,b,]"})
     CHECK(items_of_setting(text) == set_items{"a", "b"});
   for (const auto* text : {"", "[]", "[ ]"})
@@ -36,7 +36,7 @@ TEST_CASE("--set reads a list with or without brackets", "[config]") {
     CHECK(items_of_setting(text) == set_items{"error"});
 }
 
-TEST_CASE("--set keeps the brackets of an IPv6 address in a list", "[config]") {
+TEST_CASE("overlay: --set keeps the brackets of an IPv6 address in a list", "[config]") {
   CHECK(items_of_setting("[::1]") == set_items{"[::1]"});
   CHECK(items_of_setting("[::1]:80,[::2]") == set_items{"[::1]:80", "[::2]"});
   CHECK(items_of_setting("[[::1]:80,a]") == set_items{"[::1]:80", "a"});
