@@ -58,6 +58,12 @@ TEST_CASE("client failover: a balancer sends new connections to the frozen membe
 
 TEST_CASE("client failover: the first address of a name fails") {
   one_name_world world{8};
+  // A new ensemble needs all voters, so each member serves a session before one fails.
+  for (const auto id : {1, 2, 3}) {
+    world.resolve_to({id});
+    world.open(6s);
+  }
+  world.session.reset();
   world.resolve_to({1, 2, 3});
   SECTION("it drops packets") { world.sim.network().part("client", "s1"); }
   SECTION("it is frozen") { world.servers[0]->pause(); }

@@ -9,6 +9,10 @@
 #include <variant>
 #include <vector>
 
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <caf/scoped_actor.hpp>
+
 #include "actors/gateway/rpc/api_host.hpp"
 #include "actors/gateway/rpc/http_calls.hpp"
 
@@ -43,6 +47,8 @@ struct api_follower {
 
   void call(std::uint64_t number, bool temporary_session = false) {
     role::api::request request;
+    // The host treats a request without a client as cancelled.
+    request.from = role::api::client{caf::actor_cast<caf::strong_actor_ptr>(http_client.ptr())};
     request.key = {1, number};
     request.address = "10.0.0.7";
     request.action = role::api::call{"/queues", 1, 0, params, number, temporary_session};
@@ -72,6 +78,9 @@ struct api_follower {
   }
   [[nodiscard]] bool is_empty() const { return host.idle() && router.calls().own_calls() == 0; }
 
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  caf::scoped_actor http_client{system};
   const blob params{std::string_view{"12345678"}};
   std::vector<rpc::recipe_message> sent;
   std::shared_ptr<audit_lines> audit = std::make_shared<audit_lines>();
