@@ -90,11 +90,8 @@ troupe::sdk::component_type component_type() {
                         .for_example("/etc/troupe/alerts-ca.pem")
                         .not_required());
   options.push_back(option_spec::integer("max_job_metrics",
-                                         "Maximum number of jobs that have metrics of their own. "
-                                         "Without it, that is 1,000, or 0 under access control, "
-                                         "because /metrics needs no login.")
-                        .for_example("1000")
-                        .not_required()
+                                         "Maximum number of jobs that have metrics of their own.")
+                        .by_default(std::int64_t{1'000})
                         .between(0, 15'000)
                         .counted_in("jobs"));
   return {.name = "recipe.scheduler",

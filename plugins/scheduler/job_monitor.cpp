@@ -9,21 +9,40 @@ namespace scheduler {
 namespace {
 
 constexpr duration missed_finding_ms = 3'600'000;
-constexpr std::size_t max_named_jobs = 5, default_jobs_with_series = 1'000;
+constexpr std::size_t max_named_jobs = 5;
+constexpr troupe::milliseconds refresh_period{60'000};
 
 /// Prometheus uses the label `job` for the scrape.
-troupe::sdk::metric_labels labels_of_job(const std::string& job) { return {{"job_name", job}}; }
+troupe::sdk::metric_labels labels_of_job(const job_health& health) {
+  return {{"job_name", health.job},
+          {troupe::sdk::readers_label,
+           health.is_open ? troupe::sdk::client_readers : troupe::sdk::admin_readers}};
+}
+
+/// The finding counts all `jobs`. Its detail names the first ones that every client may read.
+void add_job_finding(std::vector<std::pair<std::string, std::string>>& facts,
+                     const troupe::health::recipe_finding& kind,
+                     const std::vector<const job_health*>& jobs) {
+  troupe::health::add_finding(facts, kind, jobs.size());
+  std::string names;
+  std::size_t named = 0;
+  for (const auto* const health : jobs)
+    if (health->is_open && named < max_named_jobs)
+      names += (named++ == 0 ? "" : ", ") + health->job;
+  if (named == 0) return;
+  facts.emplace_back(troupe::sdk::finding_detail_prefix + kind.name,
+                     names + (named < jobs.size() ? ", ..." : ""));
+}
 
 }  // namespace
 
-job_monitor::job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics,
-                         std::optional<std::size_t> max_jobs)
+job_monitor::job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::size_t max_jobs)
     : metrics_(std::move(metrics)), max_jobs_(max_jobs),
       omitted_(metrics_->gauge("scheduler_jobs_without_metrics",
                                "Jobs that have no series, because of `max_job_metrics`.")) {}
 
 void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
-  names_are_public_ = survey.names_are_public;
+  if (jobs_.empty()) next_refresh_ = now + refresh_period;
   for (const auto& health : survey.jobs) {
     auto& entry = jobs_[health.job];
     if (!health.exists) {
@@ -31,6 +50,7 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
       jobs_.erase(health.job);
       continue;
     }
+    if (entry.health.is_open != health.is_open) hide(entry);  // The labels change.
     entry.health = health;
     // A time in the future comes from a clock that was wrong.
     const auto age = survey.now - health.last_missed;
@@ -38,13 +58,10 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
     entry.missed_until = now + troupe::milliseconds{is_recent ? missed_finding_ms - age : 0};
     show(entry);
   }
-  // The limit may have changed, or a deleted job may have made room for another.
-  const auto wanted = std::min(limit(), jobs_.size());
+  // A deleted job may have made room for another.
+  const auto wanted = std::min(max_jobs_, jobs_.size());
   for (auto next = jobs_.begin(); next != jobs_.end() && shown_ != wanted; ++next) {
-    if (shown_ > wanted)
-      hide(next->second);
-    else if (!next->second.has_series)
-      show(next->second);
+    if (!next->second.has_series) show(next->second);
   }
   omitted_.set(static_cast<std::uint64_t>(jobs_.size() - shown_));
 }
@@ -56,15 +73,21 @@ void job_monitor::clear() {
   omitted_.set(0.0);
 }
 
-std::size_t job_monitor::limit() const {
-  return max_jobs_.value_or(names_are_public_ ? default_jobs_with_series : 0);
+std::vector<std::string> job_monitor::take_stale_jobs(troupe::monotonic_time now) {
+  std::vector<std::string> stale;
+  if (now < next_refresh_) return stale;
+  next_refresh_ = now + refresh_period;
+  stale.reserve(jobs_.size());
+  for (const auto& named : jobs_)
+    stale.push_back(named.first);
+  return stale;
 }
 
 void job_monitor::show(job_entry& entry) {
   const auto& health = entry.health;
-  if (!health.exists || (!entry.has_series && shown_ >= limit())) return;
+  if (!health.exists || (!entry.has_series && shown_ >= max_jobs_)) return;
   if (!std::exchange(entry.has_series, true)) ++shown_;
-  const auto labels = labels_of_job(health.job);
+  const auto labels = labels_of_job(health);
   metrics_->gauge("scheduler_job_failing", "1 if the job's newest finished run has failed.", labels)
       .set(health.failing ? 1.0 : 0.0);
   metrics_
@@ -87,33 +110,24 @@ void job_monitor::hide(job_entry& entry) {
   for (const auto* const name :
        {"scheduler_job_failing", "scheduler_job_last_success_timestamp_seconds",
         "scheduler_job_last_missed_timestamp_seconds", "scheduler_job_failed_runs_total"})
-    troupe::sdk::remove_series(*metrics_, name, labels_of_job(entry.health.job));
-}
-
-std::string job_monitor::with_names(std::string subject,
-                                    const std::vector<std::string>& jobs) const {
-  if (!names_are_public_ || jobs.empty()) return subject;
-  for (std::size_t i = 0; i < std::min(jobs.size(), max_named_jobs); ++i)
-    subject += (i == 0 ? " (" : ", ") + jobs[i];
-  return subject + (jobs.size() > max_named_jobs ? ", ...)" : ")");
+    troupe::sdk::remove_series(*metrics_, name, labels_of_job(entry.health));
 }
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
-  std::vector<std::string> failing, missing;
+  std::vector<const job_health*> failing, missing;
   for (const auto& [job, entry] : jobs_) {
-    if (entry.health.failing) failing.push_back(job);
-    if (now < entry.missed_until) missing.push_back(job);
+    if (entry.health.failing) failing.push_back(&entry.health);
+    if (now < entry.missed_until) missing.push_back(&entry.health);
   }
-  troupe::health::add_finding(facts,
-                              {"scheduler_runs_failed", with_names("failing jobs", failing),
-                               "run `troupe tasks runs --state failed`, and rerun or repair them"},
-                              failing.size());
-  troupe::health::add_finding(
-      facts,
-      {"scheduler_runs_missed", with_names("jobs that have recently missed a fire time", missing),
-       "run `troupe tasks explain JOB`, and backfill the runs that you need"},
-      missing.size());
+  add_job_finding(facts,
+                  {"scheduler_runs_failed", "failing jobs",
+                   "run `troupe tasks runs --state failed`, and rerun or repair them"},
+                  failing);
+  add_job_finding(facts,
+                  {"scheduler_runs_missed", "jobs that have recently missed a fire time",
+                   "run `troupe tasks explain JOB`, and backfill the runs that you need"},
+                  missing);
 }
 
 }  // namespace scheduler

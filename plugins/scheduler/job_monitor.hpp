@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,14 +20,15 @@ namespace scheduler {
 /// the same. The number of jobs with series is limited; the findings cover all.
 class job_monitor {
 public:
-  /// `/metrics` needs no login, so without `max_jobs`, access control turns the series off.
-  job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::optional<std::size_t> max_jobs);
+  job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::size_t max_jobs);
 
   void update(const job_survey& survey, troupe::monotonic_time now);
   /// The next `update` of the job shows it.
   void count_failed_run(const std::string& job) { ++jobs_[job].failed_runs; }
   /// Forgets all jobs, and removes their series.
   void clear();
+  /// Returns all jobs once a minute, and otherwise none. No event reports a change of an ACL.
+  [[nodiscard]] std::vector<std::string> take_stale_jobs(troupe::monotonic_time now);
 
   void add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                     troupe::monotonic_time now) const;
@@ -41,19 +41,15 @@ private:
     std::uint64_t failed_runs = 0;
   };
 
-  [[nodiscard]] std::size_t limit() const;
   void show(job_entry& entry);
   void hide(job_entry& entry);
-  /// Appends the first names, unless access control hides them. Findings are public.
-  [[nodiscard]] std::string with_names(std::string subject,
-                                       const std::vector<std::string>& jobs) const;
 
   const std::shared_ptr<troupe::sdk::metrics> metrics_;
-  const std::optional<std::size_t> max_jobs_;
+  const std::size_t max_jobs_;
   const troupe::sdk::gauge omitted_;
   std::map<std::string, job_entry> jobs_;
   std::size_t shown_ = 0;  ///< The entries with `has_series`.
-  bool names_are_public_ = false;
+  troupe::monotonic_time next_refresh_ = {};
 };
 
 }  // namespace scheduler

@@ -30,11 +30,6 @@ std::size_t log_budget_of(const troupe::sdk::option_values& options) {
   return mount == 0 ? logs : std::min(logs, mount / 4);
 }
 
-std::optional<std::size_t> job_metrics_limit(const troupe::sdk::option_values& options) {
-  if (!options.has("max_job_metrics")) return std::nullopt;
-  return static_cast<std::size_t>(options.integer("max_job_metrics"));
-}
-
 bool is_transient(troupe::error_code error) {
   return error == troupe::error_code::throttled || error == troupe::error_code::not_read_only ||
          error == troupe::error_code::operation_timeout || error == troupe::error_code::quarantined;
@@ -73,7 +68,8 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
       max_log_bytes_(log_budget_of(context.options)),
       definitions_(std::make_shared<definition_cache>()),
       zones_(std::make_shared<const zone_table>(zone_table{{"", time_zone{}}})), numbers_(context),
-      job_monitor_(context.metrics, job_metrics_limit(context.options)),
+      job_monitor_(context.metrics,
+                   static_cast<std::size_t>(context.options.integer("max_job_metrics"))),
       alerts_(context.options.has("alerts")
                   ? std::make_unique<alert_sender>(context.options.text("alerts"), mount(), context)
                   : nullptr) {

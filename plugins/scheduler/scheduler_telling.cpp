@@ -138,6 +138,11 @@ void scheduler_actor::add_facts(std::vector<std::pair<std::string, std::string>>
     facts.emplace_back("set_aside", one);
   if (!ready_ && !complaint_.empty()) facts.emplace_back("warning", complaint_);
   facts.emplace_back("reports_waiting", std::to_string(reports_.size()));
+  if (const auto stale = job_monitor_.take_stale_jobs(context().ports.clock.now());
+      !stale.empty()) {
+    unsurveyed_.insert(stale.begin(), stale.end());
+    survey_soon();
+  }
   job_monitor_.add_findings(facts, context().ports.clock.now());
   using troupe::health::add_finding;
   add_finding(facts,

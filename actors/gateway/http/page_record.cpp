@@ -1,12 +1,16 @@
 #include "actors/gateway/http/page_record.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
+
+#include <troupe/sdk/removable_metrics.hpp>
 
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/backup_record.hpp"
 #include "actors/gateway/http/console/assets.hpp"
 #include "actors/gateway/http/zookeeper_series.hpp"
+#include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::http {
 namespace {
@@ -16,6 +20,68 @@ constexpr std::string_view zookeeper_metrics_path = "/metrics/zookeeper";
 /// Other unknown commands get status 200, as in ZooKeeper. A script would take that for success.
 bool is_restore_command(std::string_view path) {
   return path == "/commands/restore" || path == "/commands/rest";
+}
+
+/// Which names of users' data a page may show to a caller. See `sdk::readers_label`.
+enum class clearance : std::uint8_t { none, client, admin };
+
+/// These pages need no login, so invalid credentials count as none.
+clearance clearance_of(const access_control& access, connection_identity& connection,
+                       const api_headers& headers) {
+  const auto& state = access.state();
+  const bool has_grants = state.policy->mode() == access_mode::on;
+  const auto anonymous =
+      has_grants || state.logins.require_authentication ? clearance::none : clearance::client;
+  api_caller caller;
+  try {
+    caller = connection.identify(headers);
+  } catch (const api_error&) {
+    return anonymous;
+  }
+  const auto all = gateways::http_caller(connection.address(), caller.verified, caller.digest,
+                                         *state.policy, state.logins, state.super_digest);
+  if (!all || !state.logins.admits(*all)) return anonymous;
+  // Where no administrators are named, `is_admin` of the gateway accepts every caller.
+  if (access.requires_admin() ? access.is_admin(caller) : state.policy->is_admin(all->current()))
+    return clearance::admin;
+  return has_grants ? clearance::none : clearance::client;
+}
+
+/// Leaves out the series that the caller may not see, and the label that restricts them. Quotes in
+/// a label's value are escaped, so a value cannot imitate that label.
+std::string visible_series(std::string_view text, clearance granted) {
+  const auto label = std::string{","} + sdk::readers_label + "=\"";
+  std::string visible;
+  visible.reserve(text.size());
+  while (!text.empty()) {
+    const auto line = text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
+    text.remove_prefix(line.size());
+    const auto start = line.rfind(label);
+    if (start == std::string_view::npos) {
+      visible += line;
+      continue;
+    }
+    const auto rest = line.substr(start + label.size());
+    const auto readers = rest.substr(0, rest.find('"'));
+    if (granted >= (readers == sdk::client_readers ? clearance::client : clearance::admin))
+      visible.append(line.substr(0, start)).append(rest.substr(rest.find('"') + 1));
+  }
+  return visible;
+}
+
+/// Adds the details of recipes' findings to their messages, or removes them from the report.
+role::overview::report visible_report(role::overview::report report, clearance granted) {
+  if (granted == clearance::none) {
+    for (auto& component : report.components) {
+      std::erase_if(component.facts, [](const auto& fact) {
+        return fact.first.starts_with(sdk::finding_detail_prefix);
+      });
+    }
+    return report;
+  }
+  for (auto& found : report.verdict.findings)
+    if (found.check == "recipe" && !found.detail.empty()) found.message += "; " + found.detail;
+  return report;
 }
 
 }  // namespace
@@ -59,15 +125,25 @@ void page_record::serve_own_page() {
   const auto& path = request_.target.path;
   if (path == "/") return ask_overview(false, index_page);
   if (path == "/health/live") return send_page(live_page());
+  const auto caller_clearance = [this] {
+    return clearance_of(gateway_.access, connection_.identity, request_.headers);
+  };
   if (path == "/health" || path == "/health/ready") {
     const auto probe = path == "/health" ? health_probe::everything : health_probe::readiness;
-    return ask_overview(false, [this, probe](const auto& all) {
-      return health_page(all, probe, gateway_.is_stopping);
+    return ask_overview(false, [this, probe, granted = caller_clearance()](const auto& all) {
+      return health_page(visible_report(all, granted), probe, gateway_.is_stopping);
     });
   }
-  if (path == "/status") return ask_overview(false, status_page);
-  if (path == "/metrics")
-    return ask_overview(true, [](const auto& all) { return metrics_page(all.metrics); });
+  if (path == "/status") {
+    return ask_overview(false, [granted = caller_clearance()](const auto& all) {
+      return status_page(granted == clearance::none ? visible_report(all, granted) : all);
+    });
+  }
+  if (path == "/metrics") {
+    return ask_overview(true, [granted = caller_clearance()](const auto& all) {
+      return metrics_page(visible_series(all.metrics, granted));
+    });
+  }
   if (path == zookeeper_metrics_path)
     return ask_command({"/commands/monitor", {{for_metrics, ""}}});
   if (is_restore_command(path)) {

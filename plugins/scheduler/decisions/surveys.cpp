@@ -19,6 +19,13 @@ job_health health_of_job(book& with, const std::string& job) {
   const auto* const trigger = with.trigger(job);
   if (record == nullptr || record->deleted || trigger == nullptr) return {job};
   job_health health{job, true, trigger->failing, trigger->last_success};
+  const auto has_open_acl = [&](const std::string& path) {
+    return with.tree().allows_object({}, path, troupe::permission_read, {});
+  };
+  health.is_open = with.tree().policy().mode() == troupe::access_mode::off &&
+                   has_open_acl(with.paths().folder("jobs")) &&
+                   has_open_acl(with.paths().job(job)) &&
+                   has_open_acl(with.paths().definition(job, record->revision));
   if (const auto* const dropped = with.dropped(job)) {
     for (const auto& range : dropped->ranges)
       if (was_missed(range)) health.last_missed = range.noticed;
@@ -62,7 +69,7 @@ bool count_classes(book& with, batch_reply& totals) {
 }  // namespace
 
 job_survey survey_jobs(book& with, std::span<const std::string> jobs) {
-  job_survey found{{}, with.now(), with.tree().policy().mode() == troupe::access_mode::off};
+  job_survey found{{}, with.now()};
   for (const auto& job : jobs) {
     try {
       found.jobs.push_back(health_of_job(with, job));

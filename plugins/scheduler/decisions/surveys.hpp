@@ -16,12 +16,12 @@ struct job_health {
   bool failing = false;
   instant last_success = 0;
   instant last_missed = 0;  ///< When the newest missed fire time was noticed.
+  bool is_open = false;     ///< Neither an ACL nor access control restricts reading the job.
 };
 
 struct job_survey {
   std::vector<job_health> jobs;
   instant now = 0;
-  bool names_are_public = false;  ///< Access control is off.
 };
 
 inline constexpr std::size_t max_surveyed_jobs = 500;

@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/sdk/removable_metrics.hpp>
+
 #include "runtime/compose/health/judgement.hpp"
 #include "runtime/compose/health/wording.hpp"
 
@@ -194,11 +196,12 @@ void check_application(judgement& judged, const member_report::component& compon
   for (const auto& [fact, count] : component.status) {
     if (!fact.starts_with(recipe_finding_prefix) || count == "0") continue;
     const auto name = fact.substr(recipe_finding_prefix.size());
-    judged.add(
-        {name, "recipe", severity::info,
-         owner + " has " + text_in(component.status, "finding_subject:" + name) + ": " + count,
-         text_in(component.status, "finding_advice:" + name)},
-        impact::none);
+    judged
+        .add({name, "recipe", severity::info,
+              owner + " has " + text_in(component.status, "finding_subject:" + name) + ": " + count,
+              text_in(component.status, "finding_advice:" + name)},
+             impact::none)
+        .detail = text_in(component.status, sdk::finding_detail_prefix + name);
   }
 }
 

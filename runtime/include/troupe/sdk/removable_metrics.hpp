@@ -7,6 +7,18 @@
 
 namespace troupe::sdk {
 
+/// A series whose labels name users' data has this as its last label. `/metrics` shows the series,
+/// without this label, only to the callers that the value names.
+inline constexpr const char* readers_label = "troupe_readers";
+/// Every caller that may use the tree, which with `require_authentication` takes a login.
+inline constexpr const char* client_readers = "clients";
+/// Administrators. This is the value for data that an ACL or access control restricts.
+inline constexpr const char* admin_readers = "admins";
+
+/// This prefix and the name of a recipe's finding make the status fact with the finding's detail.
+/// Pages show it to the callers of `client_readers`, so it names only data with an open ACL.
+inline constexpr const char* finding_detail_prefix = "finding_detail:";
+
 /// The `metrics` of a server implement this. It is a class of its own, so that other
 /// implementations of `metrics` stay valid.
 class removable_metrics : public metrics {
