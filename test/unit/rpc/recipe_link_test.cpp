@@ -43,7 +43,7 @@ TEST_CASE("recipe messages: a short one cannot claim to hold millions of identit
   const auto reader = call.asReader();
   // A list of nothing is a list of empty structs as well, and takes one word whatever its length.
   constexpr unsigned place_of_who = 2, many = 1U << 22;
-  capnp::AnyStruct::Builder{std::move(call)}
+  capnp::AnyStruct::Builder{wire::RecipeCall::Builder{call}}
       .getPointerSection()[place_of_who]
       .initAs<capnp::List<capnp::Void>>(many);
   REQUIRE(reader.getWho().size() == many);
