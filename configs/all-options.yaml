@@ -938,9 +938,8 @@ components:
     # alerts: http://alertmanager:9093/api/v2/alerts
     # The CAs to trust for an https:// URL in `alerts`, instead of the system's. (text)
     # alerts_ca_file: /etc/troupe/alerts-ca.pem
-    # Maximum number of jobs that have metrics of their own. Without it, that is 1,000, or 0 under
-    # access control, because /metrics needs no login. (number of jobs, from 0 to 15000)
-    # max_job_metrics: 1000
+    # Maximum number of jobs that have metrics of their own. (number of jobs, from 0 to 15000)
+    max_job_metrics: 1000
 
   # Barriers, latches, counters and rate limits.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
