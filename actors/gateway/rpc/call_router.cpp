@@ -91,7 +91,11 @@ void call_router::forget(std::uint64_t number) {
 }
 
 void call_router::withdraw(std::uint64_t number) {
-  cancel(number, nullptr);
+  // Cancelling a held answer would release its capabilities. An HTTP client's grant belongs to its
+  // session, and another attempt of the same request may need it or already use it.
+  const auto* const call = calls_.find(number);
+  const bool keeps_grant = call && call->answer && call->origin.kind == caller_kind::http;
+  if (!keeps_grant) cancel(number, nullptr);
   forget(number);
 }
 

@@ -52,7 +52,7 @@ struct member {
   }
 
   std::uint64_t call(const std::string& params, recipe_capability target = {},
-                     std::uint64_t request_id = 0) {
+                     std::uint64_t request_id = 0, call_origin origin = {}) {
     struct sink final : recipe_sink {
       explicit sink(strings& to) : into(to) {}
       void answered(role::recipe::answered&& with, std::uint64_t generation) override {
@@ -66,7 +66,7 @@ struct member {
     made.params = blob{std::string_view{params}};
     made.session = {7};
     made.request_id = request_id;
-    return router.start({}, "/locks", target, std::move(made), std::make_unique<sink>(answers));
+    return router.start(origin, "/locks", target, std::move(made), std::make_unique<sink>(answers));
   }
   strings take() { return std::exchange(told, {}); }
   /// Drops a capability.
@@ -237,6 +237,19 @@ TEST_CASE("recipe calls: what nobody waits for is given back before it could be 
   CHECK(m.take() == strings{"2: call b of /locks", "2: cancel", "2: release 12"});
   m.router.applied_is(zxid{9});
   CHECK((m.answers.empty() && m.take().empty()));
+}
+
+TEST_CASE("recipe calls: an HTTP client that leaves a held answer keeps the grant for its retry") {
+  member m{1};
+  m.router.link_up(server_id{2}, 5);
+  m.router.leader_is(server_id{2}, false);
+  const auto held_back = m.call("a", {}, 1, {caller_kind::http, 1, 1});
+  m.answer(2, m.newest(), error_code::ok, {11}, zxid{9});
+  m.router.withdraw(held_back);
+  m.router.applied_is(zxid{9});
+  CHECK_THAT(m.take(), !Catch::VectorContains(std::string{"2: release 11"}));
+  CHECK(m.answers.empty());
+  CHECK(m.router.calls().own_calls() == 0);
 }
 
 TEST_CASE("recipe calls: go again when the link was lost, with what was cancelled meanwhile") {
