@@ -40,6 +40,9 @@ struct serving_changed {
   nanoseconds unnoticed{0};
   /// Another member may have a newer history, so even read-only mode must not serve this tree.
   bool history_in_doubt = false;
+  /// This server observes a ZooKeeper ensemble, which decides every write and accepts only those of
+  /// its own protocol. The value is the same in all messages of a broadcast.
+  bool follows_zookeeper = false;
 
   /// Whether what clients have sent until `now` may be answered.
   [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {

@@ -35,6 +35,8 @@ inline constexpr const char* unreplicated = "unreplicated";
 inline constexpr const char* volatile_storage = "volatile_storage";
 /// The component serves only authenticated callers.
 inline constexpr const char* authentication = "authentication";
+/// The component copies the history of a ZooKeeper ensemble, and never leads.
+inline constexpr const char* follows_zookeeper = "follows_zookeeper";
 /// The component counts this member as a voter.
 inline std::string voter(std::int64_t id) { return "voter " + std::to_string(id); }
 }  // namespace trait
