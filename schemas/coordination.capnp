@@ -62,6 +62,14 @@ struct ServerFacts {
   waitingFor @9 :Text;         # in the mode `starting`: why the server does not serve; for people
   accessMode @10 :Access.Mode;
   featureLevel @11 :UInt8;     # The ensemble's feature level; 0 if it is unknown.
+  trial @12 :Trial;            # Null unless the server follows a ZooKeeper ensemble.
+
+  struct Trial {               # The counts begin at the server's start.
+    lagMs @0 :UInt64;
+    verified @1 :UInt64;       # Transactions that matched ZooKeeper's digest.
+    mismatches @2 :UInt64;
+    mismatchZxid @3 :UInt64;   # Of the last mismatch.
+  }
 }
 
 struct Mount {

@@ -72,6 +72,14 @@ server_facts facts_of(api::ServerFacts::Reader from) {
     all.emplace_back("feature_level", std::to_string(level));
   if (const auto mode = from.getAccessMode(); mode != api::Access::Mode::OFF)
     all.emplace_back("access_control", mode == api::Access::Mode::ON ? "on" : "audit-only");
+  if (from.hasTrial()) {
+    const auto trial = from.getTrial();
+    all.emplace_back("lag_ms", std::to_string(trial.getLagMs()));
+    all.emplace_back("verified", std::to_string(trial.getVerified()));
+    all.emplace_back("mismatches", std::to_string(trial.getMismatches()));
+    if (trial.getMismatches() > 0)
+      all.emplace_back("last_mismatch", to_string(zxid{trial.getMismatchZxid()}));
+  }
   if (from.hasWaitingFor()) all.emplace_back("waiting_for", from.getWaitingFor().cStr());
   return {std::move(all),
           std::max<std::uint32_t>(limits.getOperations(), 1),

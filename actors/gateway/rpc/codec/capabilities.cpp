@@ -112,6 +112,13 @@ public:
     facts.setFeatureLevel(static_cast<std::uint8_t>(board.ensemble_level()));
     facts.setAccessMode(static_cast<api::Access::Mode>(board.access().mode()));
     if (!link_->waiting_for.empty()) facts.setWaitingFor(link_->waiting_for.c_str());
+    if (const auto& progress = board.server().trial) {
+      auto trial = facts.initTrial();
+      trial.setLagMs(progress->lag_ms);
+      trial.setVerified(progress->verified);
+      trial.setMismatches(progress->mismatches);
+      trial.setMismatchZxid(progress->mismatch_zxid);
+    }
     auto limits = facts.initLimits();
     limits.setMessageBytes(link_->limits->message_bytes);
     limits.setOperations(link_->limits->batch_operations);

@@ -51,6 +51,9 @@ struct ensemble_tag {
   bool operator==(const ensemble_tag&) const = default;
 };
 
+/// The ensemble id of every copy of a live ZooKeeper. Such a copy can lack acknowledged writes.
+inline constexpr std::uint64_t trial_ensemble = 0x7a6f'6f6b'6565'7072;
+
 /// 16 lower-case hexadecimal digits.
 std::string ensemble_id_text(std::uint64_t id);
 /// Accepts exactly 16 hexadecimal digits that are not all 0.

@@ -19,6 +19,15 @@ namespace troupe::role::broadcast {
 
 enum class server_mode : std::uint8_t { starting, standalone, leader, follower, observer };
 
+/// The evidence of a server that follows a ZooKeeper ensemble, since its start. The broadcast keeps
+/// it current, and any thread may read it.
+struct trial_progress {
+  std::atomic<std::uint64_t> lag_ms = 0;
+  std::atomic<std::uint64_t> verified = 0;  ///< Transactions that matched ZooKeeper's digest.
+  std::atomic<std::uint64_t> mismatches = 0;
+  std::atomic<std::uint64_t> mismatch_zxid = 0;  ///< Of the last mismatch.
+};
+
 /// Whether this server serves clients now, and as what. Told on `attach` and at every change.
 struct serving_changed {
   bool serving = false;
@@ -40,6 +49,8 @@ struct serving_changed {
   nanoseconds unnoticed{0};
   /// Another member may have a newer history, so even read-only mode must not serve this tree.
   bool history_in_doubt = false;
+  /// Null unless this server follows a ZooKeeper ensemble.
+  std::shared_ptr<const trial_progress> trial = {};
   /// This server observes a ZooKeeper ensemble, which decides every write and accepts only those of
   /// its own protocol. The value is the same in all messages of a broadcast.
   bool follows_zookeeper = false;
