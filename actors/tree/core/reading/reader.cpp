@@ -17,6 +17,10 @@ constexpr std::size_t most_multi_read_bytes = std::size_t{64} << 20;
 /// A list that is longer does not fit into any reply.
 constexpr std::uint64_t most_list_bytes = std::uint64_t{1} << 30;
 
+/// A filtered list cannot be made in steps, because its size must be known first. One read filters
+/// at most so many children, which takes some milliseconds.
+constexpr std::size_t max_filtered_children = 250'000;
+
 /// In one list.
 constexpr std::uint32_t most_sessions = 1000;
 
@@ -35,19 +39,10 @@ class reader {
 public:
   reader(const state& committed, watch_table& watches, listing_line& listings,
          std::vector<effect::any>& effects, const read_asker& asker)
-      : state_(committed), watches_(watches), listings_(listings), effects_(effects),
-        asker_(asker), access_(committed.access()) {}
+      : state_(committed), watches_(watches), listings_(listings), effects_(effects), asker_(asker),
+        access_(committed.access()) {}
 
-  read_result operator()(const exists_op& op) {
-    if (op.path.find('\0') != std::string::npos) return failed(error_code::bad_arguments);
-    const node* which = state_.find(op.path);
-    const auto or_below = op.needs_read_grant ? 0 : permission_all;
-    if (!may(op.path, which, permission_read, or_below)) return denied(op.path);
-    // A watch on a node that is not there waits for its creation.
-    if (op.watch && !watch(op.path, watch_data)) return watch_refusal();
-    if (!which) return failed(error_code::no_node);
-    return has_grant(op.path, permission_read) ? described(op.path, *which) : read_result{};
-  }
+  read_result operator()(const exists_op& op) { return stat_at(op, op.watch); }
 
   read_result operator()(const get_data_op& op) {
     auto result = data_at(op.path);
@@ -68,7 +63,7 @@ public:
     return result;
   }
 
-  read_result operator()(const get_children_op& op) { return children_at(op.path, true, op.watch); }
+  read_result operator()(const get_children_op& op) { return children_at(op, true, op.watch); }
 
   read_result operator()(const get_all_children_number_op& op) {
     const node* top = state_.find(op.path);
@@ -122,9 +117,12 @@ public:
         result.items.emplace_back().error = error_code::system_error;
         continue;
       }
-      const auto* data = std::get_if<get_data_op>(&item);
-      result.items.push_back(data ? data_at(data->path)
-                                  : children_at(std::get<get_children_op>(item).path, false));
+      if (const auto* data = std::get_if<get_data_op>(&item))
+        result.items.push_back(data_at(data->path));
+      else if (const auto* list = std::get_if<get_children_op>(&item))
+        result.items.push_back(children_at(*list, false, false));
+      else
+        result.items.push_back(stat_at(std::get<exists_op>(item), false));
       bytes += size_of(result.items.back());
     }
     return result;
@@ -223,6 +221,16 @@ private:
     if (result.stat.num_children > 0 && hidden_child(path)) --result.stat.num_children;
     return result;
   }
+  [[nodiscard]] read_result stat_at(const exists_op& op, bool watches) {
+    if (op.path.find('\0') != std::string::npos) return failed(error_code::bad_arguments);
+    const node* which = state_.find(op.path);
+    const auto or_below = op.needs_read_grant ? 0 : permission_all;
+    if (!may(op.path, which, permission_read, or_below)) return denied(op.path);
+    // A watch on a node that is not there waits for its creation.
+    if (watches && !watch(op.path, watch_data)) return watch_refusal();
+    if (!which) return failed(error_code::no_node);
+    return has_grant(op.path, permission_read) ? described(op.path, *which) : read_result{};
+  }
   [[nodiscard]] read_result data_at(const std::string& path) const {
     const node* which = state_.find(path);
     if (!may(path, which, permission_read)) return denied(path);
@@ -232,12 +240,15 @@ private:
     return result;
   }
   /// `alone`: it is all that the read asks for.
-  [[nodiscard]] read_result children_at(const std::string& path, bool alone, bool watches = false) {
+  [[nodiscard]] read_result children_at(const get_children_op& op, bool alone, bool watches) {
+    const auto& path = op.path;
     const node* which = state_.find(path);
     if (!may(path, which, permission_read)) return denied(path);
     if (!which) return failed(error_code::no_node);
     const auto& nodes = state_.nodes();
     if (nodes.name_bytes(*which) > most_list_bytes) return failed(error_code::system_error);
+    if (op.filter != child_filter::all) [[unlikely]]
+      return filtered_children(op, *which, watches);
     // A list that is opened sends its chunks, so the refusal must come first.
     if (watches && !watch(path, watch_child)) return watch_refusal();
     auto result = described(path, *which);
@@ -253,6 +264,26 @@ private:
     if (first) result.names.reserve(count, count * first->name().size());
     for (const node* n = first; n; n = nodes.next_sibling(*n))
       if (n != hidden) result.names.push_back(n->name());
+    return result;
+  }
+  /// The grant for the parent also covers its children, so only their ACLs remain to be checked.
+  [[nodiscard]] read_result filtered_children(const get_children_op& op, const node& parent,
+                                              bool watches) {
+    const auto& nodes = state_.nodes();
+    filtered_ += static_cast<std::size_t>(nodes.num_children(parent));
+    if (filtered_ > max_filtered_children) return failed(error_code::system_error);
+    auto result = described(op.path, parent);
+    const node* const hidden = hidden_child(op.path);
+    for (const node* child = nodes.first_child(parent); child; child = nodes.next_sibling(*child)) {
+      if (child == hidden) continue;
+      const auto& entry = state_.acl_of(*child);
+      if ((entry.anyone_may & permission_read) == 0 &&
+          !access_.passes_acl(*entry.list, permission_read, asker_.who, permissions_))
+        return failed(error_code::no_auth);
+      if ((child->kind() == node_kind::ephemeral) == (op.filter == child_filter::ephemeral))
+        result.names.push_back(child->name());
+    }
+    if (watches && !watch(op.path, watch_child)) return watch_refusal();
     return result;
   }
   /// After a refusal, set_watches sets no further watch, but still reports the missed changes.
@@ -277,7 +308,8 @@ private:
   const read_asker& asker_;
   const authorizer& access_;
   mutable known_permissions permissions_;
-  bool is_refused_ = false;  ///< The budget has refused a watch of this read.
+  std::size_t filtered_ = 0;  ///< The children that this read has filtered.
+  bool is_refused_ = false;   ///< The budget has refused a watch of this read.
 };
 
 }  // namespace

@@ -75,7 +75,7 @@ struct sync_op {
   std::string path;
 };
 
-// Operations that only the native protocol has. They stand in a script.
+// Operations that ZooKeeper does not have. They stand in a script.
 
 /// Passes if there is no such node; else `node_exists`.
 struct check_absent_op {
@@ -279,9 +279,13 @@ struct get_data_op {
 struct get_acl_op {
   std::string path;
 };
+/// Selects children by their kind. The numbers are those of ClickHouse Keeper's protocol.
+enum class child_filter : std::uint8_t { all = 0, not_ephemeral = 1, ephemeral = 2 };
 struct get_children_op {
   std::string path;
   bool watch = false;
+  /// A filter needs `read` on every child. The native protocol cannot carry it.
+  child_filter filter = child_filter::all;
 };
 struct get_all_children_number_op {
   std::string path;
@@ -294,7 +298,8 @@ struct list_sessions_op {
   session_id after;         ///< those behind this one
   std::uint32_t limit = 0;  ///< at most so many; zero: as many as are given at once
 };
-using multi_read_item = std::variant<get_data_op, get_children_op>;
+/// The native protocol refuses `exists_op` here.
+using multi_read_item = std::variant<get_data_op, get_children_op, exists_op>;
 /// Every item succeeds or fails by itself; watch flags are ignored.
 struct multi_read_op {
   std::vector<multi_read_item> items;
