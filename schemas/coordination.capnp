@@ -169,6 +169,11 @@ interface Session {
   # Returns every member's report and their differences, as `GET /v1/members/reports` does
   # (docs/operate/member-reports.md).
   memberReports @12 () -> (refused :Error, json :Data);
+  # Returns a page of the sessions with ids above `after`, as `GET /v1/sessions` does, without the
+  # watches. Only administrators get the users.
+  listSessions @13 (after :UInt64) -> (refused :Error, json :Data);
+  # Ends another session, as `DELETE /v1/sessions/ID` does. Only for administrators. `json` is empty.
+  closeSession @14 (id :UInt64) -> (refused :Error, json :Data);
 }
 
 # The fields are those of `history_manifest` in troupe/base/history_transfer.hpp.

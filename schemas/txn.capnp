@@ -70,6 +70,8 @@ struct Change {
     setSecret @7 :Data;
     answered @8 :Answered;
     clockStep @9 :ClockStep;   # From feature level 4 on, and only as the first change.
+    user @10 :Data;            # The caller, such as "user:ann". From feature level 4 on, and only
+                               # before all other changes but a clock step.
   }
 }
 

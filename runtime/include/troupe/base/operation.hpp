@@ -343,6 +343,7 @@ struct session_facts {
   std::uint32_t ephemerals = 0;  ///< nodes
   server_id server;              ///< through which it wrote last; zero: none is known
   zxid wrote;                    ///< then
+  std::string user = {};         ///< The first `txn::user` of the session, if any.
 };
 
 /// The outcome of a read. Only the fields that the operation gives are set: Stat (exists, get_data,

@@ -108,6 +108,8 @@ struct txn {
   member_support support = member_support::unknown;  ///< Unused; `level` replaces it.
   feature_level level = feature_level::none;         ///< The ensemble's new level, if it changes.
   milliseconds clock_step{0};  ///< A step of calendar time, which `time` includes. Needs level 4.
+  /// The caller's `shown_user`; at the end of a session, the session's user. Needs level 4.
+  std::string user = {};
 };
 
 /// How many results the origin of a transaction is told.

@@ -114,6 +114,7 @@ struct session_report {
     session_id session;
     close_cause cause = close_cause::expired;
     wall_time at;
+    std::string user = {};  ///< Empty unless the caller is privileged.
   };
   std::vector<open> sessions = {};
   bool more = false;

@@ -110,6 +110,7 @@ struct transact {
   decider to;
   /// The size of the call that the decision serves, by which the gateway weighs it.
   std::size_t parameter_bytes = {};
+  identities caller = {};  ///< Of that call. The transaction records its user.
 };
 /// The access policy that this server has applied. It precedes the outcome of each decision that
 /// has seen it.

@@ -49,6 +49,7 @@ struct open {
   struct wish {
     troupe::origin origin;
     milliseconds timeout{0};  ///< about this long
+    identities caller = {};   ///< The session records its user.
   };
   std::vector<wish> sessions;
   bool disk_bound = false;  ///< as in broadcast's `submit`

@@ -124,6 +124,7 @@ struct watch_event {
 struct session_ended {
   session_id session;
   close_cause cause = close_cause::client;
+  std::string user = {};  ///< As in `session_facts`.
 };
 using output_item =
     std::variant<write_reply, session_reply, read_reply, watch_event, session_ended, read_piece>;
