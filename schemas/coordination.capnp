@@ -541,6 +541,7 @@ struct Access {
   token @6 :Text;              # createToken: the token's SHA-256 in hexadecimal; revokeToken: its id
   lifetimeMs @7 :Int64;        # 0: the token never expires
   mode @8 :Mode;
+  document @9 :Text;           # plan, apply: JSON
 
   enum Action {
     status @0;
@@ -558,6 +559,9 @@ struct Access {
     revoke @12;
     removeRole @13;
     setMode @14;
+    exportDocument @15;          # since release 0.4.0, as are the next two
+    plan @16;
+    apply @17;
   }
   enum Mode {
     off @0;

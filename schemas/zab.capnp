@@ -201,6 +201,8 @@ struct AccessOp {
   lifetimeMs @7 :Int64;
   mode @8 :UInt16;
   required @9 :UInt16;
+  laterAction @10 :UInt16;   # unless 0, an action of release 0.4.0; release 0.3.0 sees `status`
+  document @11 :Data;
 }
 
 # The fields mean what those of `revert_op` in operation.hpp do, and the enumerants have its numbers.

@@ -90,6 +90,7 @@ void scheduler_actor::serve_all() {
   for (const auto* const parts : {"runs", "events", "history", "triggers"})
     alias_grants(parts, "jobs");
   alias_grants("inbox", "workers");
+  declare_object_kinds({"jobs", "workers", "pools", "once"});
   for (const auto& served : scheduler_methods())
     serve(served.method, [this, how = &served](const recipe_call& call) { handle(call, how); });
 }

@@ -81,6 +81,7 @@ void follow_change(sdk::txn& txn, const settings& options, const sdk::change& ch
 
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
+  recipe.declare_object_kinds(std::vector<std::string>(kinds.begin(), kinds.end()));
   serve_barriers(recipe, options);
   serve_counters(recipe, options);
   serve_rate_limits(recipe, options);

@@ -67,6 +67,10 @@ void recipe_actor::alias_grants(const std::string& parts, const std::string& obj
   driver_->declared().aliases.push_back({mount() + "/" + parts, mount() + "/" + objects});
 }
 
+void recipe_actor::declare_object_kinds(std::vector<std::string> kinds) {
+  driver_->declared().object_parents = std::move(kinds);
+}
+
 void recipe_actor::inherit_acls() noexcept { driver_->declared().inherits_acls = true; }
 
 // ---------------------------------------------------------------- calls

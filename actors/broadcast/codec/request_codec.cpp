@@ -148,7 +148,13 @@ void put(wire::WriteOp::Builder into, const access_op&) {
   put(into.initScript(1)[0], check_op{std::string{access_op::unsupported}});
 }
 void put_access(wire::AccessOp::Builder into, const access_op& op) {
-  into.setAction(static_cast<std::uint16_t>(op.what));
+  // A leader of release 0.3.0 would drop the link at an unknown action.
+  if (op.what > access_op::action::set_mode) {
+    into.setLaterAction(static_cast<std::uint16_t>(op.what));
+    into.setDocument(bytes_of(op.document));
+  } else {
+    into.setAction(static_cast<std::uint16_t>(op.what));
+  }
   into.setUser(bytes_of(op.user));
   into.setRole(bytes_of(op.role));
   auto subjects = into.initSubjects(static_cast<unsigned>(op.subjects.size()));
@@ -314,7 +320,8 @@ std::shared_ptr<const std::vector<identity>> get_identities(List from) {
 }
 
 access_op get_access(wire::AccessOp::Reader from) {
-  return {enumerant(from.getAction(), access_op::action::set_mode, "access action"),
+  const auto action = from.getLaterAction() != 0 ? from.getLaterAction() : from.getAction();
+  return {enumerant(action, access_op::action::apply, "access action"),
           text_of(from.getUser()),
           text_of(from.getRole()),
           *get_identities(from.getSubjects()),
@@ -323,7 +330,8 @@ access_op get_access(wire::AccessOp::Reader from) {
           text_of(from.getToken()),
           milliseconds{from.getLifetimeMs()},
           enumerant(from.getMode(), access_mode::on, "access mode"),
-          enumerant(from.getRequired(), root_requirement::exclusive_grant, "requirement")};
+          enumerant(from.getRequired(), root_requirement::exclusive_grant, "requirement"),
+          text_of(from.getDocument())};
 }
 
 }  // namespace

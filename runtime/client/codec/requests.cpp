@@ -142,6 +142,7 @@ struct encoder {
     access.setToken(text_of(op.token));
     access.setLifetimeMs(op.lifetime.count());
     access.setMode(static_cast<api::Access::Mode>(op.mode));
+    if (!op.document.empty()) access.setDocument(text_of(op.document));
   }
   void operator()(const decide_op&) { /* refused before */
   }
@@ -256,8 +257,8 @@ struct measure {
     return bytes;
   }
   std::size_t operator()(const access_op& op) const {
-    auto bytes =
-        2 * operation_bytes + op.user.size() + op.role.size() + op.path.size() + op.token.size();
+    auto bytes = 2 * operation_bytes + op.user.size() + op.role.size() + op.path.size() +
+                 op.token.size() + op.document.size();
     for (const auto& subject : op.subjects)
       bytes += operation_bytes + subject.scheme.size() + subject.id.size();
     return bytes;

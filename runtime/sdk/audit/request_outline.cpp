@@ -20,7 +20,8 @@ const char* action_name(access_op::action what) {
       "access_status", "list_users",   "list_roles",        "explain",
       "add_user",      "remove_user",  "remove_identities", "assign_role",
       "unassign_role", "create_token", "revoke_token",      "grant",
-      "revoke",        "remove_role",  "set_access_mode"};
+      "revoke",        "remove_role",  "set_access_mode",   "export_access",
+      "plan_access",   "apply_access"};
   return names.at(static_cast<std::size_t>(what));
 }
 
@@ -37,7 +38,8 @@ std::string arguments_of(const access_op& op) {
     add("identity", scheme == "digest" ? scheme : std::string{scheme}.append(":").append(id));
   add("permissions", grant_permissions_text(op.permissions));
   add("path", op.path);
-  if (find_token(op.token).empty()) add("token", token_id(op.token));
+  const auto* const id_name = op.what == access_op::action::apply ? "plan" : "token";
+  if (find_token(op.token).empty()) add(id_name, token_id(op.token));
   if (op.what == access_op::action::set_mode) add("mode", to_string(op.mode));
   return text;
 }

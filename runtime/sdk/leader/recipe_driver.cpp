@@ -385,9 +385,9 @@ void recipe_driver::attached(std::uint64_t client) {
 }
 
 void recipe_driver::claim_mount() {
-  const mount_limits limits{max_mount_bytes_, declared_.holds_bulk_data,
-                            declared_.inherits_acls || option_inherit_acl_, declared_.aliases,
-                            declared_.hidden_child};
+  const mount_limits limits{
+      max_mount_bytes_,  declared_.holds_bulk_data, declared_.inherits_acls || option_inherit_acl_,
+      declared_.aliases, declared_.hidden_child,    declared_.object_parents};
   coordinator_.send(role::coordinator::guard_mount{
       client_, mount_, guard_, limits, actor_.self<handle<role::coordinator::policy_changed>>(),
       actor_.self<handle<role::coordinator::txn_applied>>()});

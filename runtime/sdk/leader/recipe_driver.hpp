@@ -37,6 +37,7 @@ struct recipe_declarations {
   bool handlers_check_permissions = false;
   bool inherits_acls = false;
   std::vector<path_alias> aliases = {};
+  std::vector<std::string> object_parents = {};
 };
 
 /// Connects the parts of a `recipe_actor`. Its own state is the context of the code that runs now.

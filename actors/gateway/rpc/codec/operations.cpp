@@ -198,7 +198,7 @@ private:
   }
 
   access_op access(api::Access::Reader from) const {
-    if (from.getAction() > api::Access::Action::SET_MODE || from.getMode() > api::Access::Mode::ON)
+    if (from.getAction() > api::Access::Action::APPLY || from.getMode() > api::Access::Mode::ON)
       bad("this release does not know that action or mode of access control; upgrade the server");
     const auto decode_identity = [this](api::Identity::Reader subject) {
       spend(subject.getScheme().size() + subject.getId().size());
@@ -213,7 +213,9 @@ private:
             from.getPermissions(),
             text(from.getToken()),
             milliseconds{from.getLifetimeMs()},
-            static_cast<access_mode>(from.getMode())};
+            static_cast<access_mode>(from.getMode()),
+            root_requirement::exclusive_grant,
+            text(from.getDocument())};
   }
 
   write_op alone(op_reader from) const {

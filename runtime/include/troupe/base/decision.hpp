@@ -261,6 +261,8 @@ struct mount_limits {
   std::vector<path_alias> aliases = {};
   /// A child of the mount that lists and `num_children` omit for callers that cannot read it.
   std::string hidden_child = {};
+  /// The children of the mount whose children are the named objects. Empty: the mount itself.
+  std::vector<std::string> object_parents = {};
 };
 
 /// Looks at writes at and below a mount that are no decisions, on the leader, before they are done:

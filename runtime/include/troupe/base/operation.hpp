@@ -196,6 +196,7 @@ enum class access_mode : std::uint8_t {
 
 /// For administrators: changes or shows the access policy (base/access_policy.hpp). The leader
 /// answers it, and a change is one transaction. Repeating a change that adds something succeeds.
+/// Any other user may list itself and its roles, and explain its own access.
 ///
 /// It has one result, whose `path` is the JSON of a query (docs/internals/native-protocol.md), or
 /// the reason for an error: `no_auth`, `no_node` (no such user, role, token or grant),
@@ -228,6 +229,13 @@ struct access_op {
     revoke,             ///< `role`, `permissions`, `path`
     remove_role,        ///< `role`
     set_mode,           ///< `mode`. `on` is refused unless the caller stays an administrator.
+    /// Answers a document of the users, roles and quotas (docs/internals/native-protocol.md).
+    export_document,
+    /// `document`. Answers `{"problems": [{"at", "message", "hint"}], "changes": [TEXT], "id",
+    /// "warnings": [TEXT]}`, and changes nothing.
+    plan,
+    /// `document`, `token` (the `id` of its plan). `bad_version` if the plan is outdated.
+    apply,
   };
 
   /// A leader of an older release sees only a check of this invalid path, and refuses it.
@@ -244,8 +252,11 @@ struct access_op {
   access_mode mode = access_mode::off;
   /// The gateway sets it. It admits a caller that is no administrator, unless `requires_admin`.
   root_requirement required = root_requirement::exclusive_grant;
+  std::string document = {};  ///< JSON.
 
-  [[nodiscard]] bool is_query() const noexcept { return what <= action::explain; }
+  [[nodiscard]] bool is_query() const noexcept {
+    return what <= action::explain || what == action::export_document || what == action::plan;
+  }
 };
 
 using write_op =

@@ -154,6 +154,9 @@ protected:
   /// Declares that a grant on `MOUNT/objects/NAME` also covers `MOUNT/parts/NAME`, for clients that
   /// read or write those znodes directly. In the constructor.
   void alias_grants(const std::string& parts, const std::string& objects);
+  /// Declares that the objects are at `MOUNT/KIND/NAME` for each of `kinds`, and not at
+  /// `MOUNT/NAME`. `troupe auth apply` gives a team its names there. In the constructor.
+  void declare_object_kinds(std::vector<std::string> kinds);
   /// Declares that the znodes of clients inherit ACLs as with the option `inherit_acl`, whatever
   /// its value. In the constructor.
   void inherit_acls() noexcept;

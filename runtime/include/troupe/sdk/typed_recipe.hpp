@@ -104,6 +104,11 @@ public:
   /// Leaves the SDK's znode `.sdk` out of the mount's children for clients that cannot read it.
   /// That suits a mount whose children ZooKeeper clients list and then read.
   void hide_private_znode() noexcept { handlers_.hides_private_znode = true; }
+  /// Declares that the objects are at `MOUNT/KIND/NAME` for each of `kinds`, and not at
+  /// `MOUNT/NAME`. `troupe auth apply` gives a team its names there.
+  void declare_object_kinds(std::vector<std::string> kinds) {
+    handlers_.object_kinds = std::move(kinds);
+  }
 
   /// Serves a method with `handler(txn&, Params::Reader, Results::Builder)`. If the parameters
   /// begin with `call :Recipe.CallOptions`, the call may wait. A retry of a call that changed
@@ -218,6 +223,7 @@ public:
     bool bulk = false;
     bool hides_private_znode = false;
     std::vector<std::pair<health::recipe_finding, gauge>> findings = {};
+    std::vector<std::string> object_kinds = {};
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 
