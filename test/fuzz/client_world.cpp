@@ -28,6 +28,7 @@ zk::connection_limits small_limits() {
   limits.unsent_bytes = 2048;
   limits.unsent_event_bytes = 4096;
   limits.super_digest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";  // super:test
+  limits.offers_keeper_extensions = true;
   return limits;
 }
 

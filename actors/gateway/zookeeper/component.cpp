@@ -125,6 +125,12 @@ std::vector<option_spec> options() {
                                      "data can be arbitrarily stale. ZooKeeper's "
                                      "readonlymode.enabled.")
                     .by_default(false));
+  all.push_back(option_spec::boolean("keeper_extensions",
+                                     "Offer ClickHouse Keeper's multi-reads, filtered lists, "
+                                     "checkNotExists, createIfNotExists and removeRecursive to "
+                                     "clients that read /keeper/feature_flags, as ClickHouse does. "
+                                     "Other clients get ZooKeeper's replies.")
+                    .by_default(false));
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Enable TCP keepalive probes on idle connections.")
           .by_default(true));
@@ -158,6 +164,13 @@ sdk::declarations declare_port(const sdk::option_values& values, server_id /*sel
       !values.boolean("require_authentication") && !sdk::tls_options::of(values).is_mutual();
   sdk::declarations declared{.ports = {{"listen", values.address("listen"), anonymous}}};
   gateways::warn_about_super_digest(values, declared);
+  if (values.boolean("keeper_extensions")) {
+    declared.conflicts.push_back(
+        {sdk::trait::follows_zookeeper,
+         {"keeper_extensions", "ZooKeeper decides the writes, and lacks Keeper's extensions",
+          "remove keeper_extensions until the ensemble has migrated to Troupe"},
+         sdk::severity::error});
+  }
   return declared;
 }
 

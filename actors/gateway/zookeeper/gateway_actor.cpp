@@ -43,8 +43,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       tree_(context.wire<role::tree::actor>("tree")),
       sessions_(context.wire<role::session::actor>("session")), ports_(context.ports),
-      address_(context.options.address("listen")),
-      component_(context.name),
+      address_(context.options.address("listen")), component_(context.name),
       audit_(sdk::gateway_auditor::create(context)), data_dir_(context.deployment.data_dir),
       server_(context.deployment.server.value), file_limit_(sdk::file_limit()),
       sasl_(sasl_service::create(context.options, ports_)),
@@ -93,6 +92,7 @@ void gateway_actor::read_limits(const sdk::option_values& options, gateway_setti
   settings.limits.super_digest = options.has("super_digest") ? options.text("super_digest") : "";
   settings.limits.logins = sdk::login_policy_of(options);
   settings.limits.offers_sasl = sasl_settings_of(options).has_value();
+  settings.limits.offers_keeper_extensions = options.boolean("keeper_extensions");
   settings.max_connections = static_cast<std::size_t>(options.integer("max_connections"));
   settings.max_connections_per_address =
       static_cast<std::size_t>(options.integer("max_connections_per_address"));

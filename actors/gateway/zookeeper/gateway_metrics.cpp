@@ -31,6 +31,10 @@ constexpr std::pair<opcode, const char*> operation_names[] = {
     {opcode::remove_watches, "removeWatches"},
     {opcode::set_watches, "setWatches"},
     {opcode::set_watches2, "setWatches2"},
+    {opcode::filtered_list, "filteredList"},
+    {opcode::check_not_exists, "checkNotExists"},
+    {opcode::create_if_not_exists, "createIfNotExists"},
+    {opcode::remove_recursive, "removeRecursive"},
     {opcode::close_session, "closeSession"}};
 
 constexpr double nanoseconds_per_second = 1e9;

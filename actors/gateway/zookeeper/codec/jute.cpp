@@ -13,12 +13,12 @@ void jute_reader::fail() noexcept {
   rest_ = {};
 }
 
-bool jute_reader::boolean() noexcept {
+std::uint8_t jute_reader::byte() noexcept {
   if (rest_.empty()) {
     fail();
-    return false;
+    return 0;
   }
-  const bool value = rest_.front() != '\0';
+  const auto value = static_cast<std::uint8_t>(rest_.front());
   rest_.remove_prefix(1);
   return value;
 }

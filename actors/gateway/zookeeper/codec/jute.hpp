@@ -26,11 +26,12 @@ public:
   /// Bytes not read yet. Trailing bytes are not an error in this protocol.
   [[nodiscard]] std::size_t remaining() const noexcept { return rest_.size(); }
 
+  std::uint8_t byte() noexcept;
   std::int32_t int32() noexcept { return integer<std::int32_t>(); }
   std::int64_t int64() noexcept { return integer<std::int64_t>(); }
   std::uint64_t uint64() noexcept { return static_cast<std::uint64_t>(int64()); }
   /// Any byte but zero is true.
-  bool boolean() noexcept;
+  bool boolean() noexcept { return byte() != 0; }
   /// Bytes with their length before them; nothing for null. The view points into the input.
   std::optional<std::string_view> buffer() noexcept;
   /// A string where null is not allowed: it is a failure.

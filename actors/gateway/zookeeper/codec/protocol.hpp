@@ -37,7 +37,16 @@ enum class opcode : std::int32_t {
   add_watch = 106,
   who_am_i = 107,
   close_session = -11,
+  // ClickHouse Keeper's extensions; see keeper.hpp.
+  filtered_list = 500,
+  check_not_exists = 501,
+  create_if_not_exists = 502,
+  remove_recursive = 503,
 };
+
+constexpr bool is_keeper_extension(opcode op) noexcept {
+  return op >= opcode::filtered_list && op <= opcode::remove_recursive;
+}
 
 /// Type of an error result inside a multi, and of the header that ends a multi.
 inline constexpr std::int32_t multi_error = -1;

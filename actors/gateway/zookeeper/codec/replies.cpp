@@ -36,6 +36,7 @@ void data(jute_writer& to, const blob& value) {
 void write_body(jute_writer& to, opcode op, const write_result& result) {
   switch (op) {
   case opcode::create:
+  case opcode::create_if_not_exists:
   case opcode::sync:
     to.buffer(result.path);
     break;
@@ -69,6 +70,7 @@ void read_body(jute_writer& to, opcode op, const read_result& result, names_gaps
     to.stat(result.stat);
     break;
   case opcode::get_children2:
+  case opcode::filtered_list:
     strings(to, result, gaps);
     to.stat(result.stat);
     break;
@@ -117,15 +119,16 @@ void multi_results(jute_writer& to, const result_types& items,
   multi_end(to);
 }
 
+/// In Keeper's format, a failed read keeps its type and has no body.
 void multi_read_results(jute_writer& to, const result_types& items, const read_result& result,
-                        names_gaps* gaps) {
+                        names_gaps* gaps, bool keeper) {
   for (std::size_t i = 0; i < items.size() && i < result.items.size(); ++i) {
     const auto& one = result.items[i];
-    if (one.error != error_code::ok) {
+    if (one.error != error_code::ok && !keeper) {
       multi_failure(to, one.error);
     } else {
-      multi_header(to, static_cast<std::int32_t>(items[i]), false, error_code::ok);
-      read_body(to, items[i], one, gaps);
+      multi_header(to, static_cast<std::int32_t>(items[i]), false, one.error);
+      if (one.error == error_code::ok) read_body(to, items[i], one, gaps);
     }
   }
   multi_end(to);
@@ -137,7 +140,7 @@ void read_reply(std::string& out, const reply_to& to, const result_types& items,
   jute_writer writer{out};
   header(writer, to.xid, to.zxid, error_code::ok);
   if (to.op == opcode::multi || to.op == opcode::multi_read) {
-    multi_read_results(writer, items, result, gaps);
+    multi_read_results(writer, items, result, gaps, to.keeper);
   } else {
     read_body(writer, to.op, result, gaps);
   }

@@ -26,6 +26,7 @@ struct reply_to {
   std::int32_t xid = 0;
   opcode op{};
   std::int64_t zxid = 0;
+  bool keeper = false;  ///< A multiRead has ClickHouse Keeper's format.
 };
 
 /// A header and nothing else: an error, or an operation whose success has no body.

@@ -43,6 +43,10 @@ constexpr std::pair<opcode, std::string_view> tags[] = {
     {opcode::auth, "AUTH"},
     {opcode::sasl, "SASL"},
     {opcode::close_session, "CLOS"},
+    {opcode::filtered_list, "GETC"},
+    {opcode::check_not_exists, "CHEC"},
+    {opcode::create_if_not_exists, "CREA"},
+    {opcode::remove_recursive, "DELE"},
 };
 
 std::vector<std::string> decode_strings(jute_reader& in) {
@@ -106,8 +110,7 @@ std::optional<read_op> decode_selected(jute_reader& in) {
 
 set_data_op decode_reconfig(jute_reader& in) {
   member_request request{member_request::kind::update, in.string_or_empty(), in.string_or_empty()};
-  if (const auto all = in.buffer())
-    request = {member_request::kind::replace, std::string{*all}};
+  if (const auto all = in.buffer()) request = {member_request::kind::replace, std::string{*all}};
   request.version = in.int64();
   return to_operation(request);
 }
@@ -234,8 +237,9 @@ read_op decode_path_read(opcode op, jute_reader& in) {
 }
 
 bool is_known(opcode op) noexcept {
-  return op != opcode::check && std::any_of(std::begin(tags), std::end(tags),
-                                            [op](const auto& one) { return one.first == op; });
+  return op != opcode::check && !is_keeper_extension(op) &&
+         std::any_of(std::begin(tags), std::end(tags),
+                     [op](const auto& one) { return one.first == op; });
 }
 
 std::optional<operation> decode_operation(opcode op, jute_reader& in) {

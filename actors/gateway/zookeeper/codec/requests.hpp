@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -35,13 +36,23 @@ std::optional<auth_request> decode_auth(jute_reader& in);
 /// How each operation of a multi or multiRead is answered: the type of its result.
 using result_types = std::vector<opcode>;
 
+/// What one operation of a write has become in a script. Only Keeper's extensions make scripts.
+struct script_part {
+  opcode type{};
+  /// If not zero, the operation is a choice, which so many results follow if the znode exists.
+  std::uint8_t results_if_present = 0;
+  std::string path = {};  ///< Of createIfNotExists, whose result may lack it.
+};
+using script_layout = std::vector<script_part>;
+
 /// An operation for the tree, and, for the two multis, the types of its results.
 struct operation {
   std::variant<write_op, read_op> op;
   result_types items;
+  script_layout layout = {};  ///< Empty unless `op` is a script.
 };
 
-/// Whether clients may send this opcode. Others are refused and end the connection.
+/// Whether ZooKeeper's clients may send this opcode. Others are refused and end the connection.
 bool is_known(opcode op) noexcept;
 
 /// Whether this is one of the reads that clients mostly send: one path, and whether to watch it.
@@ -65,5 +76,9 @@ set_data_op decode_set_data(jute_reader& in);
 /// The framing of multi and multiRead.
 std::optional<operation> decode_multi(jute_reader& in);
 std::optional<operation> decode_multi_read(jute_reader& in);
+/// Reads the header of the next operation. Nothing after the last one, or if `in` has failed.
+std::optional<opcode> next_multi_type(jute_reader& in);
+/// The operation, and the type of its result: every create that answers with a Stat says create2.
+std::optional<std::pair<multi_item, opcode>> decode_multi_item(opcode type, jute_reader& in);
 
 }  // namespace troupe::zk

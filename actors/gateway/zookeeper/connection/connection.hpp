@@ -49,6 +49,7 @@ struct connection_limits {
   std::string super_digest;
   login_policy logins = {};
   bool offers_sasl = false;
+  bool offers_keeper_extensions = false;
 };
 
 /// Why the event order holds. The tree sends replies and events to this gateway in one stream, in
@@ -208,8 +209,9 @@ public:
 private:
   /// What a reply needs beyond its header; few requests have it.
   struct details {
-    result_types items;  ///< of a multi
-    identities who;      ///< of whoAmI
+    result_types items;    ///< of a multi
+    script_layout layout;  ///< Of a write with Keeper's extensions.
+    identities who;        ///< of whoAmI
     /// Of a SASL step.
     std::optional<std::string> token;
     gateways::credential presented;  ///< Of an auth packet that waits for a sync.
@@ -226,6 +228,7 @@ private:
     bool probe = false;      ///< the outcome only gives the zxid
     bool closes = false;     ///< the last reply of the connection
     bool null_path = false;  ///< of a sync
+    bool keeper = false;     ///< The request came after the client had read Keeper's flags.
     std::unique_ptr<details> more;
   };
 
@@ -272,7 +275,8 @@ private:
   bool read_only_ = false;
   bool warns_ = false;
   bool said_goodbye_ = false;
-  bool admitted_ = false;  ///< The login policy admits the current identities.
+  bool uses_keeper_extensions_ = false;  ///< The client has read Keeper's flags.
+  bool admitted_ = false;                ///< The login policy admits the current identities.
   /// The tree has refused a setWatches. Clients ignore that error, so the connection must close.
   /// It first takes the client's remaining setWatches, which fire for the missed changes. It sends
   /// no further reply, whose zxid would hide later changes from the client's next setWatches.

@@ -5,6 +5,7 @@
 
 #include <troupe/base/check.hpp>
 
+#include "actors/gateway/zookeeper/codec/keeper.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 
 namespace troupe::zk {
@@ -24,6 +25,11 @@ bool is_empty_multi(const operation& asked) {
   return multi && multi->items.empty();
 }
 
+bool asks_for_keeper_flags(const read_op& op) {
+  const auto* get = std::get_if<get_data_op>(&op);
+  return get && get->path == keeper_flags_path;
+}
+
 }  // namespace
 
 // ------------------------------------------------------------------ requests
@@ -37,11 +43,12 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
   reply.op = static_cast<opcode>(in.int32());
   reply.bytes = static_cast<std::uint32_t>(payload.size());
   reply.received = now;
+  reply.keeper = uses_keeper_extensions_;
   past_.last_op = reply.op;
   if (reply.xid >= 0) past_.last_cxid = reply.xid;
   if (!admitted_ && reply.op != opcode::auth && reply.op != opcode::sasl)
     return reject_unauthenticated(std::move(reply), now);
-  if (!is_known(reply.op)) {
+  if (!is_known(reply.op) && !(reply.keeper && is_keeper_extension(reply.op))) {
     reply.refusal = error_code::unimplemented;
     reply.zxid = no_zxid;
     reply.closes = true;
@@ -74,15 +81,20 @@ void connection::process_request(std::string_view payload, monotonic_time now) {
   }
   if (is_path_read(reply.op)) {
     auto asked = decode_path_read(reply.op, in);
-    if (in.ok()) return read(std::move(reply), std::move(asked));
-    reply.refusal = error_code::marshalling_error;
+    if (!in.ok())
+      reply.refusal = error_code::marshalling_error;
+    else if (limits_.offers_keeper_extensions && asks_for_keeper_flags(asked))
+      uses_keeper_extensions_ = true;
+    else
+      return read(std::move(reply), std::move(asked));
     return probe(std::move(reply));
   }
   if (reply.op == opcode::sync) {
     auto copy = in;
     reply.null_path = !copy.buffer() && copy.ok();
   }
-  auto asked = decode_operation(reply.op, in);
+  auto asked =
+      reply.keeper ? decode_keeper_operation(reply.op, in) : decode_operation(reply.op, in);
   if (!asked) {
     reply.refusal = error_code::marshalling_error;
     return probe(std::move(reply));
@@ -115,6 +127,7 @@ void connection::send_to_tree(slot&& reply, operation&& asked) {
   if (!asked.items.empty()) {
     reply.more = std::make_unique<details>();
     reply.more->items = std::move(asked.items);
+    reply.more->layout = std::move(asked.layout);
   }
   if (auto* op = std::get_if<write_op>(&asked.op)) return write(std::move(reply), std::move(*op));
   read(std::move(reply), std::move(std::get<read_op>(asked.op)));
@@ -162,7 +175,7 @@ bool connection::is_listing(const slot& reply) noexcept {
   if (reply.probe) return false;
   return reply.op == opcode::get_children || reply.op == opcode::get_children2 ||
          reply.op == opcode::get_ephemerals || reply.op == opcode::multi_read ||
-         reply.op == opcode::get_acl;
+         reply.op == opcode::get_acl || reply.op == opcode::filtered_list;
 }
 
 void connection::expect(slot&& reply) {
@@ -196,6 +209,9 @@ void connection::write_done(std::uint64_t sequence, zxid at, std::span<const wri
   const reply_to to{reply.xid, reply.op, wire_zxid};
   if (reply.null_path && !results.empty() && results.front().error == error_code::ok) {
     encode_null_path(output_.end(), to);
+  } else if (reply.more && !reply.more->layout.empty()) {
+    encode_write(output_.end(), to, reply.more->items,
+                 results_by_operation(reply.more->layout, results));
   } else {
     encode_write(output_.end(), to, reply.more ? reply.more->items : no_items, results);
   }
@@ -218,14 +234,16 @@ void connection::read_done(std::uint64_t sequence, zxid at, const read_result& r
   if (restores && result.error == error_code::quota_exceeded) watches_refused_ = true;
   if (watches_refused_) return restores ? answer_own(now) : close_for_refused_watches();
   const auto wire_zxid = static_cast<std::int64_t>(at.value);
-  const reply_to to{reply.xid, reply.op, wire_zxid};
+  const reply_to to{reply.xid, reply.op, wire_zxid, reply.keeper};
   const auto output_before = output_.size() + output_.missing();
   if (reply.refusal != error_code::ok) {
     encode_bare(output_.end(), to, reply.refusal);
   } else if (reply.op == opcode::who_am_i) {
     encode_who_am_i(output_.end(), to, reply.more->who);
   } else if (reply.probe) {
-    encode_read(output_.end(), to, no_items, {});
+    // Either an empty multi, or the only getData that the tree does not answer.
+    encode_read(output_.end(), to, no_items,
+                reply.op == opcode::get_data ? keeper_flags() : read_result{});
   } else if (listing && names_to_come(result) > 0) {
     add_parts(encode_read_parts(to, reply.more ? reply.more->items : no_items, result), at);
   } else {

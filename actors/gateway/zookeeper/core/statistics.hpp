@@ -50,8 +50,8 @@ public:
   [[nodiscard]] std::uint64_t of(std::int32_t type) const noexcept { return counts_[index(type)]; }
 
 private:
-  /// Known types are from -11 to 107, so each has a place of its own.
-  static constexpr std::size_t places = 128;
+  /// Known types are from -11 to 503, so each has a place of its own.
+  static constexpr std::size_t places = 1024;
   static std::size_t index(std::int32_t type) noexcept {
     return static_cast<std::uint32_t>(type) % places;
   }
