@@ -559,9 +559,10 @@ struct Access {
     revoke @12;
     removeRole @13;
     setMode @14;
-    exportDocument @15;          # since release 0.4.0, as are the next two
+    exportDocument @15;          # since release 0.4.0, as are the following
     plan @16;
     apply @17;
+    listQuotas @18;
   }
   enum Mode {
     off @0;

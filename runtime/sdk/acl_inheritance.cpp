@@ -51,6 +51,7 @@ public:
   void let_linger() noexcept override { tree_.let_linger(); }
   void send(const recipe_message& message) override { tree_.send(message); }
   void spare_reserve() noexcept override { tree_.spare_reserve(); }
+  void respect_quotas() noexcept override { tree_.respect_quotas(); }
   bool has_room(std::string_view path, std::size_t bytes) override {
     return tree_.has_room(path, bytes);
   }

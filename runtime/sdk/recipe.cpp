@@ -71,6 +71,10 @@ void recipe_actor::declare_object_kinds(std::vector<std::string> kinds) {
   driver_->declared().object_parents = std::move(kinds);
 }
 
+void recipe_actor::support_quotas(std::vector<object_parts> parts) {
+  driver_->declared().parts = std::move(parts);
+}
+
 void recipe_actor::inherit_acls() noexcept { driver_->declared().inherits_acls = true; }
 
 // ---------------------------------------------------------------- calls

@@ -321,7 +321,7 @@ std::shared_ptr<const std::vector<identity>> get_identities(List from) {
 
 access_op get_access(wire::AccessOp::Reader from) {
   const auto action = from.getLaterAction() != 0 ? from.getLaterAction() : from.getAction();
-  return {enumerant(action, access_op::action::apply, "access action"),
+  return {enumerant(action, access_op::action::list_quotas, "access action"),
           text_of(from.getUser()),
           text_of(from.getRole()),
           *get_identities(from.getSubjects()),

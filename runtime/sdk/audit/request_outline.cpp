@@ -21,7 +21,7 @@ const char* action_name(access_op::action what) {
       "add_user",      "remove_user",  "remove_identities", "assign_role",
       "unassign_role", "create_token", "revoke_token",      "grant",
       "revoke",        "remove_role",  "set_access_mode",   "export_access",
-      "plan_access",   "apply_access"};
+      "plan_access",   "apply_access", "list_quotas"};
   return names.at(static_cast<std::size_t>(what));
 }
 

@@ -19,6 +19,21 @@ using leader::lead_state;
 
 namespace {
 
+/// Adds the parts that every recipe has to those that it declares, or to the default.
+std::vector<object_parts> parts_of_objects(const recipe_declarations& declared,
+                                           const std::string& mount) {
+  auto parts = declared.parts.value_or(std::vector<object_parts>{});
+  if (!declared.parts) {
+    for (const auto& kind : declared.object_parents)
+      parts.push_back({".sdk/data/" + kind, kind});
+    parts.push_back({".sdk/data/*"});
+  }
+  for (const auto& alias : declared.aliases)
+    parts.push_back({alias.parts.substr(mount.size() + 1), alias.objects.substr(mount.size() + 1)});
+  parts.push_back({.parent = ".sdk/timers", .named_by_data = true});
+  return parts;
+}
+
 /// The tree filters events by the watcher's identities. A recipe must receive all of them.
 identities recipe_identity() {
   return std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
@@ -385,9 +400,14 @@ void recipe_driver::attached(std::uint64_t client) {
 }
 
 void recipe_driver::claim_mount() {
-  const mount_limits limits{
-      max_mount_bytes_,  declared_.holds_bulk_data, declared_.inherits_acls || option_inherit_acl_,
-      declared_.aliases, declared_.hidden_child,    declared_.object_parents};
+  const mount_limits limits{max_mount_bytes_,
+                            declared_.holds_bulk_data,
+                            declared_.inherits_acls || option_inherit_acl_,
+                            declared_.aliases,
+                            declared_.hidden_child,
+                            declared_.object_parents,
+                            parts_of_objects(declared_, mount_),
+                            declared_.parts.has_value()};
   coordinator_.send(role::coordinator::guard_mount{
       client_, mount_, guard_, limits, actor_.self<handle<role::coordinator::policy_changed>>(),
       actor_.self<handle<role::coordinator::txn_applied>>()});

@@ -38,6 +38,7 @@ struct recipe_declarations {
   bool inherits_acls = false;
   std::vector<path_alias> aliases = {};
   std::vector<std::string> object_parents = {};
+  std::optional<std::vector<object_parts>> parts = {};  ///< See `support_quotas`.
 };
 
 /// Connects the parts of a `recipe_actor`. Its own state is the context of the code that runs now.

@@ -76,6 +76,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   if (handlers_->bulk) hold_bulk_data();
   if (handlers_->hides_private_znode) hide_child(".sdk");
   declare_object_kinds(handlers_->object_kinds);
+  if (handlers_->parts) support_quotas(*handlers_->parts);
   for (std::size_t i = 0; i < handlers_->methods.size(); ++i)
     serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
   if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||

@@ -198,7 +198,8 @@ private:
   }
 
   access_op access(api::Access::Reader from) const {
-    if (from.getAction() > api::Access::Action::APPLY || from.getMode() > api::Access::Mode::ON)
+    if (from.getAction() > api::Access::Action::LIST_QUOTAS ||
+        from.getMode() > api::Access::Mode::ON)
       bad("this release does not know that action or mode of access control; upgrade the server");
     const auto decode_identity = [this](api::Identity::Reader subject) {
       spend(subject.getScheme().size() + subject.getId().size());

@@ -204,9 +204,11 @@ public:
                                " accepts messages; check the path and the deployment file"};
   }
 
-  /// The decision accepts new work. It is refused at `tree.max_bytes` and at the limits of its
-  /// mount, and so leaves the reserve above them to the decisions that finish work.
+  /// The decision accepts new work. It is refused at `tree.max_bytes`, at the limits of its mount
+  /// and at hard quotas, and so leaves the reserve above them to the decisions that finish work.
   virtual void spare_reserve() noexcept {}
+  /// The same for hard quotas only. A view that wraps another one must forward it.
+  virtual void respect_quotas() noexcept {}
   /// Whether new work of `bytes` at `path` would stay within those limits.
   [[nodiscard]] virtual bool has_room(std::string_view /*path*/, std::size_t /*bytes*/) {
     return true;
@@ -252,6 +254,19 @@ public:
   virtual void refused(const refusal_facts& /*about*/) const {}
 };
 
+/// Each child of `parent` is a part of an object. A quota on that object also counts the part, with
+/// its subtree. Both paths are relative to the mount.
+struct object_parts {
+  std::string parent;        ///< A last name `*` stands for every child.
+  std::string objects = {};  ///< The part NAME belongs to `objects/NAME`.
+  char slash = '/';          ///< The character that stands for a slash in NAME.
+  /// NAME is the last line of the part's data, and not its name.
+  bool named_by_data = false;
+  /// Clients write in these parts only to finish work, so no quota refuses them.
+  bool finish_work = false;
+  bool operator==(const object_parts&) const = default;
+};
+
 /// The rules that the tree enforces for the znodes at and below a mount.
 struct mount_limits {
   std::uint64_t max_bytes = 0;  ///< Zero: no limit.
@@ -263,6 +278,10 @@ struct mount_limits {
   std::string hidden_child = {};
   /// The children of the mount whose children are the named objects. Empty: the mount itself.
   std::vector<std::string> object_parents = {};
+  /// If several of them contain a znode, the outermost part counts, and then the first.
+  std::vector<object_parts> parts = {};
+  /// Quotas refuse only the decisions that call `spare_reserve` or `respect_quotas`.
+  bool marks_new_work = false;
 };
 
 /// Looks at writes at and below a mount that are no decisions, on the leader, before they are done:

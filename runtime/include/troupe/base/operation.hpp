@@ -236,6 +236,9 @@ struct access_op {
     plan,
     /// `document`, `token` (the `id` of its plan). `bad_version` if the plan is outdated.
     apply,
+    /// `path`, or empty for all. Open to every caller, which gets the quotas within its grants
+    /// (docs/operate/quotas.md).
+    list_quotas,
   };
 
   /// A leader of an older release sees only a check of this invalid path, and refuses it.
@@ -255,7 +258,7 @@ struct access_op {
   std::string document = {};  ///< JSON.
 
   [[nodiscard]] bool is_query() const noexcept {
-    return what <= action::explain || what == action::export_document || what == action::plan;
+    return what <= action::explain || (what >= action::export_document && what != action::apply);
   }
 };
 

@@ -60,7 +60,7 @@ struct recipe_call {
   std::uint64_t capability = 0;
   session_id session;
   identities who;
-  blob params;  ///< see <troupe/sdk/recipe_codec.hpp>
+  blob params;                            ///< see <troupe/sdk/recipe_codec.hpp>
   std::uint64_t request_id = 0;           ///< Valid only with `scope`.
   std::optional<retry_scope> scope = {};  ///< As in `role::recipe::call`.
 };
@@ -157,6 +157,8 @@ protected:
   /// Declares that the objects are at `MOUNT/KIND/NAME` for each of `kinds`, and not at
   /// `MOUNT/NAME`. `troupe auth apply` gives a team its names there. In the constructor.
   void declare_object_kinds(std::vector<std::string> kinds);
+  /// As `recipe::support_quotas`. The parts of `alias_grants` count without it. In the constructor.
+  void support_quotas(std::vector<object_parts> parts);
   /// Declares that the znodes of clients inherit ACLs as with the option `inherit_acl`, whatever
   /// its value. In the constructor.
   void inherit_acls() noexcept;
@@ -288,6 +290,7 @@ public:
   void let_linger() noexcept override { whole_.let_linger(); }
   void send(const recipe_message& message) override { whole_.send(message); }
   void spare_reserve() noexcept override { whole_.spare_reserve(); }
+  void respect_quotas() noexcept override { whole_.respect_quotas(); }
   bool has_room(std::string_view path, std::size_t bytes) override {
     return whole_.has_room(path, bytes);
   }

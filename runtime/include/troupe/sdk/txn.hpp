@@ -120,11 +120,17 @@ public:
   [[noreturn]] static void refuse(Code code, const std::string& why) {
     throw coded_refusal{EnumId, static_cast<std::uint16_t>(code), why};
   }
-  /// Refuses the call if the tree or the mount is full. Use it in methods that accept new work.
-  /// Other handlers may exceed those limits, so that they can finish accepted work.
+  /// Refuses the call if the tree, the mount or a quota is full. Use it in methods that accept new
+  /// work. Other handlers may exceed those limits, so that they can finish accepted work.
   void require_room() { tree_.spare_reserve(); }
   /// Whether `require_room` would pass if the mount grew by `bytes` more.
   [[nodiscard]] bool has_room(std::size_t bytes) { return tree_.has_room(mount_.path(), bytes); }
+  /// The same if `object` grew, so that its quotas count too.
+  [[nodiscard]] bool has_room(const znode& object, std::size_t bytes) {
+    return tree_.has_room(object.path(), bytes);
+  }
+  /// As `require_room`, for hard quotas only.
+  void respect_quotas() { tree_.respect_quotas(); }
   /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);
@@ -231,7 +237,7 @@ public:
   void wait_for(const znode& node, wake how = wake::all) { wait_ = {node.path(), how}; }
   /// Stores a timer for the handler `on_timer(name)`, which commits exactly once, after the time
   /// from `now()` to `at` has elapsed. A clock step does not move the timer. Returns an id for
-  /// `cancel_timer`.
+  /// `cancel_timer`. The quotas of `MOUNT/key` count the timer.
   std::string set_timer(std::string_view name, std::string_view key, wall_time at);
   /// The same for a deadline on the scale of `elapsed`.
   std::string set_elapsed_timer(std::string_view name, std::string_view key, wall_time deadline);

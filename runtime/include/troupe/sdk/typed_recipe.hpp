@@ -109,6 +109,11 @@ public:
   void declare_object_kinds(std::vector<std::string> kinds) {
     handlers_.object_kinds = std::move(kinds);
   }
+  /// Declares where the recipe keeps data for its objects, and that every handler that accepts new
+  /// work calls `txn::require_room`. A hard quota then refuses no other handler. Without it, a
+  /// quota on `MOUNT/NAME` counts `private_data()/*/NAME`, and refuses every handler that adds
+  /// data.
+  void support_quotas(std::vector<object_parts> parts) { handlers_.parts = std::move(parts); }
 
   /// Serves a method with `handler(txn&, Params::Reader, Results::Builder)`. If the parameters
   /// begin with `call :Recipe.CallOptions`, the call may wait. A retry of a call that changed
@@ -224,6 +229,7 @@ public:
     bool hides_private_znode = false;
     std::vector<std::pair<health::recipe_finding, gauge>> findings = {};
     std::vector<std::string> object_kinds = {};
+    std::optional<std::vector<object_parts>> parts = {};
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 
