@@ -38,6 +38,12 @@ std::vector<sdk::option_spec> options() {
           .must_agree()
           .by_default(false)
           .reloadable(),
+      sdk::option_spec::boolean("initial_access_control",
+                                "Turn access control on in the first transaction, unless the tree "
+                                "already has users, roles or a mode. Name the first administrator "
+                                "in admins of gateway.http, or as a super user.")
+          .must_agree()
+          .by_default(false),
       sdk::option_spec::boolean("skip_acl",
                                 "Store ACLs, but do not enforce them, as ZooKeeper's skipACL "
                                 "does: they restrict no client. Use the same value on all "

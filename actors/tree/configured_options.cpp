@@ -16,6 +16,7 @@ tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
   tree_options options;
   options.extended_types = values.boolean("extended_types");
   options.enforce_quota = values.boolean("enforce_quota");
+  options.initial_access_control = values.boolean("initial_access_control");
   options.skip_acl = values.boolean("skip_acl");
   if (options.skip_acl) {
     sdk::log::warning("acls_not_enforced",

@@ -170,6 +170,9 @@ void tree_actor::lead(role::tree::lead& message) {
   // At once: ZooKeeper's clients may have seen a zxid that is above the last imported one.
   if (auto decided = tree_.preparing().complete_import(time_.now()))
     propose_unasked(*std::move(decided));
+  // Before any request, so that no client ever writes without a grant.
+  if (auto decided = tree_.preparing().start_access_control(time_.now()))
+    propose_unasked(*std::move(decided));
   // A single server waits for its first write, so that a start alone closes no way back.
   if (message.ensemble) record_level(time_.now());
   if (message.offer.level != feature_level::none) flush_policy();  // Gateways show the level.

@@ -16,6 +16,7 @@
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/reload_command.hpp"
+#include "runtime/cli/security/init_command.hpp"
 #include "runtime/cli/security/init_security.hpp"
 #include "runtime/cli/shell/top_verb.hpp"
 #include "runtime/cli/supersede_option.hpp"
@@ -79,6 +80,7 @@ void add_tree_commands(command_spec& app, tree_request& request,
                        int& code) {
   app.add_option("--server", request.servers,
                  "A server's native port, or several separated by commas (default: $TROUPE_SERVER, "
+                 "the members in $TROUPE_SECURITY_DIR/servers, "
                  "or 127.0.0.1:2190, or ports 2191 to 2193 if only those listen)")
       ->type_name("HOST:PORT");
   app.add_flag("--json", request.json, "Print one JSON object per line instead of text");
@@ -294,6 +296,10 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     access_control::declare_commands(app, host.take);
     doctor::declare_doctor(host);
     doctor::declare_recipe(host);
+    security::declare_init(app, [&](const standalone_job& wanted) {
+      refuse_tree_options(app, "init", true);
+      code = work_standalone(tree, wanted, around);
+    });
     migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {
       refuse_tree_options(app, "migrate", true);
       code = work_standalone(tree, wanted, around);

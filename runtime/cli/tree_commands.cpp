@@ -16,6 +16,7 @@ connect_request connection_of(const tree_request& request, const surroundings& a
   connect_request wish;
   auto servers = request.servers;
   if (servers.empty()) servers = around.variables("TROUPE_SERVER").value_or("");
+  if (servers.empty()) servers = security::site_servers(around.variables);
   wish.servers_are_default = servers.empty();
   if (servers.empty()) servers = default_server;
   for (const auto server : split(servers, ","))

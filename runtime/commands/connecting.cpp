@@ -25,8 +25,8 @@ const char* tls_remedy(const std::string& reason, const client::settings& connec
   if (!connection.tls) return "Set TROUPE_SECURITY_DIR, or use --tls and --tls-ca";
   if (has("trusted CA")) return "Name the server's CA with --tls-ca or TROUPE_SECURITY_DIR";
   if (has("is not valid for"))
-    return "Connect by a name in the certificate, or issue a new one with `troupe init-security "
-           "DIR --issue-server NAME`";
+    return "Connect by a name in the certificate, or issue a new one with `troupe init DIR --host "
+           "NAME` or `troupe init-security DIR --issue-server NAME`";
   if (has("peer's certificate"))
     return "Check the server's certificate, its chain and this host's clock; replace the "
            "certificate if it is invalid";

@@ -122,7 +122,9 @@ load_result load_tree(const std::string& name, config::located_value root, confi
                       const std::vector<std::string>& plugin_path, named_files files,
                       running_plugins running) {
   config::apply_overlays(root, settings, errors);
-  config::expand_environment(root, variables, errors);
+  std::error_code ignored;  // The working directory may be gone, which matters only to few files.
+  config::expand_environment(root, variables, errors,
+                             std::filesystem::absolute(name, ignored).parent_path().string());
   config::refuse_pasted_secrets(root, variables, files != named_files::ignore, errors);
   config::expand_home_paths(root, variables, errors);
   auto file = config::read_deployment(root, errors);

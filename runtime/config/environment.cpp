@@ -24,8 +24,8 @@ bool is_name(std::string_view name) {
 /// Replaces the references in one scalar.
 class expansion {
 public:
-  expansion(const environment& variables, report& errors)
-      : variables_(variables), errors_(errors) {}
+  expansion(const environment& variables, report& errors, const std::string& directory)
+      : variables_(variables), errors_(errors), directory_(directory) {}
 
   /// What is run next is `node.id` itself.
   void begin_node_id() { is_node_id_ = true; }
@@ -83,6 +83,10 @@ public:
 
 private:
   void replace(located_value& value, std::string_view inside, std::string& out) {
+    if (inside == "file.dir") {
+      out += directory_;
+      return;
+    }
     if (inside == node_id_name) {
       // Without one the deployment is refused for that.
       if (is_node_id_ && !value.broken)
@@ -122,6 +126,7 @@ private:
 
   const environment& variables_;
   report& errors_;
+  const std::string& directory_;
   std::set<std::string> unset_;  ///< Reported for the value at hand.
   std::optional<std::string> node_id_;
   bool is_node_id_ = false;
@@ -147,8 +152,9 @@ environment process_environment() {
   };
 }
 
-void expand_environment(located_value& root, const environment& variables, report& errors) {
-  expansion expand(variables, errors);
+void expand_environment(located_value& root, const environment& variables, report& errors,
+                        const std::string& directory) {
+  expansion expand(variables, errors, directory);
   auto* const node = root.find("node");
   auto* const id = node ? node->value.find("id") : nullptr;
   if (id) {

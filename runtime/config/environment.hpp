@@ -19,6 +19,8 @@ environment process_environment();
 /// What was put in is not looked at again. Unset variables without a default are reported.
 /// `${node.id}` is the value of that key in the deployment at `root`, so that one file can give
 /// every member of an ensemble a port and a directory of its own.
-void expand_environment(located_value& root, const environment& variables, report& errors);
+/// `${file.dir}` is `directory`, the absolute path of the directory that holds the file.
+void expand_environment(located_value& root, const environment& variables, report& errors,
+                        const std::string& directory = {});
 
 }  // namespace troupe::config

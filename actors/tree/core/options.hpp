@@ -52,6 +52,8 @@ struct tree_options {
   std::size_t max_retry_bytes = std::size_t{256} << 20U;
   /// The memory for the watches of this server's clients. Zero: no limit.
   std::uint64_t max_watch_bytes = 0;
+  /// A leader that finds no access policy stores one with the mode `on`.
+  bool initial_access_control = false;
 };
 
 }  // namespace troupe::tree

@@ -8,6 +8,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/times.hpp>
 
+#include "runtime/cli/security/client_options.hpp"
 #include "runtime/cli/shell/acl_words.hpp"
 #include "runtime/offline/backup_file.hpp"
 
@@ -42,7 +43,10 @@ argument_spec* add_file_name(command_spec& command, const std::string& name, std
 }
 
 argument_spec* add_key_file(command_spec& command, std::string& into) {
-  return add_file_name(command, "--key-file", into, "The server's encryption_key_file, if any")
+  into = security::site_file("disk.key", config::process_environment());
+  return add_file_name(command, "--key-file", into,
+                       "The server's encryption_key_file, if any (default: the disk.key that "
+                       "`troupe init` has put in $TROUPE_SECURITY_DIR)")
       ->type_name("FILE");
 }
 

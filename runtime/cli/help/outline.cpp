@@ -16,7 +16,7 @@ constexpr std::size_t max_borrowed_examples = 3;
 /// The headings and their built-in commands, in the order of the help.
 std::vector<std::pair<std::string, std::vector<std::string>>> built_in_groups() {
   return {
-      {"Server", {"run", "check", "reload", "describe", "graph"}},
+      {"Server", {"run", "init", "check", "reload", "describe", "graph"}},
       {"Read znodes",
        {"get", "ls", "tree", "stat", "count", "watch", "addWatch", "ephemerals", "sync"}},
       {"Change znodes",

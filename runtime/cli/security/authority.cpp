@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ctime>
 #include <memory>
 #include <stdexcept>
 #include <string_view>
@@ -37,12 +38,6 @@ bool is_ip_address(const std::string& host) {
   in6_addr address{};
   return ::inet_pton(AF_INET, host.c_str(), &address) == 1 ||
          ::inet_pton(AF_INET6, host.c_str(), &address) == 1;
-}
-
-key_ptr new_key() {
-  key_ptr key{EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free};
-  require_openssl(key != nullptr, "generate a key");
-  return key;
 }
 
 certificate_ptr unsigned_certificate(const std::string& name, EVP_PKEY& key, int days) {
@@ -80,18 +75,17 @@ void sign(X509& certificate, X509& issuer, EVP_PKEY& issuer_key) {
   require_openssl(X509_sign(&certificate, &issuer_key, EVP_sha256()) > 0, "sign a certificate");
 }
 
-key_pair to_pem(X509& certificate, EVP_PKEY& key) {
-  const auto encode = [](const auto& write) {
-    const bio_ptr memory{BIO_new(BIO_s_mem()), BIO_free};
-    require_openssl(memory && write(memory.get()) == 1, "write PEM");
-    std::string text(BIO_ctrl_pending(memory.get()), '\0');
-    BIO_read(memory.get(), text.data(), static_cast<int>(text.size()));
-    return text;
-  };
-  return {encode([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); }),
-          encode([&](BIO* out) {
-            return PEM_write_bio_PrivateKey(out, &key, nullptr, nullptr, 0, nullptr, nullptr);
-          })};
+template <class Writer>
+std::string written_pem(const Writer& write) {
+  const bio_ptr memory{BIO_new(BIO_s_mem()), BIO_free};
+  require_openssl(memory && write(memory.get()) == 1, "write PEM");
+  std::string text(BIO_ctrl_pending(memory.get()), '\0');
+  BIO_read(memory.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
+std::string to_pem(X509& certificate) {
+  return written_pem([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
 }
 
 bio_ptr reader_of(const std::string& text) {
@@ -102,6 +96,23 @@ bio_ptr reader_of(const std::string& text) {
 
 /// Keeps OpenSSL from asking at the terminal.
 int no_password(char*, int, int, void*) { return -1; }
+
+certificate_ptr certificate_in(const std::string& pem) {
+  return {PEM_read_bio_X509(reader_of(pem).get(), nullptr, no_password, nullptr), X509_free};
+}
+
+key_ptr key_in(const std::string& pem) {
+  return {PEM_read_bio_PrivateKey(reader_of(pem).get(), nullptr, no_password, nullptr),
+          EVP_PKEY_free};
+}
+
+key_ptr subject_key(const std::string& pem) {
+  auto key = key_in(pem);
+  if (key) return key;
+  ERR_clear_error();
+  throw std::invalid_argument("the private key is not in PEM format, or has a password; move it "
+                              "away to get a new one");
+}
 
 const char* authority_problem(X509* certificate, EVP_PKEY* key) {
   if (certificate == nullptr)
@@ -133,31 +144,35 @@ std::string alternative_names(const std::vector<std::string>& hosts) {
 
 }  // namespace
 
-key_pair new_authority() {
-  const auto key = new_key();
+std::string new_private_key() {
+  const key_ptr key{EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free};
+  require_openssl(key != nullptr, "generate a key");
+  return written_pem([&](BIO* out) {
+    return PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  });
+}
+
+key_pair new_authority(const std::string& private_key) {
+  const auto key = subject_key(private_key);
   // A distinct name lets a trust store hold the old and the new CA during a rotation.
   const auto certificate =
       unsigned_certificate("Troupe CA " + random_hex_key().substr(0, 8), *key, authority_days);
   add_extension(*certificate, *certificate, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
   add_extension(*certificate, *certificate, NID_key_usage, "critical,keyCertSign,cRLSign");
   sign(*certificate, *certificate, *key);
-  return to_pem(*certificate, *key);
+  return {to_pem(*certificate), private_key};
 }
 
 key_pair issue(const key_pair& authority, const std::string& name,
-               const std::vector<std::string>& hosts) {
-  const certificate_ptr issuer{
-      PEM_read_bio_X509(reader_of(authority.certificate).get(), nullptr, no_password, nullptr),
-      X509_free};
-  const key_ptr issuer_key{
-      PEM_read_bio_PrivateKey(reader_of(authority.key).get(), nullptr, no_password, nullptr),
-      EVP_PKEY_free};
+               const std::vector<std::string>& hosts, const std::string& private_key) {
+  const auto issuer = certificate_in(authority.certificate);
+  const auto issuer_key = key_in(authority.key);
   if (const char* const problem = authority_problem(issuer.get(), issuer_key.get())) {
     ERR_clear_error();
     throw std::invalid_argument(problem);
   }
 
-  const auto key = new_key();
+  const auto key = subject_key(private_key);
   const auto certificate = unsigned_certificate(name, *key, certificate_days);
   const auto* const issuer_expiry = X509_get0_notAfter(issuer.get());
   if (ASN1_TIME_compare(issuer_expiry, X509_get0_notAfter(certificate.get())) < 0)
@@ -170,7 +185,16 @@ key_pair issue(const key_pair& authority, const std::string& name,
   if (!hosts.empty())
     add_extension(*certificate, *issuer, NID_subject_alt_name, alternative_names(hosts));
   sign(*certificate, *issuer, *issuer_key);
-  return to_pem(*certificate, *key);
+  return {to_pem(*certificate), private_key};
+}
+
+std::string expiry_date(const std::string& certificate) {
+  const auto parsed = certificate_in(certificate);
+  std::tm time{};
+  require_openssl(parsed && ASN1_TIME_to_tm(X509_get0_notAfter(parsed.get()), &time) == 1,
+                  "read a certificate's expiry date");
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%F", &time)};
 }
 
 bool is_certificate_host(const std::string& host) {

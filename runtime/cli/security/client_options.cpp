@@ -6,6 +6,8 @@
 
 #include <troupe/client/token.hpp>
 
+#include "runtime/cli/security/new_files.hpp"
+
 namespace troupe::cli::security {
 namespace {
 
@@ -88,6 +90,23 @@ std::optional<tls::settings> resolve_tls(const tls_flags& flags, bool has_token,
                       " (from a --tls-... option, a TROUPE_TLS_... variable or " +
                       directory_variable + ")");
   return files;
+}
+
+std::string site_file(const char* name, const config::environment& variables) {
+  const std::filesystem::path directory = variables(directory_variable).value_or("");
+  std::error_code unreadable;
+  const bool is_site = !directory.empty() &&
+                       std::filesystem::exists(directory / "servers", unreadable) &&
+                       std::filesystem::exists(directory / name, unreadable);
+  return is_site ? (directory / name).string() : "";
+}
+
+std::string site_servers(const config::environment& variables) {
+  const auto file = site_file("servers", variables);
+  // Without TLS, the caller means another server.
+  if (file.empty() || !tls_switch(variables).value_or(true)) return {};
+  const auto text = read_if_present(file).value_or("");
+  return text.substr(0, text.find_first_of("\r\n"));
 }
 
 void declare_token_file(command_spec& program, std::string& file) {

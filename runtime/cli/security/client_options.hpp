@@ -29,6 +29,12 @@ void declare_tls_flags(command_spec& program, tls_flags& flags);
 std::optional<tls::settings> resolve_tls(const tls_flags& flags, bool has_token,
                                          const config::environment& variables);
 
+/// If TROUPE_SECURITY_DIR names the directory `admin` of `troupe init`, returns the path of its
+/// file `name`. Otherwise returns an empty string.
+std::string site_file(const char* name, const config::environment& variables);
+/// Returns the servers of that directory as `--server` takes them, or an empty string.
+std::string site_servers(const config::environment& variables);
+
 /// At most one member is not empty.
 struct token_source {
   std::string value = {};

@@ -35,12 +35,6 @@ struct output {
   std::vector<std::string> next_commands;
 };
 
-std::string host_problem(const std::string& host) {
-  if (is_certificate_host(host)) return {};
-  return config::quoted(host) + " is not a host name or an IP address; write one such as "
-                                "a.example.com, 10.0.0.5 or fd00::5, without a port";
-}
-
 /// A name becomes a file name and a subject, and needs escaping in neither.
 std::string subject_problem(const std::string& name) {
   if (!name.empty() && name.size() <= max_name_bytes && !name.starts_with('.') &&
@@ -53,15 +47,6 @@ std::string subject_problem(const std::string& name) {
 std::string own_host_name() {
   std::array<char, 256> name{};
   return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
-}
-
-std::vector<std::string> server_hosts(const std::string& name, std::vector<std::string> further) {
-  std::vector<std::string> hosts{"localhost", "127.0.0.1", "::1"};
-  further.insert(further.begin(), name);
-  for (const auto& host : further)
-    if (is_certificate_host(host) && std::ranges::find(hosts, host) == hosts.end())
-      hosts.push_back(host);
-  return hosts;
 }
 
 std::string joined(const std::vector<std::string>& words) {
@@ -157,6 +142,21 @@ void print_output(const output& created, const std::filesystem::path& directory,
 }
 
 }  // namespace
+
+std::string host_problem(const std::string& host) {
+  if (is_certificate_host(host)) return {};
+  return config::quoted(host) + " is not a host name or an IP address; write one such as "
+                                "a.example.com, 10.0.0.5 or fd00::5, without a port";
+}
+
+std::vector<std::string> server_hosts(const std::string& name, std::vector<std::string> further) {
+  std::vector<std::string> hosts{"localhost", "127.0.0.1", "::1"};
+  further.insert(further.begin(), name);
+  for (const auto& host : further)
+    if (is_certificate_host(host) && std::ranges::find(hosts, host) == hosts.end())
+      hosts.push_back(host);
+  return hosts;
+}
 
 command_spec& declare_init_security(command_spec& program, init_request& request) {
   auto& command = *program.add_subcommand(

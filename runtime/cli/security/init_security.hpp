@@ -17,6 +17,11 @@ struct init_request {
   std::optional<std::string> server;  ///< Issue only this server certificate.
 };
 
+/// Validates an argument that names a server. Returns the problem, or an empty string.
+std::string host_problem(const std::string& host);
+/// Returns the names for a server's certificate: loopback, `name` and `further`.
+std::vector<std::string> server_hosts(const std::string& name, std::vector<std::string> further);
+
 /// Declares the command and its arguments. The caller sets the callback.
 command_spec& declare_init_security(command_spec& program, init_request& request);
 

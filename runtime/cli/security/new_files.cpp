@@ -1,16 +1,16 @@
 #include "runtime/cli/security/new_files.hpp"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <stdexcept>
 #include <string_view>
 #include <system_error>
-
-#include <kj/io.h>
 
 namespace troupe::cli::security {
 namespace {
@@ -71,6 +71,42 @@ void create_files(const path& directory, const std::vector<new_file>& files) {
     for (const auto& file : created)
       std::filesystem::remove(file, ignored);  // The first error is the one to report.
     throw;
+  }
+}
+
+void replace_file(const path& directory, const new_file& file) {
+  const auto target = directory / file.name;
+  auto draft = file;
+  draft.name = '.' + target.filename().string() + ".new";
+  const auto draft_path = target.parent_path() / draft.name;
+  ::unlink(draft_path.c_str());  // An interrupted call may have left it.
+  create_files(target.parent_path(), {draft});
+  require_system_call(::rename(draft_path.c_str(), target.c_str()) == 0, "replace", target);
+  sync_directory(target.parent_path());
+}
+
+kj::AutoCloseFd lock_directory(const path& directory) {
+  ensure_directory(directory);
+  kj::AutoCloseFd handle{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  require_system_call(handle.get() >= 0, "open", directory);
+  // NFS cannot lock a directory, which is no reason to refuse it.
+  if (::flock(handle.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    throw std::runtime_error("another command is writing to " + directory.string() +
+                             "; wait until it has finished");
+  return handle;
+}
+
+std::optional<std::string> read_if_present(const path& file) {
+  struct ::stat status{};
+  if (::lstat(file.c_str(), &status) != 0 && errno == ENOENT) return std::nullopt;
+  const kj::AutoCloseFd handle{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
+  require_system_call(handle.get() >= 0, "read", file);
+  std::string contents;
+  for (std::array<char, 4096> chunk{};;) {
+    const auto size = ::read(handle.get(), chunk.data(), chunk.size());
+    require_system_call(size >= 0, "read", file);
+    if (size == 0) return contents;
+    contents.append(chunk.data(), static_cast<std::size_t>(size));
   }
 }
 

@@ -1,9 +1,12 @@
-/// Creates a set of files without replacing any.
+/// Reads and writes the files of `troupe init`, `init-security` and `migrate`.
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include <kj/io.h>
 
 namespace troupe::cli::security {
 
@@ -19,5 +22,18 @@ struct new_file {
 /// @throws std::invalid_argument if one of the names is taken, also by a symbolic link.
 /// @throws std::runtime_error if a system call fails.
 void create_files(const std::filesystem::path& directory, const std::vector<new_file>& files);
+
+/// Creates or replaces one file durably. After a crash, the file is either the old or the new one.
+/// The caller holds the lock of `directory`.
+/// @throws std::runtime_error if a system call fails.
+void replace_file(const std::filesystem::path& directory, const new_file& file);
+
+/// Creates the directory with mode 0700 if it is missing, and locks it while the result exists.
+/// @throws std::runtime_error if another process has the lock, or a system call fails.
+kj::AutoCloseFd lock_directory(const std::filesystem::path& directory);
+
+/// Returns the file's contents, or nothing if its name is free.
+/// @throws std::runtime_error if the file cannot be read.
+std::optional<std::string> read_if_present(const std::filesystem::path& file);
 
 }  // namespace troupe::cli::security

@@ -1,5 +1,7 @@
 #include <troupe/sdk/listener.hpp>
 
+#include <cerrno>
+#include <cstring>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -77,8 +79,11 @@ private:
     auto bound = kj::evalNow([&] {
                    return ports_.network.parseAddress(text.c_str());
                  }).then([](kj::Own<kj::NetworkAddress>&& parsed) { return parsed->listen(); });
-    if (!both_families) return bound;
-    return bound.catch_([this](kj::Exception&&) {
+    if (!both_families && owner_.bound_.host != "::") return bound;
+    return bound.catch_([this, both_families](kj::Exception&& error) {
+      const std::string_view reason = error.getDescription().cStr();
+      if (!both_families && reason.find(std::strerror(EAFNOSUPPORT)) == reason.npos)
+        return kj::Promise<kj::Own<kj::ConnectionReceiver>>{kj::mv(error)};
       owner_.bound_.host = "0.0.0.0";  // The kernel may lack IPv6.
       return bind(false);
     });

@@ -282,4 +282,26 @@ TEST_CASE("policy: queries show the policy, and no hash", "[policy]") {
   CHECK_THAT(explain(grant_read, "/b"), Catch::Contains(R"("allowed":false,"grant":null)"));
 }
 
+TEST_CASE("initial_access_control closes a tree once, and only on request", "[policy]") {
+  CHECK_FALSE(fixture{}.tree_.preparing().start_access_control({}));
+
+  tree_options options;
+  options.initial_access_control = true;
+  fixture server{options};
+  auto& leader = server.tree_.preparing();
+  leader.level().observe({feature_level::v0_2});
+  CHECK_FALSE(leader.start_access_control(server.now_));
+  leader.level().observe({feature_level::v0_4});
+  const auto closing = leader.start_access_control(server.now_);
+  REQUIRE(closing);
+  CHECK(std::holds_alternative<verdict>(server.prepare(create("/early"))));
+  server.deliver(*closing);
+  CHECK(server.tree_.committed().access().mode() == access_mode::on);
+
+  server.tree_.committed().access().set_admins({{"sasl", "root"}});
+  REQUIRE(server.one(switching_to(access_mode::off), alice, sasl_client("root")).error ==
+          error_code::ok);
+  CHECK_FALSE(leader.start_access_control(server.now_));
+}
+
 }  // namespace troupe::tree::test::policies

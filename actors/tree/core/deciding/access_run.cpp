@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 #include "actors/tree/core/policy/changes.hpp"
 #include "actors/tree/core/policy/queries.hpp"
 #include "actors/tree/core/policy/records.hpp"
@@ -70,6 +72,13 @@ write_result draft_access(const check_context& in, const access_op& op, const le
           "the leader cannot store the change below /zookeeper; retry, and report a bug if the "
           "error persists",
           {}};
+}
+
+void draft_initial_policy(const check_context& in, std::vector<txn_change>& into) {
+  auto error = draft_first_records(in, into);
+  if (error == error_code::ok)
+    error = draft_record(in, {std::string{access_path}, to_record(access_mode::on)}, into);
+  TROUPE_CHECK(error == error_code::ok, "the policy's writer may create the policy's znodes");
 }
 
 }  // namespace troupe::tree

@@ -11,4 +11,7 @@ namespace troupe::tree {
 [[nodiscard]] write_result draft_access(const check_context& in, const access_op& op,
                                         const level_status& levels, std::vector<txn_change>& into);
 
+/// Drafts a policy with the mode `on` and without users. The tree must have no policy.
+void draft_initial_policy(const check_context& in, std::vector<txn_change>& into);
+
 }  // namespace troupe::tree

@@ -301,6 +301,20 @@ std::variant<txn, verdict> preparer::prepare_access(const write_request& request
   return decided;
 }
 
+std::optional<txn> preparer::start_access_control(wall_time now) {
+  // An existing history may still have members that do not know access control.
+  const bool is_supported = committed_.applied() == zxid{} || level_.has(feature_level::v0_3);
+  if (!options_.initial_access_control || !is_supported || overlay_.look(access_path).exists)
+    return std::nullopt;
+  const write_request unasked{};
+  auto decided = begin(unasked, txn_kind::multi, now);
+  draft_initial_policy(context_of(unasked), decided.changes);
+  overlay_.change_access(decided.changes);
+  decided.changes.emplace_back(change::answered{{change::answered::result{}}, false});
+  finish(decided);
+  return decided;
+}
+
 std::optional<txn> preparer::record_level(wall_time now) {
   if (!level_.has_unrecorded_change() || !secret_.empty() || exhausted()) return std::nullopt;
   auto decided = begin({}, txn_kind::multi, now);

@@ -81,6 +81,8 @@ public:
   /// A transaction that only sets the key of passwords, if the tree has a history but no key. Only
   /// an import from ZooKeeper leaves such a tree.
   std::optional<txn> complete_import(wall_time now);
+  /// A transaction that turns access control on, if `initial_access_control` asks for one.
+  std::optional<txn> start_access_control(wall_time now);
 
   /// What decisions said, and what people should hear of them and of guards.
   [[nodiscard]] kept_replies& replies() noexcept { return replies_; }
