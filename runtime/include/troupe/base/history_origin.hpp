@@ -15,9 +15,6 @@ inline constexpr const char* ensemble_file = "ensemble";
 inline constexpr const char* origin_file = "origin";
 /// Its existence says that another ensemble has replaced the directory's ensemble.
 inline constexpr const char* superseded_file = "superseded";
-/// Its existence says that the directory holds a copy of a live ZooKeeper ensemble. The copy may
-/// lack acknowledged writes, so only `broadcast.zookeeper` uses it.
-inline constexpr const char* trial_file = "trial";
 
 /// The numbers are part of the peer handshake.
 enum class origin_kind : std::uint8_t {

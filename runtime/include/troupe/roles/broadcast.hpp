@@ -51,9 +51,6 @@ struct serving_changed {
   bool history_in_doubt = false;
   /// Null unless this server follows a ZooKeeper ensemble.
   std::shared_ptr<const trial_progress> trial = {};
-  /// This server observes a ZooKeeper ensemble, which decides every write and accepts only those of
-  /// its own protocol. The value is the same in all messages of a broadcast.
-  bool follows_zookeeper = false;
 
   /// Whether what clients have sent until `now` may be answered.
   [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {
