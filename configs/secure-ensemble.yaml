@@ -6,10 +6,7 @@
 #   for id in 1 2 3; do troupe run configs/secure-ensemble.yaml --set node.id=$id & done
 #   troupe auth enable
 #
-# To run it on three machines (docs/operate/security.md#ensembles):
-#   * put their host names in `members` and `allowed_hosts`, and give each its own certificate;
-#   * set `listen` to "0.0.0.0:2181" in `clients`, "0.0.0.0:2190" in `native`, and "0.0.0.0:2180"
-#     in `http`.
+# For three machines, `troupe init` writes the files: see docs/operate/production.md.
 
 troupe: 1
 

@@ -14,6 +14,7 @@ long_test_names=(
   clients:{access_commands,generator,libraries,python_install}
   conformance:{migrate_command,migration}
   console:{access_page,demo,job_repairs,recipe_pages,server_pages}
+  docs:production
   install:{component_guide,cpp_client,example,faulty_plugin,guide,headers}
   plugin:lock:all_orders
   recipes:{lifecycle,mixed_locks,quarantine}
