@@ -15,7 +15,7 @@ PID_FILE = pathlib.Path("/run/troupe.pid")
 UNITS = [pathlib.Path(folder, "systemd/system/troupe.service") for folder in ("/etc", "/run")]
 
 
-def running_pid():
+def running_pid() -> int | None:
     try:
         pid = int(PID_FILE.read_text())
         return pid if pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() else None
@@ -23,7 +23,7 @@ def running_pid():
         return None
 
 
-def start(unit):
+def start(unit: pathlib.Path) -> None:
     settings = dict(line.split("=", 1) for line in unit.read_text().splitlines()
                     if "=" in line and not line.startswith("#"))
     account = pwd.getpwnam(settings["User"])
@@ -45,16 +45,16 @@ def start(unit):
             pass
 
 
-def main():
+def main() -> int:
     verb, pid = sys.argv[1], running_pid()
     unit = next((unit for unit in UNITS if unit.exists()), None)
-    if verb == "start" and not pid:
+    if verb == "start" and unit and not pid:
         start(unit)
     elif verb == "stop" and pid:
         process = os.pidfd_open(pid)
         os.kill(pid, signal.SIGTERM)
         return 0 if select.select([process], [], [], 40)[0] else 1
-    elif verb == "reload":
+    elif verb == "reload" and pid:
         os.kill(pid, signal.SIGUSR1)
     elif verb == "is-active":
         return 0 if pid else 3
