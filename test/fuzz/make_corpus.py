@@ -10,7 +10,7 @@ import pathlib
 import struct
 import subprocess
 
-from support import wire, zookeeper_files as files
+from support import keeper, wire, zookeeper_files as files
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -53,6 +53,18 @@ def requests():
     ]
 
 
+def keeper_requests():
+    """ClickHouse Keeper's extensions, which work after a read of the flags."""
+    writes = [("create_if_not_exists", keeper.create_if_not_exists("/k", b"1")),
+              ("check_not_exists", keeper.check_not_exists("/k", 7)),
+              ("remove_recursive", keeper.remove_recursive("/k", 2))]
+    return [*writes, ("filtered_list", keeper.filtered_list("/", keeper.PERSISTENT, watch=True)),
+            ("multi", wire.multi(*(request for _, request in writes), wire.create("/k"))),
+            ("multi_fails", wire.multi(writes[0][1], keeper.check_not_exists("/k"), writes[2][1])),
+            ("multi_read", keeper.multi_read(wire.exists("/none"), wire.get_data("/"),
+                                             keeper.filtered_list("/", keeper.EPHEMERAL)))]
+
+
 def payload(request, xid):
     return wire.pack_int(xid) + wire.pack_int(request.opcode) + request.body
 
@@ -88,6 +100,12 @@ def connection():
             one = payload(request, request.xid or 1)
             if len(one) < 256:
                 write("connection", f"piece_{name}", b"\xdf\x0b" + bytes([len(one)]) + one)
+    flags = payload(keeper.FLAGS, 1)
+    for name, request in keeper_requests():
+        write("connection", f"keeper_{name}", b"\xdf\x0b" + b"".join(
+            bytes([len(one)]) + one for one in (flags, payload(request, 2))))
+    write("connection", "keeper_all", b"\x9f\x0a" + framed(flags) + b"".join(
+        framed(payload(request, 2)) for _, request in keeper_requests()) + everything)
     close = framed(payload(requests()[-1][1], 99))
     hello = framed(wire.connect_record(4000))
     write("connection", "all", b"\x9f\x0a" + everything + close)

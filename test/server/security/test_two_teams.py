@@ -19,7 +19,7 @@ from two_teams import NAME, SECRET, SECRET_NUMBER, tree_cases
 from two_teams.recipe_cases import CROSSINGS, LIVES, OWN_CALLS, OWN_READS, grants_of, resolve
 from two_teams.route_cases import ADMIN, ANYONE, OWNER, ROUTES, TRANSFER, WATCH, Route
 
-from support import servers, wire
+from support import keeper, servers, wire
 from support.access import ANONYMOUS, Access
 from support.api import DEADLINE_S, Response
 from support.case import main
@@ -121,7 +121,7 @@ class TwoTeams(unittest.TestCase):
             "sessions.timeout.max=10m", "tree.reap_interval=1h", "broadcast.reconfig=true",
             "locks.token_key_file=./lock.key", f"clients.super_digest={SUPER_ID}",
             f"native.super_digest={SUPER_ID}", "tree.extended_types=true",
-            "http.idle_timeout=10m"])
+            "http.idle_timeout=10m", "clients.keeper_extensions=true"])
         cleanup.callback(ensemble.remove)
         pathlib.Path(ensemble.folder, "lock.key").write_text("k" * 64)
         file = ensemble.files[1]
@@ -153,6 +153,12 @@ class TwoTeams(unittest.TestCase):
             reply = client.zookeeper.wait(ticket)
             denied = error_of(reply) == NOAUTH or not must_fail
             self.judge(client, str(request), repr(reply), denied)
+
+    def attempt_before_the_owner(self, cases):
+        for requests in cases.values():
+            for request in requests:
+                self.attempt_on_wire(request)
+                self.assertEqual(error_of(self.owner.zookeeper.call(request)), 0, request)
 
     def shell(self, client, lines):
         """Returns the output of each line."""
@@ -247,7 +253,8 @@ class TwoTeams(unittest.TestCase):
         protocol = (servers.ROOT / "actors/gateway/zookeeper/codec/protocol.hpp").read_text()
         opcodes = re.findall(r"(\w+) = ", re.search(r"(?s)enum class opcode.*?};", protocol)[0])
         self.assertEqual(set(opcodes), {*tree_cases.ZOOKEEPER_DENIED, *tree_cases.ZOOKEEPER_OPEN,
-                                        *tree_cases.ZOOKEEPER_WITHOUT_PATH, "reconfig"})
+                                        *tree_cases.ZOOKEEPER_WITHOUT_PATH, "reconfig",
+                                        *tree_cases.KEEPER_DENIED})
         schema = (servers.ROOT / "schemas/coordination.capnp").read_text()
         blocks = re.findall(r"(?ms)^interface (?:Coordination|Session) \{.*?^\}"
                             r"|^struct Operation \{.*?^  \}", schema)
@@ -297,10 +304,10 @@ class TwoTeams(unittest.TestCase):
         self.call_as_team_b(OWN_READS)
 
     def test_4_zookeeper_and_native_operations(self):
-        for requests in tree_cases.ZOOKEEPER_DENIED.values():
-            for request in requests:
-                self.attempt_on_wire(request)
-                self.assertEqual(error_of(self.owner.zookeeper.call(request)), 0, request)
+        self.attempt_before_the_owner(tree_cases.ZOOKEEPER_DENIED)
+        for client in (self.owner, *self.outsiders):
+            client.zookeeper.ok(keeper.FLAGS)  # This needs no grant.
+        self.attempt_before_the_owner(tree_cases.KEEPER_DENIED)
         lines = [fill(line, self.values) for line in tree_cases.NATIVE_DENIED.values()]
         self.faults += [f"team A fails: {line} -> {output}" for line, output
                         in zip(lines, self.shell(self.owner, lines)) if "troupe:" in output]

@@ -1,6 +1,6 @@
 """Requests for every operation of the ZooKeeper port and the native port."""
 
-from support import wire
+from support import keeper, wire
 
 from . import NAME
 
@@ -26,6 +26,16 @@ ZOOKEEPER_DENIED = {
     "multi": [wire.multi(wire.create(f"{NEW}/m"), wire.delete(f"{NEW}/m"))],
     "multi_read": [wire.multi_read(wire.get_data(TOP), wire.get_children(TOP))],
     "remove": [wire.delete(path) for path in (f"{NEW}/e", NEW, f"{TOP}/container", f"{TOP}/ttl")],
+}
+
+# The same, once the connections have read Keeper's flags.
+KEEPER_DENIED = {
+    "filtered_list": [keeper.filtered_list(TOP, keeper.PERSISTENT),
+                      keeper.multi_read(wire.exists(TOP), keeper.filtered_list(TOP))],
+    "check_not_exists": [keeper.check_not_exists(NEW), keeper.check_not_exists(NEW, 7),
+                         keeper.check_not_exists(TOP, 7_000)],
+    "create_if_not_exists": [keeper.create_if_not_exists(path) for path in (TOP, NEW)],
+    "remove_recursive": [keeper.remove_recursive(NEW), wire.multi(keeper.remove_recursive(NEW))],
 }
 
 # These may succeed for any caller. Their replies, and the events of their watches, must be empty.
