@@ -38,7 +38,8 @@ SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # of SUPER_LOGIN
 SUPER_LOGIN = "super:test"
 
 JAVA = os.environ.get("CONFORMANCE_JAVA", "/usr/bin/java")
-ZOOKEEPER_CLASSPATH = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
+ZOOKEEPER_CLASSPATH = (os.environ.get("TROUPE_ZOOKEEPER_CLASSPATH")
+                       or "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar")
 JVM_FLAGS = ["-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"]
 
 # The names are those that `troupe describe` prints.
