@@ -110,7 +110,8 @@ std::optional<read_op> decode_selected(jute_reader& in) {
 
 set_data_op decode_reconfig(jute_reader& in) {
   member_request request{member_request::kind::update, in.string_or_empty(), in.string_or_empty()};
-  if (const auto all = in.buffer()) request = {member_request::kind::replace, std::string{*all}};
+  if (const auto all = in.buffer())
+    request = {member_request::kind::replace, std::string{*all}};
   request.version = in.int64();
   return to_operation(request);
 }
