@@ -183,7 +183,7 @@ std::vector<sdk::option_spec> zab_options() {
           .between(0s, 1s),
       spec::boolean("reconfig",
                     "Allows `troupe member` and ZooKeeper's reconfig to change the members while "
-                    "they run, and publishes the members in /zookeeper/config.")
+                    "they run.")
           .must_agree()
           .by_default(false),
       spec::bytes("keep_bytes", "Memory limit for recent committed transactions, which a "

@@ -33,7 +33,7 @@ std::optional<storage::install_begin> log_feed::begin_install(const effect::inst
   }
   const auto& [at, digest, hash] = effect.header;
   sdk::log::info("snapshot_received", {{"zxid", to_string(at)}});
-  return storage::install_begin{at, digest, hash, effect.differs};
+  return storage::install_begin{at, digest, hash, effect.differs, effect.is_outdated_copy};
 }
 
 storage::install_abandon log_feed::abandon_install() {

@@ -139,6 +139,7 @@ void zab_actor::loaded(const role::tree::loaded& message) {
 void zab_actor::members(const role::peer::membership& message) {
   settings_.voters = message.voters;
   settings_.members = message.list;
+  tree_.send(role::tree::attach_sequencer{self<role::tree::sequencer>(), message.list.text()});
   status_.show(message);
   identity_.emplace(ports_, message);
   start_core_if_ready();

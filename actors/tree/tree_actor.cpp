@@ -59,9 +59,9 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
 }
 
 caf::behavior tree_actor::make_behavior() {
-  return handlers<role::tree::actor, role::component::actor, storage::snapshot_client,
-                  handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick,
-                         clock_tick>>(
+  return handlers<
+      role::tree::actor, role::component::actor, storage::snapshot_client,
+      handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick, clock_tick>>(
       [this](role::tree::read& m) { read(m); }, [this](role::tree::prepare& m) { prepare(m); },
       [this](role::tree::deliver& m) { deliver(m); },
       [this](role::tree::watcher_identities& m) {
@@ -88,7 +88,10 @@ caf::behavior tree_actor::make_behavior() {
       [this](role::tree::lead& m) { lead(m); },
       [this](role::tree::stop_leading& m) { stop_leading(m); },
       [this](const role::tree::session_owned& m) { tree_.preparing().own(m.session, m.server); },
-      [this](const role::tree::attach_sequencer& m) { sequencer_ = m.broadcast; },
+      [this](const role::tree::attach_sequencer& m) {
+        sequencer_ = m.broadcast;
+        tree_.set_configured_members(m.members);
+      },
       [this](const role::tree::attach_sessions& m) {
         sessions_ = m.listener;
         if (ready_) tell_everything();

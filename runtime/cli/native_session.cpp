@@ -9,6 +9,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/commands/connecting.hpp>
 #include <troupe/commands/printer.hpp>
@@ -79,6 +80,10 @@ std::string waiting_for(const not_serving::facts& facts) {
   return found == facts.end() ? std::string{} : harmless(found->second);
 }
 
+bool is_trial(const not_serving::facts& facts) {
+  return std::ranges::any_of(facts, [](const auto& fact) { return fact.first == "mismatches"; });
+}
+
 class native_session final : public session {
 public:
   explicit native_session(const client::settings& wish,
@@ -88,6 +93,7 @@ public:
         client_(wish, {.on_state = [this](client::session_state now) { state_changed(now); },
                        .on_event = [this](const client::event& one) { changes_.put(one); }}) {
     std::string why;
+    const bool wants_status = static_cast<bool>(on_not_serving);
     const auto report_once = [&] {
       if (while_waiting) while_waiting();
       if (!on_not_serving) return;
@@ -95,15 +101,19 @@ public:
         std::exchange(on_not_serving, {})(awaited);
     };
     if (wait_for_connection(client_, wish, why, report_once)) return;
+    auto facts = client_.server_facts();
+    const auto awaited = waiting_for(facts);
+    // The handshake has a trial's whole status, also if this client gets no session.
+    if (wants_status && is_trial(facts) && awaited.empty()) return;
     if (client_.state() == client::session_state::lost)
       throw not_admitted(rejection_text(wish, why));
     const auto failure = "no session at " + all_of(wish.servers) + ": " + why;
-    auto facts = client_.server_facts();
-    if (const auto awaited = waiting_for(facts); !awaited.empty()) {
-      throw not_serving(failure + ". It waits for " + awaited +
-                            ". Start any members that are down and try again, or see "
-                            "docs/operate/troubleshooting.md",
-                        std::move(facts));
+    if (!awaited.empty()) {
+      const char* const advice = is_trial(facts)
+                                     ? ". See docs/start/migration.md#if-the-trial-does-not-serve"
+                                     : ". Start any members that are down and try again, or see "
+                                       "docs/operate/troubleshooting.md";
+      throw not_serving(failure + ". It waits for " + awaited + advice, std::move(facts));
     }
     if (why.find("; ") != std::string::npos) throw not_connected(failure);  // It has advice.
     throw not_connected(failure + ". Check that a server with `gateway.rpc` runs there, or name "
@@ -155,7 +165,8 @@ public:
 
   std::vector<std::pair<std::string, std::string>> server_facts() override {
     auto facts = client_.server_facts();
-    facts.emplace_back("session", to_string(client_.id()));
+    if (const auto id = client_.id(); id || !is_trial(facts))
+      facts.emplace_back("session", to_string(id));
     return facts;
   }
 
@@ -163,6 +174,7 @@ public:
     return follow_over(client_, wish);
   }
   std::vector<client::mount> mounts() override {
+    if (is_trial(client_.server_facts())) throw not_admitted(trial_refusal);
     auto present = client_.call([](client::session& one) { return one.refresh_mounts(); });
     if (std::exchange(mounts_, present) != present) recipes_ = {};
     return present;

@@ -13,6 +13,7 @@
 #include "runtime/cli/help/help_commands.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/migrate/command.hpp"
+#include "runtime/cli/migrate/follow.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/reload_command.hpp"
@@ -303,6 +304,10 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {
       refuse_tree_options(app, "migrate", true);
       code = work_standalone(tree, wanted, around);
+    });
+    migrate::declare_follow(app, [&](const deployment_request& request) {
+      refuse_tree_options(app, "follow");
+      code = migrate::follow(request, around);
     });
     std::function<int()> deferred;
     declare_help(

@@ -22,11 +22,14 @@ backup_info with_counts(backup_info info, const stored_tree& tree) {
 }
 
 std::string source_name(const backup_source& source) {
+  if (source.stamp.ensemble == trial_ensemble) return "a trial beside ZooKeeper";
   if (source.stamp.ensemble != 0) return "ensemble " + ensemble_id_text(source.stamp.ensemble);
   return "the data directory with the id " + storage::hex16(source.instance);
 }
 
 bool is_same_source(const backup_source& older, const backup_source& newer) {
+  // All trials have one id, whichever ZooKeeper they follow.
+  if (older.stamp.ensemble == trial_ensemble && older.instance != newer.instance) return false;
   if (older.stamp.ensemble != 0 && newer.stamp.ensemble != 0)
     return older.stamp.ensemble == newer.stamp.ensemble;
   // Members of release 0.2.0 send no stamp, and each of them has its own instance.

@@ -120,6 +120,9 @@ class MigrateCommand(unittest.TestCase):
         self.assertEqual(set(modes), set(report["files"]))
         self.assertEqual({name for name, mode in modes.items() if mode != 0o600},
                          {"troupe-zookeeper.service"})
+        steps = " ".join(step["text"] for step in report["steps"])
+        self.assertRegex(steps, rf"HTTP API on 127.0.0.1:{self.site.http}, .* recipes .*: .*locks")
+        self.assertIn("the way back expires every session", steps)
         self.assertEqual(troupe("check", self.site.out / "deployment.yaml").returncode, 0)
         self.assertEqual(self.site.write_output()["files"], report["files"])
         self.assertTrue(self.site.running())

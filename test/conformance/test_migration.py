@@ -201,6 +201,8 @@ class Migration(unittest.TestCase):
         for member, suffix in zip(self.members, ("", r"\.gz", r"\.snappy")):
             self.assertRegex(member.log(), rf'reading \S+/snapshot\.\w+{suffix}"')
             self.assertRegex(member.log(), "import_finished .* digest=verified")
+            self.assertNotIn("history_replaced", member.log())
+        self.assertIn("snapshot_received", self.members[0].log())
 
     def check_clients_and_tree(self):
         wait_until(lambda: self.holder.connected and self.waiter.connected, "kazoo", DEADLINE_S)

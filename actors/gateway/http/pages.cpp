@@ -1,6 +1,7 @@
 #include "actors/gateway/http/pages.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string_view>
 
 #include <nlohmann/json.hpp>
@@ -53,6 +54,21 @@ document component_document(const role::overview::component& one) {
   shown["options"] = object_of(one.options);
   shown["facts"] = object_of(one.facts);
   return shown;
+}
+
+/// The evidence of a server that follows ZooKeeper. ZooKeeper too shows its members to any client.
+document trial_document(const role::overview::report& all) {
+  const auto fact = [&](const char* name) { return fact_of(all, role::broadcast::name, name); };
+  const auto number = [&](const char* name) {
+    return std::strtoull(fact(name).c_str(), nullptr, 10);
+  };
+  return {{"serving", fact("serving") == "true"},
+          {"members", fact("zookeeper_members")},
+          {"leader", fact("leader_address")},
+          {"following_ms", number("following_for_ms")},
+          {"lag_ms", number("lag_ms")},
+          {"verified", number("verified_transactions")},
+          {"mismatches", number("digest_mismatches")}};
 }
 
 /// The page is open to all clients, so it leaves out the finding's detail.
@@ -206,6 +222,8 @@ page health_page(const role::overview::report& all, health_probe probe, bool is_
     if (one.role != role::broadcast::name) continue;
     shown["mode"] = one.answered ? fact_of(all, one.role, "mode") : "starting";
   }
+  if (fact_of(all, role::broadcast::name, "follows") == "zookeeper")
+    shown["trial"] = trial_document(all);
   shown["findings"] = document::array();
   for (const auto& found : verdict.findings)
     shown["findings"].push_back(finding_document(found));

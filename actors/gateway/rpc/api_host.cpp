@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/history_origin.hpp>
 
 #include "actors/gateway/rpc/http_calls.hpp"
 
@@ -260,8 +261,11 @@ void api_host::execute(pending& request, session_id session) {
         *manage, request.ticket.caller(),
         [this, key = request.request.key](reply&& made) { finish(key, std::move(made)); });
   }
-  if (std::holds_alternative<role::api::list_mounts>(action))
-    return finish(request.request.key, value_reply(recipes_.mounts().list()));
+  if (std::holds_alternative<role::api::list_mounts>(action)) {
+    auto mounts = value_reply(recipes_.mounts().list());
+    if (desk_.server().trial) mounts.reason = trial_refusal;
+    return finish(request.request.key, std::move(mounts));
+  }
   finish(request.request.key, error_reply(error_code::session_expired));
 }
 

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/history_origin.hpp>
 
 namespace troupe::rpc {
 namespace {
@@ -310,6 +311,9 @@ bool desk::admit(const member& client, revert_op& revert) const {
 }
 
 void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t request_id) {
+  if (core_.server().trial && !is_allowed_in_trial(op)) [[unlikely]]
+    return from.operations.settle(expected,
+                                  {told(), tree_problem(error_code::unimplemented, trial_refusal)});
   ++counters_.writes;
   const bool closes = std::holds_alternative<close_session_op>(op);
   expected.sequence = core_.write(from, from.session, from.caller, request_id, std::move(op));

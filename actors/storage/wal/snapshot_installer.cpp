@@ -22,6 +22,7 @@ void snapshot_installer::begin(const messages::install_begin& message) {
                                             directory_.format);
   const auto now = static_cast<std::uint64_t>(std::max<std::int64_t>(ports.clock.wall().ms, 1));
   old_history_ = {directory_.log.durable() != zxid{}, message.differs ? now : 0};
+  is_outdated_copy_ = message.is_outdated_copy && !message.differs;
   context_.jobs.run(
       lane::files,
       [&disk = ports.disk, file = file_, plan = old_history_] {
@@ -129,13 +130,15 @@ void snapshot_installer::on_replaced(const log_place& end) {
           ? "if the ensemble has all the data that you expect, delete the directory in kept_in; "
             "otherwise see docs/operate/troubleshooting.md#replaced-history"
           : "no action is needed";
-  sdk::log::warning("history_replaced",
-                    {{"snapshot_zxid", to_text(base_.zxid)},
-                     {"was", to_text(directory_.log.durable())},
-                     {"bytes", file_->bytes()},
-                     {"kept_in", kept_in},
-                     {"reason", "the leader's snapshot replaced this server's history"},
-                     {"do", advice}});
+  if (!is_outdated_copy_) {
+    sdk::log::warning("history_replaced",
+                      {{"snapshot_zxid", to_text(base_.zxid)},
+                       {"was", to_text(directory_.log.durable())},
+                       {"bytes", file_->bytes()},
+                       {"kept_in", kept_in},
+                       {"reason", "the leader's snapshot replaced this server's history"},
+                       {"do", advice}});
+  }
   snapshots_.on_history_replaced(base_.zxid);
   context_.jobs.dispose(lane::files, directory_.log.take_next_file());
   directory_.log.restart(base_, end.at, file_->plain_bytes());

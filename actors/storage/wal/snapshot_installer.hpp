@@ -41,6 +41,7 @@ private:
   std::shared_ptr<snapshot_writer> file_;  ///< Written only by jobs of `lane::files`.
   history_point base_;                     ///< The leader's zxid and history hash for `file_`.
   old_history_plan old_history_;           ///< Where the history goes that `file_` replaces.
+  bool is_outdated_copy_ = false;          ///< See `install_begin`.
 };
 
 }  // namespace troupe::storage

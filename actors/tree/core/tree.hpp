@@ -95,8 +95,9 @@ public:
   /// Runs a read that does not have to wait, and returns what it gives. Effects that there are then
   /// come before it.
   read_result run(const read_asker& asker, const read_op& op) {
-    return run_read(state_, watches_, listings_, effects_, asker, op);
+    return run_read(state_, configured_members_, watches_, listings_, effects_, asker, op);
   }
+  void set_configured_members(std::string_view text) { configured_members_ = blob{text}; }
   /// A message with reads, or with what they are parked behind, is about to be handled.
   void message_begins() noexcept {
     listings_.message_begins();
@@ -140,6 +141,7 @@ private:
 
   tree_options options_;
   state state_;
+  blob configured_members_;
   watch_table watches_;
   watch_table nobody_;  ///< who watches while history is replayed
   listing_line listings_{state_, options_.listings};

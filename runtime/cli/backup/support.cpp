@@ -103,7 +103,10 @@ void add_backup_source(json& object, const offline::backup_info& info) {
   const auto& stamp = info.source.stamp;
   object["zxid"] = to_string(info.last);
   if (stamp.time != wall_time{}) object["time"] = utc_text(stamp.time.ms);
-  if (stamp.ensemble != 0) object["ensemble"] = ensemble_id_text(stamp.ensemble);
+  if (stamp.ensemble == trial_ensemble)
+    object["possibly_behind"] = true;  // An observer can lack acknowledged writes.
+  else if (stamp.ensemble != 0)
+    object["ensemble"] = ensemble_id_text(stamp.ensemble);
 }
 
 void set_data_member(json& object, const blob& data) {

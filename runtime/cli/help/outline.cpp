@@ -27,7 +27,7 @@ std::vector<std::pair<std::string, std::vector<std::string>>> built_in_groups() 
       {"Security",
        {"init-security", "user", "token", "role", "auth", "acl", "setacl", "whoami", "addauth"}},
       {"Backup and undo", {"backup", "inspect", "changes", "undo", "tree-export", "tree-import"}},
-      {"Migration", {"migrate", "convert", "import", "export"}},
+      {"Migration", {"follow", "migrate", "convert", "import", "export"}},
       {"Shell", {"connect", "close", "history", "redo", "printwatches", "removewatches", "quit"}},
       {"Other", {"shell", "help", "completion", "version", "new-plugin"}}};
 }

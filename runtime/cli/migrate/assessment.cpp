@@ -36,22 +36,6 @@ bool belongs_to(const std::filesystem::path& file, uid_t user) {
   return ::stat(file.c_str(), &status) == 0 && status.st_uid == user;
 }
 
-/// Any user can start a process that looks like ZooKeeper, with flags that make it a super user.
-void check_owner(const compose::plan& deployment, const running_jvm& jvm, assessment& result) {
-  const auto snapshots = deployment.zookeeper_data_dir + "/version-2";
-  bool is_owner = jvm.user == 0 || belongs_to(snapshots, jvm.user);
-  std::error_code error;
-  for (std::filesystem::directory_iterator file{snapshots, error}, end;
-       !is_owner && !error && file != end; file.increment(error))
-    is_owner = belongs_to(file->path(), jvm.user);
-  if (is_owner || error == std::errc::permission_denied) return;
-  result.findings.push_back({severity::error, "foreign_process",
-                             process_name(jvm) + " names this zoo.cfg, but its user " +
-                                 std::to_string(jvm.user) + " owns nothing in " + snapshots +
-                                 ", so its flags cannot be trusted",
-                             "check dataDir, and find out whether that process is your ZooKeeper"});
-}
-
 void check_open_log(const compose::plan& deployment, const running_jvm& jvm, assessment& result) {
   std::error_code missing;
   if (jvm.log_dir.empty() ||
@@ -139,6 +123,7 @@ void check_first_start(const compose::plan& deployment, assessment& result) {
 
 /// ZooKeeper frees its own ports at the switch, but these two are new.
 void check_new_ports(const compose::plan& deployment, assessment& result) {
+  if (result.trial_has_ports) return;  // The steps stop the trial.
   for (const std::string name : {"native", "http"}) {
     const auto& address = deployment.find(name)->options.address("listen");
     if (address.port == 0 || !is_port_in_use(address)) continue;
@@ -252,10 +237,61 @@ void assess_process(const std::string& zoo_cfg, assessment& result) {
   }
 }
 
+/// Any user can start a process that looks like ZooKeeper, with flags that make it a super user.
+void check_owner(const std::string& data_dir, const running_jvm& jvm, assessment& result) {
+  const auto snapshots = data_dir + "/version-2";
+  bool is_owner = jvm.user == 0 || belongs_to(snapshots, jvm.user);
+  std::error_code error;
+  for (std::filesystem::directory_iterator file{snapshots, error}, end;
+       !is_owner && !error && file != end; file.increment(error))
+    is_owner = belongs_to(file->path(), jvm.user);
+  if (is_owner || error == std::errc::permission_denied) return;
+  result.findings.push_back({severity::error, "foreign_process",
+                             process_name(jvm) + " names this zoo.cfg, but its user " +
+                                 std::to_string(jvm.user) + " owns nothing in " + snapshots +
+                                 ", so its flags cannot be trusted",
+                             "check dataDir, and find out whether that process is your ZooKeeper"});
+}
+
+void assess_trial(const compose::plan& deployment, const std::optional<sdk::address>& http,
+                  assessment& result) {
+  const auto* peers = deployment.find("peers");
+  // Only a running ensemble can have a trial.
+  if (!http && (peers == nullptr || !result.jvm)) return;
+  const auto address = http.value_or(sdk::address{"127.0.0.1", 2180});
+  auto trial = query_trial(address);
+  result.trial_has_ports = trial && address == deployment.find("http")->options.address("listen");
+  const auto is_followed = [&](const auto& member) {
+    return (trial->members + ' ').find('=' + sdk::to_string(member.second) + ' ') !=
+           std::string::npos;
+  };
+  if (trial && !trial->members.empty() &&
+      (peers == nullptr || std::ranges::none_of(peers->options.addresses("members"), is_followed)))
+    trial = failure{"the trial at " + sdk::to_string(address) + " follows another ensemble"};
+  if (!trial) {
+    if (!http) return;
+    result.findings.push_back({severity::error, "trial_not_found", trial.error().message,
+                               "name the HTTP port that `troupe follow` has printed"});
+    return;
+  }
+  result.trial = *trial;
+  if (trial->mismatches > 0) {
+    result.findings.push_back(
+        {severity::error, "trial_mismatch",
+         "the trial's tree has differed from ZooKeeper's digest, so one of the two has applied a "
+         "transaction wrongly",
+         "see docs/start/migration.md#a-mismatch"});
+  } else if (!trial->serving) {
+    result.findings.push_back({severity::warning, "trial_not_serving",
+                               "the trial has no verified copy at the moment",
+                               "`troupe status` says what it waits for"});
+  }
+}
+
 void assess_data(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
                  assessment& result) {
   if (result.jvm) {
-    check_owner(deployment, *result.jvm, result);
+    check_owner(deployment.zookeeper_data_dir, *result.jvm, result);
     check_open_log(deployment, *result.jvm, result);
   }
   if (check_earlier_import(deployment, zoo_cfg_data_dir, result)) return;

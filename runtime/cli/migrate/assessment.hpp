@@ -20,6 +20,9 @@ struct assessment {
   /// From Troupe's start until it serves. Set together with `rehearsed`.
   milliseconds pause{0};
   std::string imported_dir;  ///< The directory that already holds Troupe's data, if any.
+  std::optional<trial_result> trial;  ///< Of a running `troupe follow` of this ensemble.
+  /// A trial listens on the deployment's native and HTTP ports.
+  bool trial_has_ports = false;
   std::vector<finding> findings;
 
   [[nodiscard]] bool has_errors() const;
@@ -27,6 +30,14 @@ struct assessment {
 
 /// Sets `jvm`, or adds a finding about its absence.
 void assess_process(const std::string& zoo_cfg, assessment& result);
+
+/// Adds a finding if the process is not known to be the ZooKeeper that owns `data_dir`.
+void check_owner(const std::string& data_dir, const running_jvm& jvm, assessment& result);
+
+/// Sets `trial`, and adds the findings about it.
+/// @param http the trial's HTTP port. Without it, a trial on the default port is optional.
+void assess_trial(const compose::plan& deployment, const std::optional<sdk::address>& http,
+                  assessment& result);
 
 /// Rehearses the import, and compares the data with the running server and with the deployment.
 /// @param zoo_cfg_data_dir has the data if Troupe already runs from the zoo.cfg.

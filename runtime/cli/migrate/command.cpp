@@ -9,6 +9,8 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/config/scalars.hpp>
+
 #include "runtime/cli/migrate/administrator.hpp"
 #include "runtime/cli/migrate/placement.hpp"
 #include "runtime/cli/migrate/report.hpp"
@@ -22,6 +24,7 @@ struct migrate_request {
   deployment_request zoo_cfg;
   bool check = false;
   std::optional<std::string> out;
+  std::string trial;  ///< Empty without `--trial`.
 };
 
 /// The name goes into a unit file, which has no way to write some control characters.
@@ -69,6 +72,7 @@ void add_output(const configuration_input& input, const configuration& config, c
   }
   step_context context{
       config.plan, unit, checks.jvm ? checks.jvm->service : "", {}, checks.imported_dir};
+  context.has_trial = checks.trial || checks.trial_has_ports;
   for (const auto& file : *files)
     if (file.is_for_service && ::geteuid() != 0 && ::geteuid() != unit.user)
       context.files_to_chown.push_back(unit.directory + '/' + file.name);
@@ -105,6 +109,7 @@ int run_migrate(const migrate_request& request, standalone_workplace& at,
     return exit_usage;
   }
   report.renumbered_ids = config->renumbered_ids;
+  assess_trial(config->plan, troupe::config::parse_address(request.trial).value, report.checks);
   assess_data(config->plan, config->zoo_cfg_data_dir, report.checks);
   check_placement(*config, request.out ? input.directory : "", report.checks.findings);
   const auto unit = service_for(input, *config, report.checks);
@@ -138,6 +143,12 @@ void declare_migrate(command_spec& program, const surroundings& around,
       .add_option("--set", request->zoo_cfg.settings,
                   "Set one value of the deployment, as for `troupe run`; may be repeated")
       ->type_name("PATH=VALUE");
+  command
+      .add_option("--trial", request->trial,
+                  "The HTTP port of a running `troupe follow`, whose result is included (default: "
+                  "127.0.0.1:2180, if a trial runs there)")
+      ->type_name("HOST:PORT")
+      ->check([](const std::string& word) { return config::parse_address(word).problem.message; });
   command.footer("The command stops no service. It exits with 0 if this server is ready, with 1 if "
                  "a check failed, and with 2 if Troupe cannot use ZooKeeper's settings.");
   command.callback([request, take, &around] {

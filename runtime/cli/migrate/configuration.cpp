@@ -1,12 +1,8 @@
 #include "runtime/cli/migrate/configuration.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <ostream>
-#include <stdexcept>
-#include <system_error>
 #include <utility>
 
 #include "runtime/cli/migrate/administrator.hpp"
@@ -22,30 +18,6 @@ namespace troupe::cli::migrate {
 namespace {
 
 constexpr std::string_view id_assignment = "node.id=";
-
-/// A temporary directory that only this user can enter.
-class scratch_directory {
-public:
-  scratch_directory() {
-    std::error_code error;
-    path_ = (std::filesystem::temp_directory_path(error) / "troupe-migrate-XXXXXX").string();
-    if (!error && ::mkdtemp(path_.data()) == nullptr) error.assign(errno, std::generic_category());
-    if (error)
-      throw std::runtime_error("cannot create a temporary directory: " + error.message() +
-                               "; set TMPDIR to a writable directory with free space");
-  }
-  scratch_directory(const scratch_directory&) = delete;
-  scratch_directory& operator=(const scratch_directory&) = delete;
-  ~scratch_directory() {
-    std::error_code ignored;  // Only this user can read what remains.
-    std::filesystem::remove_all(path_, ignored);
-  }
-
-  [[nodiscard]] const std::string& path() const { return path_; }
-
-private:
-  std::string path_;
-};
 
 struct adapted_translation : zoo_cfg::translation {
   std::string zoo_cfg_data_dir;
@@ -110,12 +82,7 @@ result<configuration> check_in_scratch(const configuration_input& input,
   configuration checked;
   for (const auto& store : translated->stores) {
     auto converted = convert_store(store, around.variables);
-    if (!converted) {
-      return failure{harmless(store.source + ": error: cannot convert this store to PKCS#12: " +
-                              converted.error().message) +
-                     "\n  if keytool is missing, install a Java runtime; otherwise check the "
-                     "store's path, type and password in ZooKeeper's settings\n"};
-    }
+    if (!converted) return converted.error();
     checked.stores.push_back({std::filesystem::path{store.target}.filename().string(), store.source,
                               std::move(*converted), store.target_password});
   }

@@ -7,12 +7,17 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <optional>
+#include <stdexcept>
+#include <system_error>
 #include <vector>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 
 #include "runtime/base/tls/decode.hpp"
 #include "runtime/cli/zoo_cfg/local_machine.hpp"
@@ -65,10 +70,8 @@ std::string last_line_of(const std::string& file) {
   return last;
 }
 
-}  // namespace
-
-result<std::string> convert_store(const zoo_cfg::store_conversion& store,
-                                  const config::environment& variables) {
+result<std::string> run_keytool(const zoo_cfg::store_conversion& store,
+                                const config::environment& variables) {
   const auto keytool = find_keytool(variables);
   if (!keytool) return failure{"keytool is neither in PATH nor in JAVA_HOME/bin"};
   // A key keeps its password. With -destkeypass, keytool skips all trusted certificates.
@@ -91,6 +94,32 @@ result<std::string> convert_store(const zoo_cfg::store_conversion& store,
                        !summary.ends_with(" 0 entries failed or cancelled");
   if (*status != 0 || skipped) return failure{*keytool + " failed: " + summary};
   return zoo_cfg::local_machine{variables}.read(store.target);
+}
+
+}  // namespace
+
+scratch_directory::scratch_directory() {
+  std::error_code error;
+  path_ = (std::filesystem::temp_directory_path(error) / "troupe-migrate-XXXXXX").string();
+  if (!error && ::mkdtemp(path_.data()) == nullptr) error.assign(errno, std::generic_category());
+  if (error)
+    throw std::runtime_error("cannot create a temporary directory: " + error.message() +
+                             "; set TMPDIR to a writable directory with free space");
+}
+
+scratch_directory::~scratch_directory() {
+  std::error_code ignored;  // Only this user can read what remains.
+  std::filesystem::remove_all(path_, ignored);
+}
+
+result<std::string> convert_store(const zoo_cfg::store_conversion& store,
+                                  const config::environment& variables) {
+  auto converted = run_keytool(store, variables);
+  if (converted) return converted;
+  return failure{harmless(store.source + ": error: cannot convert this store to PKCS#12: " +
+                          converted.error().message) +
+                 "\n  if keytool is missing, install a Java runtime; otherwise check the "
+                 "store's path, type and password in ZooKeeper's settings\n"};
 }
 
 bool is_same_store(const std::string& first, const std::string& second,

@@ -10,8 +10,22 @@
 
 namespace troupe::cli::migrate {
 
-/// Creates `store.target` in a directory that only this user can enter, and returns its contents.
-/// Looks for keytool in `PATH`, then in `JAVA_HOME`.
+/// A temporary directory that only this user can enter.
+class scratch_directory {
+public:
+  scratch_directory();
+  scratch_directory(const scratch_directory&) = delete;
+  scratch_directory& operator=(const scratch_directory&) = delete;
+  ~scratch_directory();
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+
+private:
+  std::string path_;
+};
+
+/// Creates `store.target` in a scratch directory, and returns its contents. Looks for keytool in
+/// `PATH`, then in `JAVA_HOME`. A failure has complete lines for a terminal.
 result<std::string> convert_store(const zoo_cfg::store_conversion& store,
                                   const config::environment& variables);
 

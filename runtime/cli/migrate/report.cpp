@@ -6,6 +6,8 @@
 
 #include <troupe/config/scalars.hpp>
 
+#include "runtime/compose/health/wording.hpp"
+
 namespace troupe::cli::migrate {
 namespace {
 
@@ -38,6 +40,13 @@ std::string summary_text(const migration_report& report) {
                                     (shortest ? "; the shortest session timeout is " +
                                                     config::format_duration(*shortest)
                                               : "; there is no session"));
+  }
+  if (const auto& trial = checks.trial) {
+    text += report_row("trial", "following for " +
+                                    health::period_text(trial->following.count() / 1000) +
+                                    ", verified " + std::to_string(trial->verified) +
+                                    ", mismatches " + std::to_string(trial->mismatches) + ", lag " +
+                                    config::format_duration(trial->lag));
   }
   for (const auto& [old_id, new_id] : report.renumbered_ids) {
     text += report_row("id", "server." + std::to_string(old_id) + " becomes " +
@@ -110,12 +119,20 @@ report_json report_object(const migration_report& report) {
                      {"process", nullptr},
                      {"server", nullptr},
                      {"data", data_json(checks)},
+                     {"trial", nullptr},
                      {"renumbered_ids", report_json::object()},
                      {"findings", report_json::array()}};
   if (const auto& jvm = checks.jvm)
     object["process"] = {{"pid", jvm->pid}, {"environment", jvm->process.environment.has_value()}};
   if (const auto& live = checks.live)
     object["server"] = {{"mode", live->mode}, {"zxid", to_string(live->last)}};
+  if (const auto& trial = checks.trial) {
+    object["trial"] = {{"serving", trial->serving},
+                       {"following_ms", trial->following.count()},
+                       {"lag_ms", trial->lag.count()},
+                       {"verified", trial->verified},
+                       {"mismatches", trial->mismatches}};
+  }
   for (const auto& [old_id, new_id] : report.renumbered_ids)
     object["renumbered_ids"][std::to_string(old_id)] = new_id;
   for (const auto& found : checks.findings) {

@@ -39,6 +39,24 @@ std::string move_aside(const std::string& directory) {
          command_line({"mv", "-T", "--backup=numbered", directory, directory + ".old"}) + "; }";
 }
 
+step review_step(const step_context& context) {
+  std::string recipes;
+  for (const auto& component : context.deployment.components)
+    if (component.type->gives.name == "recipe")
+      recipes += (recipes.empty() ? "" : ", ") + component.name;
+  const auto port = [&](const char* name) {
+    return sdk::to_string(context.deployment.find(name)->options.address("listen"));
+  };
+  return {"Review " + context.unit.directory + '/' + deployment_file +
+              ". Beyond ZooKeeper's settings, it has the native port " + port("native") +
+              (context.deployment.find("http")->options.boolean("api")
+                   ? " and the HTTP API on " + port("http") + ", through which clients can write"
+                   : "") +
+              (recipes.empty() ? "" : ", and these recipes below /troupe: " + recipes) +
+              ". Remove the recipes that you do not want, and `api: true` to close the API.",
+          {}};
+}
+
 step install_step(const step_context& context) {
   const auto& unit = context.unit;
   step install{"Install the systemd unit" + on_all(context) + '.', {}};
@@ -71,6 +89,9 @@ step verify_step(const step_context& context) {
       {}};
   if (native.port == 0)
     verify.text += " Replace PORT with the port that the log shows for the component native.";
+  verify.text += " Once you are sure that Troupe stays, restart the clients, because an imported "
+                 "session's password follows from its id. After that restart, the way back expires "
+                 "every session.";
   const auto server = native.port == 0 ? native.host + ":PORT" : sdk::to_string(native);
   verify.commands = {
       command_line({"journalctl", "-u", unit_file}),
@@ -107,7 +128,10 @@ std::vector<step> switch_steps(const step_context& context) {
                          login_file + " into its --out directory.",
                      {}});
   }
+  steps.push_back(review_step(context));
   steps.push_back(install_step(context));
+  if (context.has_trial)
+    steps.push_back({"Stop `troupe follow`. Its clients move to ZooKeeper's members.", {}});
   if (context.imported_dir.empty()) {
     steps.push_back({"Stop ZooKeeper" + on_all(context) + ", and keep it from starting again.",
                      zookeeper_commands(context, "disable")});
@@ -160,7 +184,8 @@ std::vector<step> way_back_steps(const step_context& context) {
                        (is_ensemble ? " and myid. If you have changed the members since, correct "
                                       "the server.N lines first."
                                     : ".") +
-                       " Security settings that you have added to the deployment no longer apply.",
+                       " Security settings that you have added to the deployment no longer apply. "
+                       "Imported sessions continue, and those that Troupe has opened expire.",
                    zookeeper_commands(context, "enable")});
   return steps;
 }

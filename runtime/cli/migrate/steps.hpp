@@ -20,6 +20,7 @@ struct step_context {
   std::string zookeeper_service;            ///< ZooKeeper's systemd unit; empty if it is unknown.
   std::vector<std::string> files_to_chown;  ///< Paths that the service's user cannot read yet.
   std::string imported_dir;                 ///< Empty unless Troupe has imported the data already.
+  bool has_trial = false;
 };
 
 std::vector<step> switch_steps(const step_context& context);

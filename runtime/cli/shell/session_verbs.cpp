@@ -46,7 +46,7 @@ int sync(const std::string& path, workplace& at) {
   return exit_ok;
 }
 
-/// The znode is empty unless the option `reconfig` is or was on.
+/// The znode is empty on a single server, and on earlier releases without the option `reconfig`.
 int config(bool stat, workplace& at) {
   constexpr const char* place = "/zookeeper/config";
   const auto answer = at.with.read(get_data_op{place});

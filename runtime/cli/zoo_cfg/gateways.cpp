@@ -50,8 +50,14 @@ public:
       from_.report().error(from_.whole_file(), "clientPort is not set, or is 0",
                            "set clientPort=2181, or add ;2181 to this server's line");
     }
-    add_admin_server();
-    add_prometheus_port();
+    if (from_.options().is_trial) {
+      // ZooKeeper keeps these ports.
+      from_.with_prefix("admin.");
+      from_.with_prefix("metricsProvider.");
+    } else {
+      add_admin_server();
+      add_prometheus_port();
+    }
     const bool needs_login = access_.required_schemes.has_value() ||
                              (!plain && client_certificate_policy() == "required");
     if (const auto& main = plain ? plain : secure) add_own_gateways(main->value, needs_login);
@@ -245,9 +251,12 @@ private:
     auto options = peers != nullptr && peers->value.find("tls") != nullptr
                        ? peers->value
                        : tls_file_options(from_, "ssl.quorum.", where, stores_);
-    std::erase_if(options.entries, [](const auto& entry) {
-      return !entry.key.text.starts_with("tls_") || entry.key.text == "tls_client_certificates";
+    const auto suites = cipher_suite_options(from_, "admin.ssl.");
+    std::erase_if(options.entries, [&](const auto& entry) {
+      return !entry.key.text.starts_with("tls_") || entry.key.text == "tls_client_certificates" ||
+             suites.find(entry.key.text) != nullptr;
     });
+    put_all(options, suites);
     put(options, "tls_client_certificates",
         scalar(needs_client_certificates ? "required" : "none", where));
     return options;

@@ -178,6 +178,33 @@ located_value peer_secret_options(settings& from, const std::optional<jaas_file>
   return options;
 }
 
+/// The login with which a ZooKeeper member joins its leader, as options of `broadcast.zookeeper`.
+located_value learner_login_options(settings& from, const std::optional<jaas_file>& jaas) {
+  auto options = mapping(from.whole_file());
+  const auto* setting = from.enabled("quorum.auth.learnerRequireSasl");
+  if (setting == nullptr) return options;
+  const auto* modules =
+      find_section(from, jaas, "quorum.auth.learner.saslLoginContext", "QuorumLearner");
+  const auto* login = modules != nullptr && !modules->empty() ? &modules->front() : nullptr;
+  if (login != nullptr && is_kerberos(*login)) {
+    from.report().error(login->where, "Troupe cannot follow members that use Kerberos",
+                        "migrate without a trial, or let the members use sslQuorum or DIGEST-MD5");
+  } else if (login == nullptr || !login->options.contains("username") ||
+             !login->options.contains("password")) {
+    from.report().error(setting->where,
+                        "the members need a JAAS section QuorumLearner with username and password",
+                        "run this command as root or as ZooKeeper's user while ZooKeeper runs, or "
+                        "pass -Djava.security.auth.login.config=FILE in SERVER_JVMFLAGS");
+  } else {
+    for (const auto& [key, option] :
+         {std::pair{"username", "sasl_user"}, std::pair{"password", "sasl_password"}}) {
+      refuse_expansion(login->options.at(key), from.report());
+      put(options, option, scalar(login->options.at(key).text, setting->where));
+    }
+  }
+  return options;
+}
+
 void add_super_users(settings& from, located_value& options) {
   auto users = list_of({}, from.whole_file());
   const auto add = [&](const char* scheme, const property* user) {
@@ -236,7 +263,11 @@ void check_providers(settings& from, bool has_jaas_file) {
     from.report().error(setting->where, problem,
                         "remove this setting if the clients do not depend on it");
   };
-  allow_only("fips-mode", {"false"}, "Troupe has no FIPS mode");
+  // ZooKeeper 3.9 has this mode by default, and its server offers the same logins with it.
+  if (const auto* fips = from.enabled("fips-mode"); fips != nullptr && !from.options().is_trial) {
+    from.report().warning(fips->where, "Troupe has no FIPS mode: it verifies the host names of "
+                                       "members itself, and accepts DIGEST-MD5 logins");
+  }
   allow_only("DigestAuthenticationProvider.enabled", {"true"},
              "Troupe always accepts digest identities");
   allow_only("DigestAuthenticationProvider.digestAlg", {"sha1", "sha-1"},
@@ -264,8 +295,9 @@ void check_providers(settings& from, bool has_jaas_file) {
 logins read_logins(settings& from, bool is_ensemble) {
   const auto jaas = read_jaas_file(from);
   check_providers(from, jaas.has_value());
+  const auto member_login = from.options().is_trial ? learner_login_options : peer_secret_options;
   logins access{sasl_options(from, jaas), mapping(from.whole_file()),
-                is_ensemble ? peer_secret_options(from, jaas) : mapping(from.whole_file()),
+                is_ensemble ? member_login(from, jaas) : mapping(from.whole_file()),
                 read_required_schemes(from)};
   add_super_users(from, access.policy);
   if (const auto& required = access.required_schemes)

@@ -13,7 +13,8 @@ namespace troupe::cli::zoo_cfg {
 struct logins {
   located_value sasl;    ///< The `sasl_*` options of `gateway.zookeeper`; may be empty.
   located_value policy;  ///< The options that `gateway.zookeeper` and `gateway.rpc` share.
-  located_value peers;   ///< The options of `peer.tcp` that replace SASL between members.
+  /// For SASL between members: the options of `peer.tcp`, or in a trial of `broadcast.zookeeper`.
+  located_value peers;
   /// If set, a client must log in with one of these schemes.
   std::optional<located<std::set<std::string>>> required_schemes;
 };

@@ -254,6 +254,9 @@ membership read_membership(settings& from, const located<std::string>& data_dir,
     members.own_id.value = members.servers.begin()->first;
   if (id) {
     members.own_id.value = troupe_id_of(*id, members);
+  } else if (from.options().is_trial && !members.servers.empty() &&
+             !from.host().exists(data_dir.value + "/myid")) {
+    members.own_id.value = members.servers.begin()->first;  // A trial can run on any machine.
   } else {
     read_own_id(from, data_dir, members);
   }

@@ -188,6 +188,12 @@ located<std::string> client_certificate_policy(settings& from, const std::string
 
 }  // namespace
 
+located_value cipher_suite_options(settings& from, const std::string& prefix) {
+  auto options = mapping(from.whole_file());
+  add_cipher_suites(from, prefix, options);
+  return options;
+}
+
 located_value tls_file_options(settings& from, const std::string& prefix, place needed_by,
                                std::vector<store_conversion>& stores) {
   auto options = mapping(needed_by);

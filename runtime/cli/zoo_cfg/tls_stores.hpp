@@ -16,4 +16,7 @@ namespace troupe::cli::zoo_cfg {
 located_value tls_file_options(settings& from, const std::string& prefix, place needed_by,
                                std::vector<store_conversion>& stores);
 
+/// Returns `tls_cipher_suites` if the protocols or suites after `prefix` restrict them.
+located_value cipher_suite_options(settings& from, const std::string& prefix);
+
 }  // namespace troupe::cli::zoo_cfg

@@ -1,6 +1,7 @@
 #include "runtime/cli/zoo_cfg/translate.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <stdexcept>
 #include <utility>
 
@@ -131,6 +132,32 @@ void add_replication(settings& from, const membership& members, const logins& ac
   put(components, "broadcast", std::move(broadcast));
 }
 
+void add_observer(settings& from, const membership& members, const logins& access,
+                  const located_number& tick, std::vector<store_conversion>& stores,
+                  located_value& components) {
+  auto broadcast = component("broadcast.zookeeper", from.whole_file());
+  std::vector<std::string> voters;
+  for (const auto& [id, line] : members.servers)
+    if (!line.value.is_observer) voters.push_back(sdk::to_string(line.value.quorum));
+  put(broadcast, "members", list_of(voters, members.servers.begin()->second.where));
+  for (const auto& [key, option] :
+       {std::pair{"initLimit", "init_limit"}, std::pair{"syncLimit", "sync_limit"}}) {
+    const auto limit = tick_limit(from, key, tick);
+    put(broadcast, option, duration_scalar(limit.value, limit.where));
+  }
+  put_all(broadcast, access.peers);
+  if (const auto* tls = from.enabled("sslQuorum")) {
+    put(broadcast, "tls", scalar("required", tls->where));
+    for (auto& entry : tls_file_options(from, "ssl.quorum.", tls->where, stores).entries)
+      if (entry.key.text != "tls_client_certificates") put(broadcast, entry.key.text, entry.value);
+  }
+  if (const auto digests = from.boolean("digest.enabled"); digests && !digests->value) {
+    from.report().error(digests->where, "a trial needs ZooKeeper's digests to verify its copy",
+                        "remove this setting and restart each member, or migrate without a trial");
+  }
+  put(components, "broadcast", std::move(broadcast));
+}
+
 /// `minSessionTimeout` or `maxSessionTimeout`; -1 selects the default number of ticks.
 located_number session_limit(settings& from, const std::string& key, const located_number& tick,
                              std::int64_t default_ticks) {
@@ -153,7 +180,9 @@ located_value session_component(settings& from, const located_number& min_timeou
   put(timeout, "max", duration_scalar(max_timeout.value, max_timeout.where));
   auto sessions = component("session.replicated", from.whole_file());
   put(sessions, "timeout", std::move(timeout));
-  if (tick.value < 500) put(sessions, "tick", duration_scalar(tick.value, tick.where));
+  // ZooKeeper's leader collects the heartbeats of an observer's sessions twice in each tick.
+  const auto interval = from.options().is_trial ? (tick.value + 1) / 2 : tick.value;
+  if (interval < 500) put(sessions, "tick", duration_scalar(interval, tick.where));
   return sessions;
 }
 
@@ -194,7 +223,8 @@ located_value components_section(settings& from, const membership& members,
   put(components, "log", log_component(from));
   put(components, "tree", tree_component(from));
   if (members.is_ensemble && !members.servers.empty()) {
-    add_replication(from, members, access, tick, stores, components);
+    const auto add = from.options().is_trial ? add_observer : add_replication;
+    add(from, members, access, tick, stores, components);
   } else {
     put(components, "broadcast", component("broadcast.local", where));
   }
@@ -205,8 +235,66 @@ located_value components_section(settings& from, const membership& members,
     put(components, "audit", std::move(audit));
   }
   add_gateways(from, members, access, stores, components);
-  add_local_gateway(min_timeout, where, components);
+  if (!from.options().is_trial) add_local_gateway(min_timeout, where, components);
   return components;
+}
+
+/// The low byte of a server's id begins its session ids. Trials beside different members count
+/// down to different ids.
+std::int64_t trial_id(const membership& members) {
+  std::set<std::int64_t> taken;
+  for (const auto& [id, line] : members.servers)
+    taken.insert(id);
+  for (const auto& [id, renumbered] : members.renumbered_ids)
+    taken.insert(id & 0xFF);
+  auto skipped = std::distance(members.servers.begin(), members.servers.find(members.own_id.value));
+  std::int64_t id = 127;
+  while (id > 1 && (taken.contains(id) || skipped-- > 0))
+    --id;
+  return id;
+}
+
+zookeeper_resources resources_of(settings& from, const membership& members,
+                                 const std::string& data_dir) {
+  const auto log_dir = from.path("dataLogDir");
+  zookeeper_resources used{.ports = {},
+                           .data_dir = data_dir,
+                           .log_dir = log_dir ? log_dir->value : data_dir,
+                           .is_on_this_machine = from.host().exists(data_dir + "/myid"),
+                           .host = members.own_line()->value.quorum.host};
+  for (const auto& [id, line] : members.servers) {
+    used.ports.insert({line.value.quorum.port, line.value.election_port});
+    for (const auto& client : {line.value.client, line.value.secure_client})
+      if (client) used.ports.insert(client->port);
+  }
+  for (const auto* key : {"clientPort", "secureClientPort", "observerMasterPort",
+                          "admin.serverPort", "metricsProvider.httpPort"})
+    if (const auto port = from.number(key, 0, 65535))
+      used.ports.insert(static_cast<int>(port->value));
+  return used;
+}
+
+std::optional<translation> translate_trial(settings& from, const membership& members,
+                                           const std::string& data_dir) {
+  const auto where = from.whole_file();
+  auto& report = from.report();
+  if (!members.is_ensemble) {
+    report.error(where, "a standalone ZooKeeper has no quorum port that Troupe could follow",
+                 "rehearse the switch with `troupe migrate --check` instead");
+  }
+  if (report.has_errors()) return std::nullopt;
+  translation trial{mapping(where), {}, {}, resources_of(from, members, data_dir)};
+  auto components = components_section(from, members, trial.stores);
+  report_unused_keys(from);
+  if (report.has_errors()) return std::nullopt;
+  if (const auto* limit = components.find("clients")->value.find("max_packet_bytes"))
+    put(components.find("broadcast")->value, "max_packet_bytes", limit->value);
+  auto node = mapping(where);
+  put(node, "id", scalar(trial_id(members), where));
+  put(trial.deployment, "troupe", scalar("1", where));
+  put(trial.deployment, "node", std::move(node));
+  put(trial.deployment, "components", std::move(components));
+  return trial;
 }
 
 }  // namespace
@@ -226,6 +314,7 @@ std::optional<translation> translate(const std::string& path, std::string_view b
   }
   const auto data_dir = configured_dir.value_or(located<std::string>{{}, where});
   const auto members = read_membership(from, data_dir, id);
+  if (options.is_trial) return translate_trial(from, members, data_dir.value);
 
   auto root = mapping(where);
   put(root, "troupe", scalar("1", where));

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,9 @@ struct translate_options {
   /// If set, the translation is for a migration: it renumbers the servers whose ids are outside 1
   /// to 254, and accepts Java key stores, whose converted copies it names in this directory.
   std::optional<std::string> migration_dir;
+  /// The deployment follows the running ensemble, and has no recipes. Its gateways still have
+  /// ZooKeeper's addresses, which the caller must replace. Needs `migration_dir`.
+  bool is_trial = false;
 };
 
 /// A Java key store that the caller must convert to PKCS#12 before the deployment can be loaded.
@@ -44,6 +48,14 @@ struct store_conversion {
   std::string target_password;  ///< The password that the deployment expects; never empty.
 };
 
+/// What a trial must leave to ZooKeeper.
+struct zookeeper_resources {
+  std::set<int> ports;  ///< Of all members, as far as this zoo.cfg names them.
+  std::string data_dir, log_dir;
+  bool is_on_this_machine = false;  ///< The file `myid` exists.
+  std::string host;                 ///< Of this server's line, or else of the first one.
+};
+
 struct translation {
   /// The place of each value is the setting that it comes from, so the checks of a deployment
   /// point into ZooKeeper's files.
@@ -53,6 +65,7 @@ struct translation {
   std::map<std::int64_t, std::int64_t> renumbered_ids;
   /// Empty unless this is a migration. No two entries have the same target.
   std::vector<store_conversion> stores;
+  zookeeper_resources zookeeper = {};  ///< Empty unless this is a trial.
 };
 
 /// Returns nothing if `report` has errors.

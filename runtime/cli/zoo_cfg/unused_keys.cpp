@@ -32,6 +32,14 @@ constexpr ignorable_keys ignorable[] = {
     {"admin.commandURL", "the commands are always at /commands"},
     {"emulate353TTLNodes", "Troupe has only the TTL encoding of ZooKeeper 3.5.4 and later"},
     {"sslQuorumReloadCertFiles client.certReload", "Troupe has no switch for reloading TLS files"},
+    {"ssl.allowReverseDnsLookup", "Troupe does not compare a client's certificate with its host"},
+    {"ssl.quorum.allowReverseDnsLookup",
+     "Troupe compares a member's certificate only with the host in its server line"},
+    {"ssl.sslProvider ssl.quorum.sslProvider", "Troupe always uses OpenSSL"},
+    {"admin.ssl.protocol admin.ssl.enabledProtocols admin.ssl.ciphersuites",
+     "the AdminServer has no TLS without admin.forceHttps or admin.portUnification"},
+    {"IPAuthenticationProvider.usexforwardedfor",
+     "an ip identity is always the address of the connection"},
     {"log.* root.logger console.threshold tracelog.* jmx.* audit.impl.class",
      "Troupe uses neither Java logging nor JMX"},
     {client_keys, "it is a setting for clients"},
@@ -49,7 +57,7 @@ constexpr ignorable_keys ignorable[] = {
     {"quorum.auth.learner.saslLoginContext quorum.auth.server.saslLoginContext "
      "quorum.auth.kerberos.servicePrincipal security.auth_to_local java.security.krb5.conf "
      "kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal "
-     "SASLAuthenticationProvider.superPassword",
+     "kerberos.canonicalizeHostNames SASLAuthenticationProvider.superPassword",
      "the kind of SASL login that it configures is not enabled"},
     {"electionAlg serverCnxnFactory preAllocSize globalOutstandingLimit commitLogCount "
      "snapshotSizeFactor txnLogSizeLimitInKb flushDelay maxBatchSize maxWriteQueuePollTime "
@@ -63,9 +71,19 @@ constexpr ignorable_keys ignorable[] = {
      "enableEagerACLCheck jaasLoginRenew kinit admin.idleTimeout admin.httpVersion "
      "admin.rateLimiterIntervalInMS admin.snapshot.enabled admin.restore.enabled "
      "metricsProvider.exportJvmInfo ssl.handshakeDetectionTimeoutMillis "
-     "ssl.quorum.handshakeDetectionTimeoutMillis",
+     "ssl.quorum.handshakeDetectionTimeoutMillis maxInProcessingDeadWatchers bitHashCacheSize "
+     "connectionMaxTokens connectionTokenFill* connectionFreezeTime connectionDrop* "
+     "connectionDecreaseRatio requestThrottle* requestStale* advancedFlowControlEnabled "
+     "maxConcurrentSnapSyncs maxConcurrentDiffSyncs outstandingHandshake.limit throttledOpWaitTime "
+     "forward_learner_requests_to_commit_processor_disabled maxTimeToWaitForEpoch "
+     "jute.maxbuffer.extrasize metricsProvider.numWorkerThreads metricsProvider.maxQueueSize "
+     "metricsProvider.workerShutdownTimeoutMs",
      "it is specific to ZooKeeper's implementation"},
 };
+
+/// Security settings that Troupe cannot apply, and that are off while they are empty.
+constexpr const char* keys_without_default =
+    "ensembleAuthName ssl.context.supplier.class ssl.quorum.context.supplier.class";
 
 /// The suffixes after `ssl.` or `ssl.quorum.` of keys that are used only if TLS is on.
 constexpr const char* tls_suffixes =
@@ -186,7 +204,9 @@ void report_unused_keys(const settings& from) {
   for (const auto* setting : unused) {
     // Sample files have these two lines even for a standalone server.
     if (setting->key == "initLimit" || setting->key == "syncLimit") continue;
+    if (setting->value.empty() && matches_any(setting->key, keys_without_default)) continue;
     if (const auto* reason = reason_to_ignore(setting->key)) {
+      if (from.options().is_trial) continue;  // ZooKeeper still uses the setting.
       from.report().warning(setting->where, quoted(setting->key) + " has no effect: " + reason +
                                                 ". Remove this setting after the migration");
     } else {

@@ -40,6 +40,27 @@ void check_service(judgement& judged) {
   }
 }
 
+/// A server that follows ZooKeeper has no quorum of its own.
+void check_trial(judgement& judged) {
+  const auto& facts = judged.broadcast;
+  if (text_in(facts, "mode") == "starting") {
+    judged.add("not_serving", severity::warning,
+               "the trial does not serve, and waits for " + text_in(facts, "waiting_for"),
+               trial_advice, impact::no_leader);
+  } else if (const auto lag_ms = amount_in(facts, "lag_ms"); lag_ms >= stall_ms) {
+    judged.add("trial_lagging", severity::warning,
+               "the trial is " + period_text(lag_ms / 1000) + " behind ZooKeeper's leader",
+               "check this machine's load and its network, and move its clients back to ZooKeeper");
+  }
+  if (const auto count = amount_in(facts, "digest_mismatches"); count > 0) {
+    judged
+        .add("trial_mismatch", severity::critical,
+             "the trial's tree has differed from ZooKeeper's digest " + count_text(count, "time"),
+             "do not switch to Troupe yet. See docs/start/migration.md#a-mismatch")
+        .detail = "the last difference was at " + text_in(facts, "last_mismatch");
+  }
+}
+
 /// Only a leader has these facts.
 void check_followers(judgement& judged) {
   if (text_in(judged.broadcast, "mode") != "leader") return;
@@ -100,6 +121,7 @@ void check_redundancy(judgement& judged) {
 }  // namespace
 
 void judge_ensemble(judgement& judged) {
+  if (text_in(judged.broadcast, "follows") == "zookeeper") return check_trial(judged);
   check_service(judged);
   check_followers(judged);
   check_members(judged);

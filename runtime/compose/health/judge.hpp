@@ -32,6 +32,8 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"members_differ", "difference"},
     {"level_blocked", "level"},
     {"history_conflict", "history"},
+    {"trial_mismatch", "history"},
+    {"trial_lagging", "lag"},
     {"disk_full", "disk"},
     {"disk_stalled", "disk"},
     {"disk_low", "disk"},
@@ -57,6 +59,11 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"open_acl", "open_acl"},
     {"zookeeper_package", "zookeeper_package"},
 });
+
+/// The advice for a server that follows ZooKeeper and does not serve.
+inline constexpr const char* trial_advice =
+    "if it is still copying the tree, wait. ZooKeeper is not affected. See "
+    "docs/start/migration.md#if-the-trial-does-not-serve";
 
 /// The beginning of the fact that `add_finding` always writes.
 inline constexpr std::string_view recipe_finding_prefix = "finding:";

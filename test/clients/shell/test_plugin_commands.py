@@ -55,8 +55,8 @@ class ThirdPartyCommands(CommandCase):
 
     def test_a_plugins_command_replaces_a_built_in_one_of_a_later_release(self):
         self.troupe("create", "/later", "plugin")
-        for name in ("auth", "changes", "completion", "doctor", "help", "init", "migrate",
-                     "recipe", "reload", "role", "token", "undo", "user"):
+        for name in ("auth", "changes", "completion", "doctor", "follow", "help", "init",
+                     "migrate", "recipe", "reload", "role", "token", "undo", "user"):
             with self.subTest(name):
                 self.environment["GREETER_NAME"] = name
                 for done in (self.troupe(name, "/later"),

@@ -279,9 +279,10 @@ class Translation(ZooCfgCase):
         (example / "environment").write_text('JAVA_OPTS="-Dzookeeper.enforceQuota=true"\n')
         self.assertTrue(self.convert(file)["tree"]["enforce_quota"])
         (self.home / "etc/default").mkdir()
-        (self.home / "etc/default/zookeeper").write_text("\nJAVA_OPTS=-Dzookeeper.fips-mode=true\n")
+        (self.home / "etc/default/zookeeper").write_text(
+            "\nJAVA_OPTS=-Dzookeeper.DigestAuthenticationProvider.enabled=false\n")
         file.write_text(file.read_text() + THREE)
-        self.assert_refused(file, "default/zookeeper:2:11: error: Troupe has no FIPS mode",
+        self.assert_refused(file, "default/zookeeper:2:11: error: Troupe always accepts digest",
                             "myid:1:1: error: myid does not hold a number")
 
     def test_the_environment_and_kerberos(self):

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Each security setting of ZooKeeper's files and variables is applied or reported."""
 
+import pathlib
+
 from support.case import main
 from support.zoo_cfg import AUTH, ENSEMBLE, FLAG_VARIABLES, JAAS, STANDALONE, THREE, ZooCfgCase
 
@@ -9,7 +11,8 @@ REQUIRE_SASL = "-Dzookeeper.sessionRequireClientSASLAuth=true"
 
 class Security(ZooCfgCase):
     def test_no_security_setting_is_ignored(self):
-        for line in ("fips-mode=true", "sslQuorom=true", "sslQuorum=yes", "sslQuorum=true",
+        for line in ("ssl.context.supplier.class=a.B", "sslQuorom=true",
+                     "sslQuorum=yes", "sslQuorum=true",
                      "secureClientPort=2281", "authProvider.1=com.example.Ldap",
                      "zookeeper.sslQuorum=true", "sessionRequireClientSASLAuth=true",
                      "zookeeper.sessionRequireClientSASLAuth=true", "enforce.auth.enabled=true",
@@ -19,6 +22,27 @@ class Security(ZooCfgCase):
                      "sasl.serverconfig=Other", "java.security.auth.login.config=/none"):
             with self.subTest(line):
                 self.assert_refused(self.write(f"{ENSEMBLE}{THREE}{line}\n", 1), "zoo.cfg:10:1: ")
+
+    def test_every_key_of_the_guide_starts_with_its_default(self):
+        defaults = pathlib.Path(__file__).with_name("zookeeper_defaults.cfg").read_text()
+        tls = f"secureClientPort=2281\nsslQuorum=true\n{self.stores('ssl')}"
+        for more in ("", tls + self.stores("ssl.quorum")):
+            self.convert(self.write(ENSEMBLE + "server.1=127.0.0.1:2888:3888\n"
+                                    f"server.2=zk2:2888:3888\n{defaults}{more}", 1))
+            self.assertNotIn("unknown key", self.warnings)
+
+    def test_other_values_of_those_keys_are_honoured_or_reported(self):
+        for line in ("fips-mode=true", "IPAuthenticationProvider.usexforwardedfor=true",
+                     "ssl.sslProvider=OPENSSL", "ssl.allowReverseDnsLookup=true",
+                     "admin.ssl.enabledProtocols=TLSv1.3"):
+            with self.subTest(line):
+                self.convert(self.write(f"{STANDALONE}{line}\n"))
+                self.assertIn("zoo.cfg:4: warning: ", self.warnings)
+        admin = self.convert(self.write(
+            "clientPort=2181\nadmin.forceHttps=true\nadmin.ssl.enabledProtocols=TLSv1.3\n"
+            + self.stores("ssl.quorum")))["admin"]
+        self.assertIn("TLS_AES_256_GCM_SHA384", admin["tls_cipher_suites"])
+        self.assertNotIn("_WITH_", str(admin["tls_cipher_suites"]))
 
     def test_tls_restrictions_that_troupe_lacks(self):
         text = f"secureClientPort=2281\n{self.stores('ssl')}"

@@ -182,7 +182,13 @@ class Reconfig(unittest.TestCase):
         heir = self.troupe("member", "transfer-leader")["leader"]
         self.assertNotEqual(heir, leader)
         self.assertEqual(self.ensemble.wait(), heir)
-        self.assertEqual(self.client(1).get("/zookeeper/config")[0], b"")
+        for number in (1, 2, 3):
+            client = self.client(number)
+            text, stat = client.get("/zookeeper/config")
+            self.assertRegex(text.decode(), rf"(?s)^server\.1={self.peer(1)}:\d+:participant.*"
+                                            r"\nserver\.3=.*\nversion=0$")
+            self.assertEqual((stat.version, stat.dataLength), (-1, len(text)))
+            self.assertEqual(client.exists("/zookeeper/config"), stat)
 
     def test_a_restored_backup_forgets_the_members(self):
         self.start()

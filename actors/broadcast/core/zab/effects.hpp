@@ -78,6 +78,7 @@ struct release_snapshot {
 struct install_begin {
   snapshot_begin header;
   bool differs = false;  ///< The old history is known to differ from the ensemble's.
+  bool is_outdated_copy = false;  ///< It is an import that ends earlier in the snapshot's epoch.
 };
 struct install_chunk {
   blob bytes;

@@ -232,8 +232,10 @@ outcome follower::take(const snapshot_begin& message) {
                    "has not promised");
   installing_ = installation::pieces;
   storing_ = true;
-  shared_.out.emplace_back(
-      effect::install_begin{message, differs_ || shared_.doubts == doubt::history});
+  const auto last = shared_.log.last();
+  shared_.out.emplace_back(effect::install_begin{
+      message, differs_ || shared_.doubts == doubt::history,
+      shared_.log.is_imported() && last.epoch() == message.at.epoch() && last < message.at});
   return outcome::goes_on;
 }
 

@@ -212,6 +212,8 @@ void api_record::conclude(role::api::reply& reply) {
   drop_token();
   check_reply(reply);
   if (state() == request_state::awaiting_mounts) {
+    // A reason says why the server can have no recipes.
+    if (!reply.reason.empty()) throw api_error{501, "unimplemented", reply.reason};
     api_.recipes.update(std::get<std::vector<role::recipe::mounted>>(reply.value));
     return plan_recipe_route();
   }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/membership.hpp>
+
 namespace troupe::rpc {
 
 void generalise(finished_batch& batch) {
@@ -16,6 +18,16 @@ void generalise(finished_batch& batch) {
     }
   }
   batch.plain.clear();
+}
+
+bool is_allowed_in_trial(const write_op& op) {
+  if (const auto* close = std::get_if<close_session_op>(&op))
+    return close->cause == close_cause::client;
+  if (const auto* write = std::get_if<set_data_op>(&op)) {
+    const auto request = to_member_request(*write);
+    return request && request->what == member_request::kind::list;
+  }
+  return std::holds_alternative<sync_op>(op);
 }
 
 }  // namespace troupe::rpc

@@ -110,6 +110,10 @@ struct finished_batch {
 /// Puts `outcomes` in the place of `plain` ones, if the batch has those.
 void generalise(finished_batch& batch);
 
+/// Whether a server that follows ZooKeeper submits `op` for a native or HTTP client. Such a client
+/// has not logged in as ZooKeeper's clients do, so it changes nothing but its own session.
+bool is_allowed_in_trial(const write_op& op);
+
 /// A watch that fired.
 struct event {
   event_kind kind = event_kind::node_created;

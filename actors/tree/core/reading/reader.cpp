@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/membership.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
@@ -37,10 +38,10 @@ read_result failed(error_code error) {
 /// One run of one read.
 class reader {
 public:
-  reader(const state& committed, watch_table& watches, listing_line& listings,
+  reader(const state& committed, const blob& members, watch_table& watches, listing_line& listings,
          std::vector<effect::any>& effects, const read_asker& asker)
-      : state_(committed), watches_(watches), listings_(listings), effects_(effects), asker_(asker),
-        access_(committed.access()) {}
+      : state_(committed), members_(members), watches_(watches), listings_(listings),
+        effects_(effects), asker_(asker), access_(committed.access()) {}
 
   read_result operator()(const exists_op& op) { return stat_at(op, op.watch); }
 
@@ -219,6 +220,10 @@ private:
     read_result result;
     result.stat = state_.stat_of(which);
     if (result.stat.num_children > 0 && hidden_child(path)) --result.stat.num_children;
+    if (result.stat.data_length == 0 && path == config_path && members_.size() > 0) [[unlikely]] {
+      result.stat.data_length = static_cast<std::int32_t>(members_.size());
+      result.stat.version = config_stat_version;
+    }
     return result;
   }
   [[nodiscard]] read_result stat_at(const exists_op& op, bool watches) {
@@ -237,6 +242,7 @@ private:
     if (!which) return failed(error_code::no_node);
     auto result = described(path, *which);
     result.data = state_.data_of(*which);
+    if (result.data.size() == 0 && result.stat.data_length > 0) result.data = members_;
     return result;
   }
   /// `alone`: it is all that the read asks for.
@@ -302,6 +308,7 @@ private:
   }
 
   const state& state_;
+  const blob& members_;
   watch_table& watches_;
   listing_line& listings_;
   std::vector<effect::any>& effects_;
@@ -314,10 +321,10 @@ private:
 
 }  // namespace
 
-read_result run_read(const state& committed, watch_table& watches, listing_line& listings,
-                     std::vector<effect::any>& effects, const read_asker& asker,
-                     const read_op& op) {
-  reader here{committed, watches, listings, effects, asker};
+read_result run_read(const state& committed, const blob& members, watch_table& watches,
+                     listing_line& listings, std::vector<effect::any>& effects,
+                     const read_asker& asker, const read_op& op) {
+  reader here{committed, members, watches, listings, effects, asker};
   // By far the most reads are this one.
   if (const auto* data = std::get_if<get_data_op>(&op)) return here(*data);
   return std::visit(here, op);

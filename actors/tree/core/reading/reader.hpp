@@ -32,7 +32,10 @@ struct read_asker {
 /// Runs one read against the committed state. Setting a watch and reading are one step, so no
 /// change falls between them; of a long list of children, `listings` makes the names later. Events
 /// that set_watches makes up go to `effects`; they come before the read's result.
-read_result run_read(const state& committed, watch_table& watches, listing_line& listings,
-                     std::vector<effect::any>& effects, const read_asker& asker, const read_op& op);
+/// @param members stands in for the data of an empty `/zookeeper/config`. As in ZooKeeper, no
+///        transaction stores the members of a configuration file.
+read_result run_read(const state& committed, const blob& members, watch_table& watches,
+                     listing_line& listings, std::vector<effect::any>& effects,
+                     const read_asker& asker, const read_op& op);
 
 }  // namespace troupe::tree

@@ -26,6 +26,14 @@ public:
   bool run() {
     const auto& asked = *state_.asked;
     const bool has_leader = leader_ != nullptr || asked.waiting_for.empty();
+    if (text_in(view_, "follows") == "zookeeper") {
+      if (!has_leader) {
+        add(severity::critical, check::member, {asked.id},
+            "does not serve, and waits for " + asked.waiting_for, health::trial_advice,
+            "not_serving");
+      }
+      return true;
+    }
     if (!has_leader) add_no_leader();
     if (asked.mode == "standalone") return true;
     if (state_.members.empty()) return false;

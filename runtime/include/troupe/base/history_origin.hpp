@@ -51,6 +51,11 @@ struct ensemble_tag {
 /// The ensemble id of every copy of a live ZooKeeper. Such a copy can lack acknowledged writes.
 inline constexpr std::uint64_t trial_ensemble = 0x7a6f'6f6b'6565'7072;
 
+/// Why a server that follows ZooKeeper refuses a request.
+inline constexpr const char* trial_refusal =
+    "this server follows a ZooKeeper ensemble, so it takes writes only from ZooKeeper clients; "
+    "recipes, access control and other writes need the switch (docs/start/migration.md)";
+
 /// 16 lower-case hexadecimal digits.
 std::string ensemble_id_text(std::uint64_t id);
 /// Accepts exactly 16 hexadecimal digits that are not all 0.

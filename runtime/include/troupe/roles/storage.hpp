@@ -274,6 +274,8 @@ struct install_begin {
   std::uint64_t history_hash = 0;
   /// The old history is known to differ in committed transactions, so storage must never delete it.
   bool differs = false;
+  /// The old history is only an older copy of ZooKeeper's, so its replacement needs no warning.
+  bool is_outdated_copy = false;
 };
 /// As `recovery::snapshot_chunk` or `snapshot_piece` had it, in the same order.
 struct install_chunk {

@@ -205,8 +205,11 @@ using lane = handle<output, inspection>;
 
 // ------------------------------------------------- what the tree understands
 
+/// May be sent again, to change `members`.
 struct attach_sequencer {
   sequencer broadcast;
+  /// Reads of `/zookeeper/config` return this text while the history has none.
+  std::string members = {};
 };
 struct attach_sessions {
   session_listener listener;
