@@ -33,8 +33,8 @@ std::vector<sdk::option_spec> options() {
           .for_example("4GiB")
           .reloadable(),
       sdk::option_spec::boolean("enforce_quota",
-                                "Refuse writes that would exceed the hard limits of the nearest "
-                                "quota. Concurrent writes can overshoot them.")
+                                "Refuse writes that would exceed the hard limits of a quota. "
+                                "Consuming and deleting always work.")
           .must_agree()
           .by_default(false)
           .reloadable(),

@@ -7,6 +7,7 @@
 
 #include "actors/tree/change_reader.hpp"
 #include "actors/tree/core/state/largest_subtree.hpp"
+#include "actors/tree/core/policy/quota_report.hpp"
 #include "actors/tree/tree_actor.hpp"
 
 namespace troupe::tree {
@@ -202,6 +203,8 @@ void tree_actor::report_status(std::uint64_t token) {
       report.facts.emplace_back("level_awaits", std::to_string(status.absent->value));
   }
   size_.report(tree_, report.facts);
+  add_quota_findings(state.quotas(), tree_.options().enforce_quota, preparing.leading(),
+                     report.facts);
   time_.report(report.facts);
   watch_monitor_.report(report.facts);
   supervisor_.send(std::move(report));

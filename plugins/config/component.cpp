@@ -65,6 +65,7 @@ std::string reconcile_page(sdk::txn& txn, const settings& options, const std::st
 
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
+  recipe.support_quotas({{.parent = ".sdk/data/*", .slash = '|'}});
   serve_methods(recipe, options);
   recipe.on_change(
       [options](sdk::txn& txn, const sdk::change& change) {

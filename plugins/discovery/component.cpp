@@ -123,6 +123,7 @@ void define(sdk::recipe& recipe) {
   const auto shared = std::make_shared<const registry>(registry{settings_of(recipe)});
   // Curator takes every child of the mount for a service.
   recipe.hide_private_znode();
+  recipe.support_quotas({});  // Its private znodes only name timers, which count anyway.
   serve_methods(recipe, shared);
   for (const auto* timer :
        {expiry_timer, silence_timer, readmit_timer, drain_timer, drain_end_timer}) {

@@ -112,6 +112,7 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
 
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
+  recipe.support_quotas({{".sdk/data/*"}});
   serve_methods(recipe, options);
   follow_members(recipe, options);
   recipe.on_timer(settle_timer, [options](sdk::txn& txn, const std::string& name) {

@@ -81,6 +81,7 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
   never_quarantine({"release", "release_permits", "withdraw"});
   repeat_stalled_calls();
   check_permissions_in_handlers();
+  support_quotas({});
   guard(std::make_shared<const dialect_guard>(rules_, subtrees_of(context.options)));
 }
 

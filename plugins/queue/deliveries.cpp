@@ -40,9 +40,7 @@ std::vector<std::string> deliveries::begin(std::span<message> taken, const deliv
   if (session) watch_caller();
   // The retry record refers to long data in the znode that was written last.
   save_leases();
-  if (options_.writes_leases(txn_)) {
-    if (auto receipts = store_lease(taken, delivery, session); !receipts.empty()) return receipts;
-  }
+  if (options_.writes_leases(txn_)) return store_lease(taken, delivery, session);
   std::vector<std::string> receipts;
   for (auto& held : taken) {
     held.token = txn_.id().value;
@@ -62,14 +60,7 @@ std::vector<std::string> deliveries::store_lease(std::span<const message> taken,
   const auto node = existing_child(queue_.ensure_leases(), name);
   const auto timer =
       txn_.set_elapsed_timer(lease_timer, queue_.name() + "/" + name, {delivery.deadline_ms});
-  try {
-    lease::create(txn_, node, taken, delivery, session, timer);
-  } catch (const troupe::decision_refused& refusal) {
-    // A quota judges each write alone, so single records still fit where the lease does not.
-    if (refusal.error() != troupe::error_code::quota_exceeded || txn_.find(node)) throw;
-    txn_.cancel_timer(timer);
-    return {};
-  }
+  lease::create(txn_, node, taken, delivery, session, timer);
   surplus_change_ += surplus_of(taken.size());
   if (session) add_holder(session, "/" + name);
   std::vector<std::string> receipts;

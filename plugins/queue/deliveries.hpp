@@ -63,7 +63,6 @@ private:
   /// Null if the receipt is stale.
   [[nodiscard]] used_lease* find_lease(const parsed_receipt& receipt);
   [[nodiscard]] std::optional<message> find_record(const parsed_receipt& receipt);
-  /// Returns no receipts if a quota has no room for the lease.
   [[nodiscard]] std::vector<std::string> store_lease(std::span<const message> taken,
                                                      const delivery_info& delivery,
                                                      troupe::session_id session);

@@ -98,6 +98,7 @@ void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
   backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(),
            params.getAtATime());
   // The call itself stores almost nothing, because its runs start later.
+  require_quota(in.with, job_param(params));
   constexpr std::size_t min_run_bytes = 512;
   if (!in.with.tree().has_room(in.with.paths().folder("runs"), min_run_bytes)) {
     throw troupe::decision_refused{troupe::error_code::not_read_only,

@@ -90,6 +90,9 @@ void scheduler_actor::serve_all() {
   for (const auto* const parts : {"runs", "events", "history", "triggers"})
     alias_grants(parts, "jobs");
   alias_grants("inbox", "workers");
+  support_quotas({{.parent = "inbox", .objects = "workers", .finish_work = true},
+                  {.parent = ".sdk/logs", .objects = "jobs", .slash = '.'},
+                  {".sdk/failure-actions", "jobs"}});
   declare_object_kinds({"jobs", "workers", "pools", "once"});
   for (const auto& served : scheduler_methods())
     serve(served.method, [this, how = &served](const recipe_call& call) { handle(call, how); });

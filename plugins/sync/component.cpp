@@ -82,6 +82,10 @@ void follow_change(sdk::txn& txn, const settings& options, const sdk::change& ch
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.declare_object_kinds(std::vector<std::string>(kinds.begin(), kinds.end()));
+  recipe.support_quotas({{".sdk/data/counters", "counters"},
+                         {".sdk/data/rate-limits", "rate-limits"},
+                         {".sdk/data/double-barriers", "double-barriers"},
+                         {".sdk/data/rosters", "double-barriers"}});
   serve_barriers(recipe, options);
   serve_counters(recipe, options);
   serve_rate_limits(recipe, options);

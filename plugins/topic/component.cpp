@@ -93,7 +93,18 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.hold_bulk_data();
+  recipe.support_quotas(
+      {{".sdk/data/topics"}, {.parent = ".sdk/data/contents", .named_by_data = true}});
   serve_methods(recipe, options);
+  // Topics from below feature level 4 lack the name that quotas need.
+  recipe.patrol(10s, [options](sdk::txn& txn, const std::string& after) {
+    constexpr std::size_t page = 16;
+    const auto names = txn.children(txn.private_data() / "topics", page, after);
+    for (const auto& name : names)
+      if (name.size() <= sdk::znode::max_name_bytes && name != ".sdk")
+        topic_store{txn, *options, name}.name_contents();
+    return names.size() < page ? std::string{} : names.back();
+  });
   recipe.on_timer(trim_timer, [options](sdk::txn& txn, const std::string& name) {
     if (topic_store topic{txn, *options, name}; topic.exists()) topic.save();
   });

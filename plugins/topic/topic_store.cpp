@@ -112,10 +112,17 @@ void topic_store::ensure_exists() {
     // One transaction can create several topics.
     for (generation_ = txn_.id().value; txn_.find(contents());)
       ++generation_;
-    txn_.ensure(contents() / "messages");
+    txn_.put(contents(), txn_.has_level(troupe::feature_level::v0_4) ? name_ : "");
+    txn_.create(contents() / "messages");
     save();
   }
   txn_.ensure(root_);
+}
+
+void topic_store::name_contents() {
+  if (!exists() || !txn_.has_level(troupe::feature_level::v0_4)) return;
+  if (const auto found = txn_.find(contents()); found && found->data.view() != name_)
+    txn_.put(contents(), name_);
 }
 
 bool topic_store::erase() {

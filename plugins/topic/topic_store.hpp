@@ -64,6 +64,8 @@ public:
   void require_exists() const;
   /// Needs the permission CREATE if the topic is missing.
   void ensure_exists();
+  /// Stores the topic's name in the znode of its contents, so that the topic's quotas count them.
+  void name_contents();
   /// Returns false if stray znodes have filled the transaction; call it again in the next one.
   [[nodiscard]] bool erase();
 

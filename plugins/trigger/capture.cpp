@@ -40,10 +40,11 @@ public:
   void add_change(rule& fired, const sdk::change& change, bool may_read_data) {
     if (txn_.child_count(pending_events(txn_, fired)) >= options_.max_pending)
       return drop(fired, change, "max_pending was reached");
-    if (!txn_.has_room(event_overhead_bytes + std::min(change.data.size(), max_event_bytes)))
+    if (!txn_.has_room(txn_.mount() / fired.name,
+                       event_overhead_bytes + std::min(change.data.size(), max_event_bytes)))
       return drop(fired, change,
-                  "the mount or the tree was full, or messages had reached their share of the "
-                  "tree's max_bytes");
+                  "a quota, the mount or the tree was full, or messages had reached their share "
+                  "of the tree's max_bytes");
     auto event = begin(fired, change.what == change_kind::created   ? "created"
                               : change.what == change_kind::deleted ? "deleted"
                                                                     : "changed");
@@ -63,7 +64,7 @@ public:
     // Without room, one gap event at the end covers all further losses.
     const bool is_new = !ends_with_gap(affected) ||
                         (txn_.child_count(pending_events(txn_, affected)) <= options_.max_pending &&
-                         txn_.has_room(event_overhead_bytes));
+                         txn_.has_room(txn_.mount() / affected.name, event_overhead_bytes));
     ++affected.gaps;
     txn_.count(options_.gaps);
     txn_.after_commit([name = affected.name, reason] {

@@ -146,6 +146,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.hold_bulk_data();
+  recipe.support_quotas({{".sdk/data/*"}});
   serve_methods(recipe, options);
   define_capture(recipe, options);
   recipe.on_message([options](sdk::txn& txn, const troupe::recipe_message& message) {

@@ -215,7 +215,7 @@ void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::nod
     throw troupe::decision_refused(
         made.error, "cannot create the znode " + std::string{path} + ": " +
                         std::string{to_string(made.error)} +
-                        "; check that no quota is exceeded and that the parent is not ephemeral");
+                        "; check that the parent is not ephemeral");
 }
 
 std::optional<refusal> check_size(std::string_view path) {
@@ -390,11 +390,12 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
   op.acl = open_to_all();
   op.kind = troupe::node_kind::ephemeral;
   op.sequential = sequential;
+  tree.respect_quotas();
   auto made = tree.create(std::move(op), owner);
   if (made.error != troupe::error_code::ok)
     throw troupe::decision_refused(
         made.error, "cannot create " + path + ": " + std::string{to_string(made.error)} +
-                        "; check that no quota is exceeded, that the parent is not ephemeral, "
+                        "; check that the parent is not ephemeral, "
                         "and that the session does not own too many ephemeral znodes");
   // Clients sort the numbers as texts, or as numbers: they disagree once these are negative.
   if (sequential && made.path.size() > path.size() && made.path[path.size()] == '-')

@@ -324,6 +324,7 @@ answer_or_refusal<holder> proclaim(troupe::decision_tree& tree, const mount_rule
   auto now = current(tree, rules, by.path, by.token);
   if (!now) return now;
   if (now->session != by.session) return not_held(by.path, by.token);
+  tree.respect_quotas();
   const auto error =
       tree.set_data(below(by.path, now->name), troupe::blob{value}, troupe::any_version);
   if (error != troupe::error_code::ok)

@@ -49,6 +49,7 @@ std::optional<refusal> cannot_take(site_check& sites, const std::string& path,
 }
 
 void set_permits(troupe::decision_tree& tree, const std::string& path, std::int32_t permits) {
+  tree.respect_quotas();
   // Not a container: the number must outlast the last holder.
   ensure_path(tree, path, troupe::node_kind::persistent);
   const auto error =

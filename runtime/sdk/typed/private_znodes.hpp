@@ -7,7 +7,8 @@ namespace troupe::sdk::typed {
 
 inline constexpr std::string_view private_name = ".sdk";
 
-/// The timer that ends the lifetime of a remembered key. Its key is the znode's name.
+/// The timer that ends the lifetime of a remembered key. Its key is the znode's name, from feature
+/// level 4 on after the call's object and a slash.
 inline constexpr const char* forget_key_timer = "sdk.forget_key";
 
 inline znode remembered_keys(txn& in) { return in.private_root(false) / "keys"; }

@@ -241,7 +241,14 @@ std::optional<std::string> txn::recall(std::string_view key) {
 void txn::remember(std::string_view key, std::string_view value, milliseconds lifetime) {
   const auto name = hashed_name(key);
   create(ensure(typed::remembered_keys(*this)) / name, value);
-  set_timer(typed::forget_key_timer, name, {now().ms + lifetime.count()});
+  // The quotas of the call's object count the timer.
+  auto timer_key = name;
+  if (has_level(feature_level::v0_4)) {
+    const auto object = grants_.empty() ? std::string_view{} : grants_.front().path;
+    const bool is_inside = object != mount_.path() && is_at_or_below(object, mount_.path());
+    timer_key = path_below(is_inside ? object.substr(mount_.path().size() + 1) : "", name);
+  }
+  set_timer(typed::forget_key_timer, timer_key, {now().ms + lifetime.count()});
 }
 
 void txn::send(recipe_message message) {

@@ -28,8 +28,8 @@ std::shared_ptr<const recipe::handlers> handlers_of(const recipe_description& de
                                                     component_context& context) {
   recipe defined{context};
   typed::legacy_calls::define(defined);
-  defined.on_timer(typed::forget_key_timer, [](txn& in, const std::string& name) {
-    in.remove(typed::remembered_keys(in) / name);
+  defined.on_timer(typed::forget_key_timer, [](txn& in, const std::string& key) {
+    in.remove(typed::remembered_keys(in) / key.substr(key.rfind('/') + 1));
   });
   description.define(defined);
   return std::make_shared<const recipe::handlers>(defined.take());

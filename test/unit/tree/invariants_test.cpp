@@ -73,9 +73,11 @@ const planted_bug silent_bugs[] = {
     {"the bytes of all paths and data",
      [](victim& tree) { tree.nodes.set_data(tree.at("/leaf"), std::string_view{"uncounted"}); }},
     {"a mount counts", [](victim& tree) { writable(tree.committed.mounts()).grow("/mount", 1); }},
-    {"exactly the quotas",
-     [](victim& tree) { tree.quotas.remove("/limited", quota_node::limits); }},
-    {"a quota's usage is that", [](victim& tree) { tree.quotas.adjust("/limited/gone", 1, 0); }},
+    {"exactly the quotas", [](victim& tree) { tree.quotas.clear(); }},
+    {"a quota's usage is that",
+     [](victim& tree) { tree.quotas.adjust("/limited", tree.at("/limited"), {1, 0}); }},
+    {"a group's usage is the sum",
+     [](victim& tree) { ++tree.quotas.find("/limited")->shared->usage.count; }},
     {"exactly the ACLs in use",
      [](victim& tree) { writable(tree.committed.acls()).acquire(open_acl); }},
     {"the digest is that", [](victim& tree) { ++tree.at("/leaf").version; }},
@@ -110,7 +112,7 @@ const planted_bug operating_bugs[] = {
      }},
     {"usage is never negative",
      [](victim& tree) {
-       tree.quotas.adjust("/limited", -1, 0);
+       tree.quotas.adjust("/limited", tree.at("/limited"), {-1, 0});
        tree.write(delete_op{"/limited"});
      }},
     {"ordered index has all children",

@@ -1,8 +1,13 @@
 // Protocol section 6.4: quotas; 6.3: containers and TTL nodes.
 #include <catch2/catch.hpp>
 
+#include <troupe/base/prng.hpp>
+
+#include "actors/tree/core/state/audit.hpp"
 #include "actors/tree/core/state/quota.hpp"
 #include "test/unit/tree/decisions.hpp"
+#include "test/unit/tree/policy_fixture.hpp"
+#include "test/unit/tree/reloading.hpp"
 
 using namespace troupe;
 using namespace troupe::tree::test;
@@ -14,6 +19,42 @@ void add_quota(fixture& f, const std::string& subject, const std::string& limits
   f.one(create("/zookeeper/quota" + subject));
   f.one(create("/zookeeper/quota" + subject + "/zookeeper_limits", limits));
   f.one(create("/zookeeper/quota" + subject + "/zookeeper_stats", "count=0,bytes=0"));
+}
+
+troupe::tree::tree_options enforcing() {
+  troupe::tree::tree_options options;
+  options.enforce_quota = true;
+  return options;
+}
+
+/// Has one kind of part of each form.
+const mount_limits recipe_with_parts{.bulk = true,
+                                     .parts = {{.parent = "p/named", .named_by_data = true},
+                                               {.parent = "p/inbox", .finish_work = true},
+                                               {.parent = "p/*", .slash = '|'}},
+                                     .marks_new_work = true};
+
+/// Enforces quotas, and has that recipe at /m.
+struct quota_tree : fixture {
+  quota_tree() : fixture(enforcing()) {
+    for (const char* path :
+         {"/m", "/m/p", "/m/p/named", "/m/p/inbox", "/m/p/any", "/zookeeper/quota/m"})
+      write(create(path));
+    tree_.committed().set_mount("/m", recipe_with_parts);
+  }
+  std::string usage(const std::string& subject) {
+    return data_of("/zookeeper/quota" + subject + "/zookeeper_stats");
+  }
+};
+
+/// Deletes `from` unless it is empty, and creates `to`.
+decide_op moving(const std::string& from, const std::string& to, std::size_t bytes, bool is_new) {
+  return decide([=](decision_tree& tree) {
+    if (is_new) tree.spare_reserve();
+    CHECK(tree.create(create(to, std::string(bytes, 'x')), {}).error == code::ok);
+    if (!from.empty()) CHECK(tree.remove(from, any_version) == code::ok);
+    return text("done");
+  });
 }
 
 }  // namespace
@@ -41,6 +82,10 @@ TEST_CASE("tree: limits are read leniently", "[tree][quota]") {
   CHECK(parse("count=3,bytes=4") == limits{3, 4, -1, -1});
   CHECK(parse("count=1,bytes=2=;byteHardLimit=3;countHardLimit=4") == limits{1, 2, 4, 3});
   CHECK(parse(";;countHardLimit=0,,junk,=,count=,bytes=x") == limits{-1, -1, 0, -1});
+  const limits shared{1, 2, 3, 4, true, "billing"};
+  CHECK(to_text(shared) == "count=1,bytes=2=;byteHardLimit=4;countHardLimit=3;"
+                           "troupe_group:billing=1;troupe_pattern=1");
+  CHECK(parse(to_text(shared)) == shared);
 }
 
 TEST_CASE("tree: usage is shown in the stats node and follows every change", "[tree][quota]") {
@@ -98,23 +143,116 @@ TEST_CASE("tree: hard limits refuse, soft ones do not", "[tree][quota]") {
 }
 
 TEST_CASE("tree: hard limits hold for decisions, too", "[tree][quota]") {
-  troupe::tree::tree_options options;
-  options.enforce_quota = true;
-  fixture f{options};
+  fixture f{enforcing()};
   f.one(create("/app"));
   add_quota(f, "/app", "byteHardLimit=5;countHardLimit=2");
-  std::vector<code> errors;
-  make(f, [&](decision_tree& tree) {
-    errors = {tree.create(create("/app/a", "123456"), {}).error,
-              tree.create(create("/app/a", "12345"), {}).error};
-    return text("done");
-  });
-  CHECK(errors == std::vector<code>{code::quota_exceeded, code::ok});
-  make(f, [&](decision_tree& tree) {
-    errors = {tree.create(create("/app/b"), {}).error};
-    return text("done");
-  });
-  CHECK(errors == std::vector<code>{code::quota_exceeded});
+  CHECK(f.error(moving("", "/app/a", 6, false)) == code::quota_exceeded);
+  CHECK(f.error(moving("", "/app/a", 5, false)) == code::ok);
+  CHECK(f.error(moving("", "/app/b", 0, false)) == code::quota_exceeded);
+  // A recipe that does not mark its new work may replace a znode by a slightly larger one.
+  CHECK(f.error(moving("/app/a", "/app/b", 2000, false)) == code::quota_exceeded);
+  CHECK(f.error(moving("/app/a", "/app/b", 100, true)) == code::quota_exceeded);
+  CHECK(f.error(moving("/app/a", "/app/b", 100, false)) == code::ok);
+}
+
+TEST_CASE("tree: a full quota refuses only a recipe's new work", "[tree][quota]") {
+  quota_tree f;
+  add_quota(f, "/m/a", "byteHardLimit=10");
+  const auto in_flight = f.prepare(moving("", "/m/a", 6, true));
+  const auto refused = f.prepare(moving("", "/m/p/any/a", 6, true));
+  f.tree_.take_effects();
+  f.deliver(in_flight);
+  f.deliver(refused);
+  CHECK(outcomes(f).at(1).reply == "the quota on /m/a allows 10 bytes, and this call needs 12; "
+                                   "consume or delete data, or raise the quota");
+  CHECK(f.error(moving("", "/m/p/any/a", 4, true)) == code::ok);
+  CHECK(f.error(moving("", "/m/p/any/a|b", 5000, false)) == code::ok);
+  CHECK(f.usage("/m/a") == "count=3,bytes=5010");
+  CHECK(f.error(moving("/m/p/any/a", "/m/a/same", 4, true)) == code::ok);
+  CHECK(f.error(moving("", "/m/p/any/ab", 5000, true)) == code::ok);
+  // ZooKeeper clients take a message, and report the end of a task.
+  CHECK(f.error(create("/m/a/claim", "id")) == code::quota_exceeded);
+  CHECK(f.error(create("/m/a/claim", std::string(100, 'x'), node_kind::ephemeral)) ==
+        code::quota_exceeded);
+  CHECK(f.error(create("/m/a/claim", "id", node_kind::ephemeral)) == code::ok);
+  CHECK(f.error(create("/m/p/inbox/a", "report")) == code::ok);
+}
+
+TEST_CASE("tree: the matches of a pattern, and a group, share one limit", "[tree][quota]") {
+  quota_tree f;
+  f.one(create("/m/b-1", "123"));
+  f.one(create("/m/p/named/7", "timer\nb-2"));
+  add_quota(f, "/m/b-*", "byteHardLimit=15");
+  CHECK(f.usage("/m/b-*") == "count=0,bytes=0");
+  f.one(set("/zookeeper/quota/m/b-*/zookeeper_limits", "byteHardLimit=15;troupe_pattern=1"));
+  CHECK(f.usage("/m/b-*") == "count=2,bytes=12");
+  add_quota(f, "/m/b-3", "count=5");
+  CHECK(f.error(create("/m/b-3", "1234")) == code::quota_exceeded);
+  CHECK(f.error(create("/m/p/named/7/x", "1234")) == code::quota_exceeded);
+  CHECK(f.error(create("/m/b", "1234")) == code::ok);
+  for (const char* subject : {"/m/b", "/other"})
+    add_quota(f, subject, "byteHardLimit=5;troupe_group:team=1");
+  CHECK(f.error(create("/other", "12")) == code::quota_exceeded);
+  f.one(delete_op{"/m/b"});
+  CHECK(f.error(create("/other", "12")) == code::ok);
+}
+
+TEST_CASE("tree: usage depends only on the znodes and the mounts", "[tree][quota]") {
+  const std::vector<std::string> paths{"/m/a",         "/m/a/b",         "/m/ab",
+                                       "/m/p/any/a",   "/m/p/any/a/x",   "/m/p/any/a|b",
+                                       "/m/p/named/1", "/m/p/named/1/x", "/m/p/named/2"},
+      subjects{"/m", "/m*", "/m/*", "/m/a", "/m/a*", "/m/a/b", "/m/ab", "/m/p", "/m/p/named/1/x"},
+      texts{"", "a", "t\na/b", "ab", "p/named/1/x", "troupe_pattern=1", "troupe_group:g=1",
+            "troupe_pattern=1;troupe_group:g=1"};
+  prng random{1};
+  quota_tree f;
+  for (const auto* parent : {"/m/a", "/m/p", "/m/p/named", "/m/p/named/1"})
+    f.write(create(std::string{"/zookeeper/quota"} + parent));
+  for (const auto& subject : subjects)
+    f.write(create("/zookeeper/quota" + subject));
+  const auto any = [&](const auto& of) { return of.at(random.below(of.size())); };
+  auto& state = f.tree_.committed();
+  std::int64_t counted = 0;
+  for (int step = 0; step < 2000; ++step) {
+    const auto path = random.chance(2, 3)
+                          ? any(paths)
+                          : "/zookeeper/quota" + any(subjects) +
+                                (random.chance(1, 4) ? "/zookeeper_stats" : "/zookeeper_limits");
+    f.write(random.chance(1, 2)   ? write_op{create(path, any(texts))}
+            : random.chance(1, 2) ? write_op{set(path, any(texts))}
+                                  : write_op{delete_op{path}});
+    if (step % 50 == 20) state.remove_mount("/m");
+    if (step % 50 == 25) state.set_mount("/m", {.parts = {{"p"}}});
+    if (step % 50 == 30) state.set_mount("/m", recipe_with_parts);
+    troupe::tree::audit_state(state);
+    if (const auto* quota = state.quotas().find("/m/ab")) counted += quota->usage.count;
+    if (step % 200 != 0) continue;
+    fixture restarted;
+    restarted.tree_.committed().set_mount("/m", recipe_with_parts);
+    reload(f, restarted);
+    troupe::tree::audit_state(restarted.tree_.committed());
+  }
+  CHECK(counted > 200);
+}
+
+TEST_CASE("tree: a user lists the quotas within its grants", "[tree][quota]") {
+  policies::governed_tree server;
+  server.allow(grant_read, "/billing-eu");
+  for (const std::string subject : {"/billing-*", "/search"}) {
+    server.put("/zookeeper/quota" + subject);
+    server.one(create("/zookeeper/quota" + subject + "/zookeeper_limits",
+                      "byteHardLimit=9;troupe_pattern=1"),
+               alice, server.root);
+  }
+  server.put("/billing-us");
+  const auto list = [&](const identities& caller) {
+    return server.one(access_op{.what = access_op::action::list_quotas}, alice, caller).path;
+  };
+  using Catch::Contains;
+  CHECK_THAT(list(server.ann), Contains(R"("paths":["/billing-*"],"nodes":1,"bytes":1,)") &&
+                                   Contains("it is not enforced") && !Contains("/search"));
+  CHECK_THAT(list(server.root), Contains("/billing-*") && Contains("/search"));
+  CHECK_THAT(list(server.anonymous), Contains(R"("quotas":[])"));
 }
 
 TEST_CASE("tree: a container goes after its last child", "[tree][reap]") {

@@ -205,7 +205,7 @@ std::string with_token_ids(std::string text) {
 }
 
 bool is_access_route(std::string_view path) noexcept {
-  constexpr std::array roots{"/v1/auth", "/v1/users", "/v1/roles", "/v1/tokens"};
+  constexpr std::array roots{"/v1/auth", "/v1/users", "/v1/roles", "/v1/tokens", "/v1/quotas"};
   return std::ranges::any_of(roots, [&](const char* root) { return is_at_or_below(path, root); });
 }
 
@@ -213,6 +213,17 @@ api_plan plan_access(const api_request& request, std::string_view entropy) {
   const auto& route = request.target.path;
   if (route == "/v1/auth/explain") return plan_explanation(request);
   allow_parameters(request, {});
+  if (route == "/v1/quotas") {
+    allow_methods(request, "GET, HEAD");
+    auto plan = plan_access_op({.what = access_action::list_quotas}, [](const std::string& answer) {
+      // A leader of release 0.3.0 answers with the status of access control.
+      if (!answer.starts_with(R"({"feature_level")"))
+        throw api_error{501, "unimplemented", "this route needs release 0.4.0; upgrade the leader"};
+      return api_response{200, answer + "\n"};
+    });
+    plan.administrative = false;
+    return plan;
+  }
   if (route == "/v1/auth") return plan_access_mode(request);
   const auto segments = split(std::string_view{route}.substr(sizeof "/v1/" - 1), "/");
   // With an empty name, a request for one role of a user could become one for the whole user.

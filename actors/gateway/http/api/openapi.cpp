@@ -212,6 +212,11 @@ constexpr const char* openapi_paths = R"({
       "operationId": "identity",
       "summary": "Returns the caller's identities, and whether it may use administrative routes.",
       "responses": {"200": "Caller"}}},
+  "/v1/quotas": {
+    "get": {
+      "operationId": "list_quotas",
+      "summary": "Lists the quotas within the caller's grants, with their usage.",
+      "responses": {"200": "Object"}}},
   "/v1/recipes": {
     "get": {
       "operationId": "list_recipes",

@@ -7,6 +7,7 @@
 
 #include "actors/tree/core/policy/changes.hpp"
 #include "actors/tree/core/policy/queries.hpp"
+#include "actors/tree/core/policy/quota_report.hpp"
 #include "actors/tree/core/policy/records.hpp"
 
 namespace troupe::tree {
@@ -45,6 +46,7 @@ std::string not_admin_reason(const access_policy& policy, const identities& call
 write_result draft_access(const check_context& in, const access_op& op, const level_status& levels,
                           std::vector<txn_change>& into) {
   if (in.session && !in.pending.is_open(in.session)) return {error_code::session_expired, {}, {}};
+  if (op.what == access_op::action::list_quotas) return report_quotas(in, op.path, levels.level);
   const auto& access = in.pending.access();
   if (!access.admits(op.required, *in.pending.look("/").acl, in.who))
     return {error_code::no_auth, not_admin_reason(access.policy(), in.who), {}};

@@ -116,24 +116,39 @@ error_code ask_guards(const check_context& in, mount_guard::write::kind what, st
                          in.passed, in.who, data});
 }
 
-/// Hard limits refuse; soft ones only inform. Usage is that of the applied state, so a burst in
-/// flight can overshoot, as in ZooKeeper.
-bool fits_quota(const check_context& in, std::string_view path, std::int64_t count,
-                std::int64_t bytes) {
-  if (!in.options.enforce_quota) return true;
-  const auto subject = in.committed.quotas().deepest_limits(path);
-  if (subject.empty()) return true;
-  std::string limits_path{quota_root};
-  limits_path.append(subject).append("/").append(quota_limits_name);
-  const node* holder = in.committed.find(limits_path);
-  const auto* quota = in.committed.quotas().find(subject);
-  if (!holder || !quota) return true;
-  const auto limits = parse_quota_limits(in.committed.nodes().data(*holder));
-  const auto exceeds = [](std::int64_t hard, std::int64_t used, std::int64_t more) {
-    return hard > -1 && more > 0 && used + more > hard;
-  };
-  return !exceeds(limits.count_hard, quota->usage.count, count) &&
-         !exceeds(limits.bytes_hard, quota->usage.bytes, bytes);
+bool enforces_quotas(const check_context& in) noexcept {
+  return in.options.enforce_quota && !in.committed.quotas().empty();
+}
+
+/// ZooKeeper clients take a message with a small ephemeral znode, and report the end of a task with
+/// a znode in their inbox.
+bool finishes_work(const check_context& in, std::string_view path, bool is_claim) {
+  const auto part = in.committed.mounts().part_of(path);
+  return (part && part.kind->finish_work) || (is_claim && part.in && part.in->limits.bulk);
+}
+
+/// Hard limits refuse; soft ones only inform. The writes of clients count once they are applied, so
+/// a burst in flight can overshoot, as in ZooKeeper.
+bool fits_quota(const check_context& in, std::string_view path, std::string_view data,
+                quota_usage more, node_kind kind = node_kind::persistent) {
+  if (!enforces_quotas(in) || in.is_decision || (more.count <= 0 && more.bytes <= 0)) return true;
+  bool fits = true;
+  in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
+    fits = fits && !(is_checked && find_quota_excess(quota, more));
+  });
+  constexpr std::int64_t max_claim_bytes = 64;
+  return fits ||
+         finishes_work(in, path, kind == node_kind::ephemeral && more.bytes <= max_claim_bytes);
+}
+
+void charge_decision(const check_context& in, std::string_view path, std::string_view data,
+                     quota_usage more) {
+  if (more == quota_usage{}) return;
+  const auto* const mount = in.committed.mounts().find(path);
+  const bool is_marked = mount != nullptr && mount->limits.marks_new_work;
+  in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
+    in.pending.growth().add(quota, is_checked, is_marked, more);
+  });
 }
 
 /// A quota's node has every server count the subtree, which holds it up. The requests of one moment
@@ -233,7 +248,8 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (in.pending.exists(path)) return error_code::node_exists;
   if (parent.kind == node_kind::ephemeral) return error_code::no_children_for_ephemerals;
   const auto length = static_cast<std::int64_t>(op.data.size());
-  if (!fits_quota(in, path, 1, length)) return error_code::quota_exceeded;
+  if (!fits_quota(in, path, op.data.view(), {1, length}, op.kind))
+    return error_code::quota_exceeded;
   if (!may_be_counted(in, path)) return error_code::throttled;
   if (!fits_transaction(in, path.size() + op.data.size() + bytes_of(*fixed)) ||
       (op.kind == node_kind::ephemeral && !fits_end_of_session(in, path)))
@@ -246,6 +262,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   const auto at = in.pending.draft_at().counter();
   parent.children_created =
       static_cast<std::int32_t>(static_cast<std::uint32_t>(parent.children_created) + 1U);
+  if (in.is_decision && enforces_quotas(in)) charge_decision(in, path, op.data.view(), {1, length});
   in.pending.grow(path, state::node_bytes + static_cast<std::int64_t>(path.size()) + length);
   ++parent.num_children;
   parent.children_at = at;
@@ -285,6 +302,14 @@ error_code check_and_draft(const check_context& in, delete_op& op, std::vector<t
   if (const auto error = ask_guards(in, mount_guard::write::kind::remove, op.path);
       error != error_code::ok)
     return error;
+  if (in.is_decision && enforces_quotas(in)) {
+    // Only a part that is named by its data needs them.
+    const auto part = in.committed.mounts().part_of(op.path);
+    const auto old = part && part.kind->named_by_data && part.top == op.path
+                         ? in.pending.facts(op.path, in.committed.find(op.path))
+                         : std::nullopt;
+    charge_decision(in, op.path, old ? old->data.view() : "", {-1, -node.data_length});
+  }
   draft_deletion(in.pending, op.path, std::move(node), std::move(parent));
   into.emplace_back(change::delete_node{std::move(op.path)});
   return error_code::ok;
@@ -301,7 +326,8 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
   if (node.version == config_stat_version && op.path == config_path)
     return error_code::bad_arguments;
   const auto length = static_cast<std::int64_t>(op.data.size());
-  if (!fits_quota(in, op.path, 0, length - node.data_length)) return error_code::quota_exceeded;
+  const quota_usage more{0, length - node.data_length};
+  if (!fits_quota(in, op.path, op.data.view(), more)) return error_code::quota_exceeded;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
   if (const auto error =
@@ -309,7 +335,8 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);
-  in.pending.grow(op.path, length - node.data_length);
+  if (in.is_decision && enforces_quotas(in)) charge_decision(in, op.path, op.data.view(), more);
+  in.pending.grow(op.path, more.bytes);
   node.data_length = length;
   node.data_at = in.pending.draft_at().counter();
   node.data = op.data;

@@ -19,6 +19,7 @@ struct check_context {
   const identities& who;
   write_guards* guards = nullptr;                 ///< asked last; null: nobody is
   const std::vector<guard_op>* passed = nullptr;  ///< as in `mount_guard::write`
+  bool is_decision = false;  ///< Quotas judge it at its end, and not write by write.
 };
 
 /// Asks the guards of mounts.

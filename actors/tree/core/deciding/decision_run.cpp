@@ -110,7 +110,9 @@ bool decision_run::allows_object(std::string_view object, std::string_view node,
 template <class Op>
 error_code decision_run::draft(Op& op, session_id owner) {
   spend(1);
-  return check_and_draft({committed_, options_, pending_, owner, server_itself()}, op, into_);
+  check_context in{committed_, options_, pending_, owner, server_itself()};
+  in.is_decision = true;
+  return check_and_draft(in, op, into_);
 }
 
 decision_tree::created decision_run::create(create_op op, session_id owner) {
@@ -132,7 +134,22 @@ error_code decision_run::set_data(std::string_view path, blob data, std::int32_t
   return draft(op, {});
 }
 
+bool decision_run::fits_quotas(std::string_view path, std::size_t bytes) const {
+  if (!options_.enforce_quota || committed_.quotas().empty()) return true;
+  bool fits = true;
+  pending_.for_each_quota(path, {}, [&](const quota_table::entry& quota, bool is_checked) {
+    quota_usage more{1, static_cast<std::int64_t>(bytes)};
+    for (const auto& sum : pending_.growth().by_quota)
+      if (sum.quota->shared == quota.shared) more += sum.more;
+    // A quota that stays exceeded has no room, even if the draft frees some of it.
+    constexpr quota_usage nothing_free{INT64_MIN, INT64_MIN};
+    fits = fits && !(is_checked && find_quota_excess(quota, more, nothing_free));
+  });
+  return fits;
+}
+
 bool decision_run::has_room(std::string_view path, std::size_t bytes) {
+  if (!fits_quotas(path, bytes)) return false;
   auto growth = pending_.growth();
   growth.add(committed_.mounts().find(path), static_cast<std::int64_t>(bytes));
   return !services_ || !services_->budget.check(growth, size_budget::writer::client);

@@ -65,7 +65,9 @@ public:
   error_code set_data(std::string_view path, blob data, std::int32_t version) override;
   void let_linger() noexcept override { lingers_ = true; }
   void send(const recipe_message& message) override;
-  void spare_reserve() noexcept override { spares_reserve_ = true; }
+  void spare_reserve() noexcept override { spares_reserve_ = respects_quotas_ = true; }
+  void respect_quotas() noexcept override { respects_quotas_ = true; }
+  bool is_quota_full(std::string_view path) override { return !fits_quotas(path, 1); }
   bool has_room(std::string_view path, std::size_t bytes) override;
   retry_access* retries() noexcept override { return services_ ? &services_->retries : nullptr; }
   level_status levels() override {
@@ -82,10 +84,13 @@ public:
   [[nodiscard]] bool exceeded() const noexcept { return exceeded_; }
   [[nodiscard]] bool lingers() const noexcept { return lingers_; }
   [[nodiscard]] bool spares_reserve() const noexcept { return spares_reserve_; }
+  [[nodiscard]] bool respects_quotas() const noexcept { return respects_quotas_; }
 
 private:
   template <class Op>
   error_code draft(Op& op, session_id owner);
+  /// Whether the quotas of `path` have room for the draft and one more znode of `bytes`.
+  [[nodiscard]] bool fits_quotas(std::string_view path, std::size_t bytes) const;
   node_view look(std::string_view path) { return pending_.look(path, finder_.find(path)); }
 
   const state& committed_;
@@ -96,7 +101,7 @@ private:
   /// Knows only committed nodes, so the draft's own changes cannot make it stale.
   node_finder finder_;
   std::size_t accesses_ = 0, bytes_ = 0, acl_checks_ = 0;
-  bool exceeded_ = false, lingers_ = false, spares_reserve_ = false;
+  bool exceeded_ = false, lingers_ = false, spares_reserve_ = false, respects_quotas_ = false;
 };
 
 }  // namespace troupe::tree

@@ -90,6 +90,19 @@ public:
   }
   void note_deletion() noexcept { draft_growth_.deletes = true; }
   [[nodiscard]] const tree_growth& growth() const noexcept { return draft_growth_; }
+  [[nodiscard]] tree_growth& growth() noexcept { return draft_growth_; }
+  /// Calls `visit(quota, is_checked)` for each quota that counts the znode at `path`, whose data is
+  /// `data`.
+  template <class Visitor>
+  void for_each_quota(std::string_view path, std::string_view data, Visitor visit) const {
+    std::optional<tree_view::node_facts> part;
+    const auto data_of = [&](std::string_view top) {
+      if (top.size() == path.size()) return data;
+      part = facts(top, committed_.find(top));
+      return part ? part->data.view() : std::string_view{};
+    };
+    committed_.quotas().for_each_counting(path, data_of, visit);
+  }
   /// Counts the nodes that every server will go through when it applies the drafts of this moment.
   /// Returns how many these were before.
   std::size_t add_counted_nodes(std::size_t more) noexcept {

@@ -18,6 +18,40 @@ bool exceeds_budget(std::int64_t bytes, std::uint64_t limit, size_budget::writer
 
 }  // namespace
 
+decision_refused quota_excess::refusal() const {
+  const std::string subject{quota->subject};
+  const auto& group = quota->limits.group;
+  return {error_code::quota_exceeded,
+          (group.empty() ? "the quota on " + subject : "the quota of " + group) + " allows " +
+              std::to_string(limit) + (of_bytes ? " bytes" : " znodes") + ", and this call needs " +
+              std::to_string(size) + "; consume or delete data, or raise the quota",
+          {subject, static_cast<std::uint64_t>(limit), static_cast<std::uint64_t>(size)}};
+}
+
+void tree_growth::add(const quota_table::entry& quota, bool is_checked, bool is_marked,
+                      quota_usage more) {
+  auto sum = std::ranges::find_if(
+      by_quota, [&](const quota_growth& known) { return known.quota->shared == quota.shared; });
+  if (sum == by_quota.end()) sum = by_quota.insert(sum, {&quota});
+  if (is_checked && !std::exchange(sum->is_checked, true)) sum->quota = &quota;
+  sum->is_unmarked = sum->is_unmarked || !is_marked;
+  sum->more += more;
+  if (more.count < 0) ++sum->deleted;
+}
+
+std::optional<quota_excess> tree_growth::exceeded_quota(bool is_new_work) const {
+  // A recipe that does not mark its new work is taken to consume when it replaces znodes by about
+  // as much data.
+  constexpr std::int64_t bytes_per_deletion = 1024;
+  for (const auto& sum : by_quota) {
+    if (!sum.is_checked || !(is_new_work || sum.is_unmarked)) continue;
+    const auto moved = is_new_work ? 0 : sum.deleted;
+    if (auto over = find_quota_excess(*sum.quota, sum.more, {moved, moved * bytes_per_deletion}))
+      return over;
+  }
+  return std::nullopt;
+}
+
 std::string size_budget::excess::message() const {
   const auto bytes = std::to_string(limit) + " bytes";
   if (of == kind::tree)
@@ -82,14 +116,25 @@ void size_budget::proposed(zxid at, const tree_growth& growth) {
   add({at, 0, growth.total});
   for (const auto& [mount, bytes] : growth.by_mount)
     add({at, mount->index + 1, bytes});
+  for (const auto& sum : growth.by_quota) {
+    sum.quota->shared->in_flight += sum.more;
+    pending_usage_.push_back({at, sum.quota->shared, sum.more});
+  }
+}
+
+void size_budget::apply_usage(zxid at) {
+  for (; !pending_usage_.empty() && pending_usage_.front().at <= at; pending_usage_.pop_front())
+    pending_usage_.front().of->in_flight += -pending_usage_.front().more;
 }
 
 void size_budget::applied(zxid at) {
   for (; !pending_.empty() && pending_.front().at <= at; pending_.pop_front())
     in_flight_[pending_.front().slot] -= pending_.front().bytes;
+  apply_usage(at);
 }
 
 void size_budget::clear() {
+  if (!pending_usage_.empty()) apply_usage(pending_usage_.back().at);
   pending_.clear();
   std::ranges::fill(in_flight_, 0);
 }

@@ -1,8 +1,10 @@
-/// Limits the memory that the tree, each mount, and all bulk data may take.
+/// Limits the memory that the tree, each mount and all bulk data may take, and checks the quotas
+/// of decisions.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,11 +16,44 @@
 
 namespace troupe::tree {
 
+/// By how much a decision changes the usage of one quota, or of one group.
+struct quota_growth {
+  const quota_table::entry* quota = nullptr;
+  bool is_checked = false;  ///< The limits of `quota` apply to one of the writes.
+  /// One of the writes is outside the mounts that have `marks_new_work`.
+  bool is_unmarked = false;
+  quota_usage more = {};
+  std::int64_t deleted = 0;  ///< Znodes.
+};
+
+/// A hard limit that a write would exceed.
+struct quota_excess {
+  const quota_table::entry* quota = nullptr;
+  bool of_bytes = false;
+  std::int64_t limit = 0, size = 0;
+
+  [[nodiscard]] decision_refused refusal() const;
+};
+/// A growth up to `free` passes even a full quota.
+[[nodiscard]] inline std::optional<quota_excess>
+find_quota_excess(const quota_table::entry& quota, quota_usage more, quota_usage free = {}) {
+  auto size = quota.shared->usage;
+  size += quota.shared->in_flight;
+  size += more;
+  const auto& limits = quota.limits;
+  if (limits.bytes_hard > -1 && more.bytes > free.bytes && size.bytes > limits.bytes_hard)
+    return quota_excess{&quota, true, limits.bytes_hard, size.bytes};
+  if (limits.count_hard > -1 && more.count > free.count && size.count > limits.count_hard)
+    return quota_excess{&quota, false, limits.count_hard, size.count};
+  return std::nullopt;
+}
+
 /// By how many bytes a transaction changes the tree and its mounts.
 struct tree_growth {
   std::int64_t total = 0;
   std::vector<std::pair<const mount_table::mount*, std::int64_t>> by_mount;
-  bool deletes = false;  ///< The transaction deletes a znode.
+  bool deletes = false;                     ///< The transaction deletes a znode.
+  std::vector<quota_growth> by_quota = {};  ///< Only of a decision, while quotas are enforced.
 
   /// `mount` may be null.
   void add(const mount_table::mount* mount, std::int64_t bytes) {
@@ -31,7 +66,11 @@ struct tree_growth {
     }
     by_mount.emplace_back(mount, bytes);
   }
+  void add(const quota_table::entry& quota, bool is_checked, bool is_marked, quota_usage more);
+  /// Judges a decision as a whole, so that data can move within a full quota.
+  [[nodiscard]] std::optional<quota_excess> exceeded_quota(bool is_new_work) const;
   void clear() noexcept {
+    by_quota.clear();
     total = 0;
     by_mount.clear();
     deletes = false;
@@ -80,6 +119,13 @@ private:
     std::int64_t bytes = 0;
   };
 
+  struct pending_usage {
+    zxid at;
+    std::shared_ptr<quota_table::account> of;
+    quota_usage more;
+  };
+
+  void apply_usage(zxid at);
   [[nodiscard]] std::int64_t tree_bytes() const;
   [[nodiscard]] std::int64_t mount_bytes(const mount_table::mount& mount) const;
   void add(pending_growth growth);
@@ -87,6 +133,7 @@ private:
   const state& committed_;
   std::uint64_t limit_;
   std::deque<pending_growth> pending_;
+  std::deque<pending_usage> pending_usage_;
   /// The sums of `pending_`: first the tree's, then one for each mount.
   std::vector<std::int64_t> in_flight_ = std::vector<std::int64_t>(1);
 };

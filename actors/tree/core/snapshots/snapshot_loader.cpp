@@ -150,9 +150,11 @@ std::string snapshot_loader::add_one(const snapshot::end& r) {
 
 void snapshot_loader::rebuild_quotas() {
   const node* top = state_.find(quota_root);
-  for (const node* n = top; n; n = state_.nodes_.next_in_preorder(*n, top))
-    if (n->name() == quota_limits_name || n->name() == quota_stats_name)
-      state_.register_quota(state_.nodes_.path_of(*n));
+  for (const node* n = top; n; n = state_.nodes_.next_in_preorder(*n, top)) {
+    const auto path = state_.nodes_.path_of(*n);
+    if (const auto quota = quota_place_of(path)) state_.quotas_.refresh(quota->subject, false);
+  }
+  state_.quotas_.count_parts("/", true);
 }
 
 }  // namespace troupe::tree

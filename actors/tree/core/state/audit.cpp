@@ -94,16 +94,23 @@ void audit_quota_table(const state& tree, const znode_census& census) {
   TROUPE_AUDIT(tree.quotas().size() == census.quotas.size() &&
                    std::ranges::all_of(census.quotas, is_registered),
                "the quota table has exactly the quotas below /zookeeper/quota");
-  for (const auto& quota : census.quotas) {
+  std::map<const quota_table::account*, quota_usage> sums;
+  for (const auto& [subject, quota] : tree.quotas().all()) {
     quota_usage usage;
-    const node* const top = tree.find(quota.first);
-    for (const node* znode = top; znode; znode = nodes.next_in_preorder(*znode, top)) {
-      ++usage.count;
-      usage.bytes += static_cast<std::int64_t>(nodes.data(*znode).size());
+    for (const node* znode = &nodes.root(); znode; znode = nodes.next_in_preorder(*znode)) {
+      const auto path = nodes.path_of(*znode);
+      const quota_usage own{1, std::ssize(nodes.data(*znode))};
+      if (quota.covers(path)) usage += own;
+      const auto part = tree.mounts().part_of(path);
+      if (part && !quota.covers(part.top) &&
+          quota.covers(part.object(nodes.data(*tree.find(part.top)))))
+        usage += own;
     }
-    TROUPE_AUDIT(tree.quotas().find(quota.first)->usage == usage,
-                 "a quota's usage is that of its subtree");
+    TROUPE_AUDIT(quota.usage == usage, "a quota's usage is that of its subtree");
+    sums[quota.shared.get()] += usage;
   }
+  for (const auto& [shared, sum] : sums)
+    TROUPE_AUDIT(shared->usage == sum, "a group's usage is the sum of its quotas");
 }
 
 bool has_exactly_used_acls(const acl_table& acls, const znode_census& census) {

@@ -25,6 +25,26 @@ public:
     bool removed = false;    ///< Then it contains no path, and has no bytes and no limits.
   };
 
+  /// One of the `object_parts` of a mount. `top` points into the path that was looked up.
+  struct part {
+    const mount* in = nullptr;
+    const object_parts* kind = nullptr;
+    std::string_view top = {};
+
+    explicit operator bool() const noexcept { return kind != nullptr; }
+    /// The path that the part belongs to. `data` is that of `top`.
+    [[nodiscard]] std::string object(std::string_view data) const {
+      const auto name = kind->named_by_data ? data.substr(data.rfind('\n') + 1) : base_name(top);
+      std::string path;
+      path.reserve(in->path.size() + kind->objects.size() + name.size() + 2);
+      path.append(in->path).append(kind->objects.empty() ? "" : "/").append(kind->objects);
+      path.append("/").append(name);
+      if (kind->slash != '/')
+        std::replace(path.end() - std::ssize(name), path.end(), kind->slash, '/');
+      return path;
+    }
+  };
+
   /// Adds the mount, or replaces its limits. `measure()` returns the bytes of a new mount.
   template <class Measure>
   void set(const std::string& path, mount_limits limits, Measure measure) {
@@ -51,6 +71,25 @@ public:
     for (const auto& candidate : mounts_)
       if (is_at_or_below(path, candidate.path) && !candidate.removed) return &candidate;
     return nullptr;
+  }
+  /// Returns the part that contains `path`, if there is one.
+  [[nodiscard]] part part_of(std::string_view path) const noexcept {
+    part found{find(path)};
+    if (found.in == nullptr || path.size() == found.in->path.size()) return found;
+    const auto begin = found.in->path.size() + 1;
+    for (const auto& kind : found.in->limits.parts) {
+      const bool has_wildcard = kind.parent.ends_with("/*");
+      const auto prefix =
+          std::string_view{kind.parent}.substr(0, kind.parent.size() - (has_wildcard ? 2 : 0));
+      auto slash = begin + prefix.size();
+      if (slash >= path.size() || path[slash] != '/' || !path.substr(begin).starts_with(prefix))
+        continue;
+      if (has_wildcard) slash = path.find('/', slash + 1);
+      if (slash == std::string_view::npos) continue;
+      const auto top = path.substr(0, path.find('/', slash + 1));
+      if (!found || top.size() < found.top.size()) found = {found.in, &kind, top};
+    }
+    return found;
   }
   /// Returns the path of the hidden child if `path` is a mount that declares one, else nothing.
   [[nodiscard]] std::string hidden_child_of(std::string_view path) const {

@@ -130,8 +130,8 @@ state::fault state::apply(const change::create_node& c, zxid at, wall_time now,
   nodes_.set_data(*made, c.data);
   made->acl = acls_.acquire(c.acl);
   enrol(*made, c.path);
-  quotas_.adjust(c.path, 1, static_cast<std::int64_t>(c.data.size()));
-  register_quota(c.path);
+  if (!quotas_.empty()) quotas_.adjust(c.path, *made, {1, std::ssize(c.data.view())});
+  refresh_quota(c.path);
   if (is_access_record(c.path, *made)) access_.set_record(c.path, c.data.view());
   which = made;
   return nullptr;
@@ -147,14 +147,14 @@ state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& li
   if (listings_) listings_->about_to_change(*which, true);
   dismiss(*which, c.path);
   if (is_access_record(c.path, *which)) access_.set_record(c.path, std::nullopt);
-  quotas_.adjust(c.path, -1, -static_cast<std::int64_t>(nodes_.data(*which).size()));
+  if (!quotas_.empty()) quotas_.adjust(c.path, *which, {-1, -std::ssize(nodes_.data(*which))});
   if (const auto& entry = acl_of(*which); (entry.anyone_may & permission_read) == 0)
     list = entry.list;
   acls_.release(which->acl);
   order_.erasing(parent, *which);
   nodes_.erase(*which);
   nodes_.set_children_changed(parent, nodes_.children_created(parent), at);
-  if (const auto quota = quota_place_of(c.path)) quotas_.remove(quota->subject, quota->kind);
+  refresh_quota(c.path);
   return nullptr;
 }
 
@@ -169,8 +169,10 @@ state::fault state::apply(const change::set_data& c, zxid at, wall_time now, con
                     static_cast<std::int64_t>(nodes_.data(*changed).size());
   approximate_bytes_ += static_cast<std::uint64_t>(more);
   if (more != 0) mounts_.grow(c.path, more);
-  quotas_.adjust(c.path, 0, more);
+  const bool has_quotas = !quotas_.empty();
+  if (has_quotas) quotas_.adjust(c.path, *changed, c.data.view());
   nodes_.set_data(*changed, c.data);
+  if (has_quotas) refresh_quota(c.path);
   changed->version = c.version;
   changed->mzxid = at;
   changed->mtime_ms = now.ms;
@@ -246,6 +248,9 @@ void state::remember(session_id session, remembered_request request) {
 }
 
 void state::set_mount(const std::string& path, mount_limits limits) {
+  const auto* const known = mounts_.find(path);
+  const bool has_other_parts = !known || known->path != path || known->limits.parts != limits.parts;
+  if (has_other_parts) quotas_.count_parts(path, false);
   mounts_.set(path, limits, [&] {
     std::int64_t bytes = 0;
     const node* top = find(path);
@@ -257,11 +262,17 @@ void state::set_mount(const std::string& path, mount_limits limits) {
     }
     return bytes;
   });
+  if (has_other_parts) quotas_.count_parts(path, true);
 }
 
-void state::register_quota(std::string_view path) {
-  if (const auto quota = quota_place_of(path))
-    quotas_.add(quota->subject, quota->kind, usage_below(quota->subject));
+void state::remove_mount(const std::string& path) {
+  quotas_.count_parts(path, false);
+  mounts_.remove(path);
+  quotas_.count_parts(path, true);
+}
+
+void state::refresh_quota(std::string_view path) {
+  if (const auto quota = quota_place_of(path)) quotas_.refresh(quota->subject);
 }
 
 void state::rebuild_access() {
@@ -270,16 +281,6 @@ void state::rebuild_access() {
   for (const node* n = top; n; n = nodes_.next_in_preorder(*n, top))
     if (const auto path = nodes_.path_of(*n); is_access_record(path, *n))
       access_.set_record(path, nodes_.data(*n));
-}
-
-quota_usage state::usage_below(std::string_view subject) const {
-  quota_usage usage;
-  const node* top = find(subject);
-  for (const node* n = top; n; n = nodes_.next_in_preorder(*n, top)) {
-    ++usage.count;
-    usage.bytes += static_cast<std::int64_t>(nodes_.data(*n).size());
-  }
-  return usage;
 }
 
 blob state::data_of(const node& which) const {

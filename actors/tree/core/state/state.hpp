@@ -60,7 +60,7 @@ public:
   void remember(session_id session, remembered_request request);
   /// Counts the bytes of a recipe's mount from now on.
   void set_mount(const std::string& path, mount_limits limits);
-  void remove_mount(const std::string& path) { mounts_.remove(path); }
+  void remove_mount(const std::string& path);
   void stop_enforcing_acls() {
     acls_.stop_enforcing();
     access_.stop_enforcing_acls();
@@ -129,7 +129,8 @@ private:
   void enrol(node& which, std::string_view path);
   void dismiss(const node& which, const std::string& path);
   [[nodiscard]] std::uint64_t node_hash(std::uint64_t place, const node& which) const;
-  void register_quota(std::string_view path);
+  /// The znode at `path` has changed, and may be the limits or stats node of a quota.
+  void refresh_quota(std::string_view path);
   [[nodiscard]] bool is_access_record(std::string_view path, const node& which) const {
     return path.starts_with(access_path) && is_policy_acl(*acl_of(which).list);
   }
@@ -137,15 +138,14 @@ private:
   void rebuild_access();
   /// What a quota stats node shows instead of its data; null for other nodes.
   [[nodiscard]] const quota_usage* usage_shown_by(const node& which) const;
-  [[nodiscard]] quota_usage usage_below(std::string_view subject) const;
 
   node_store nodes_;
   mutable child_order order_;
   acl_table acls_;
   session_table sessions_;
   std::string secret_;
-  quota_table quotas_;
   mount_table mounts_;
+  quota_table quotas_{nodes_, mounts_};
   retry_store retries_;
   level_record level_;
   wall_time time_;

@@ -55,6 +55,7 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
   skip(data.size() - std::min(data.size(), max_log_tail_bytes));
   if (data.empty()) return 0;
 
+  if (tree_.is_quota_full(segment_path(log))) return data.size();
   const auto needed = data.size() / log_segment_bytes + 1;
   if (max_segments_ == 0 ||
       !tree_.has_room(segments_, data.size() + needed * segment_overhead_bytes)) {

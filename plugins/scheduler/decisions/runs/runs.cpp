@@ -80,7 +80,15 @@ const job_definition& newest_definition(book& with, const std::string& job) {
   return with.definition(job, record->revision).job;
 }
 
+void require_quota(book& with, const std::string& job) {
+  const auto path = with.paths().job(job);
+  if (!with.tree().is_quota_full(path)) return;
+  refuse(error_code::quota_exceeded,
+         "a quota of " + path + " is full; delete runs, or raise the quota (see `troupe quota`)");
+}
+
 bool is_full(book& with, const std::string& job) {
+  if (with.tree().is_quota_full(with.paths().job(job))) return true;
   const auto facts = with.tree().node(with.paths().runs(job));
   return facts && static_cast<std::size_t>(facts->stat.num_children) >= most_runs_of_job;
 }
@@ -227,6 +235,7 @@ run_reply request_run(book& with, const run_request& request) {
     refuse(error_code::no_node, "job \"" + request.job +
         "\" is being deleted; define it again when it is gone");
   }
+  require_quota(with, request.job);
   if (is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
                                            std::to_string(most_runs_of_job) +

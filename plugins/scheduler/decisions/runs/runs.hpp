@@ -69,6 +69,8 @@ bool has_room(book& with, const std::string& job);
 /// Runs of a job that are not in the history. Then it begins no more, until some are.
 inline constexpr std::size_t most_runs_of_job = 8'000;
 bool is_full(book& with, const std::string& job);
+/// Refuses the decision if a hard quota of the job is full. `is_full` then holds too.
+void require_quota(book& with, const std::string& job);
 /// Begins a run; false if it was begun before.
 bool begin_run(book& with, const std::string& job, const std::string& run, instant due,
                run_cause cause, std::string_view parameters = {});

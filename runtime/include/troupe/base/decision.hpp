@@ -213,6 +213,8 @@ public:
   [[nodiscard]] virtual bool has_room(std::string_view /*path*/, std::size_t /*bytes*/) {
     return true;
   }
+  /// Whether a hard quota would refuse new work at `path`. A wrapping view must forward it.
+  [[nodiscard]] virtual bool is_quota_full(std::string_view /*path*/) { return false; }
   /// The retry store. Null on a tree for tests.
   [[nodiscard]] virtual retry_access* retries() noexcept { return nullptr; }
   /// A wrapper that forwards only `retries`, as in release 0.3.0, reports at most that level.

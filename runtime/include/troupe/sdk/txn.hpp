@@ -129,8 +129,6 @@ public:
   [[nodiscard]] bool has_room(const znode& object, std::size_t bytes) {
     return tree_.has_room(object.path(), bytes);
   }
-  /// As `require_room`, for hard quotas only.
-  void respect_quotas() { tree_.respect_quotas(); }
   /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);

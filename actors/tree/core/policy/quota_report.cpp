@@ -1,0 +1,108 @@
+#include "actors/tree/core/policy/quota_report.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include <nlohmann/json.hpp>
+
+#include <troupe/base/health.hpp>
+
+namespace troupe::tree {
+namespace {
+
+using quota_json = nlohmann::ordered_json;
+
+/// A quota concerns a caller that has a grant on a path that it covers.
+bool concerns_caller(const check_context& in, const caller_grants& grants,
+                     const quota_table::entry& quota) {
+  const auto& access = in.pending.access();
+  const auto& holder = *in.committed.find(
+      std::string{quota_root}.append(quota.subject).append("/").append(quota_limits_name));
+  known_permissions known;
+  if (!access.passes_acl(*in.committed.acl_of(holder).list, permission_read, in.who, known))
+    return false;
+  if (access.mode() != access_mode::on || grants.allow(permission_all, quota.stem)) return true;
+  return std::ranges::any_of(grants.roles, [&](const access_role* role) {
+    return std::ranges::any_of(
+        role->grants, [&](const access_grant& grant) { return quota.covers(grant.stem()); });
+  });
+}
+
+/// Returns the reason for which the quota does not refuse what a user would expect, or null.
+const char* quota_warning(const check_context& in, const quota_table::entry& quota,
+                          feature_level level) {
+  if (quota.limits.is_hard() && !in.options.enforce_quota)
+    return "it is not enforced; set `enforce_quota: true` on tree.znode of all members, and reload";
+  if (level < feature_level::v0_4 &&
+      (!quota.limits.is_plain() || in.committed.mounts().find(quota.stem) != nullptr))
+    return "it misses some data below feature level 4; finish the upgrade";
+  for (const auto* outer = quota.outer; outer != nullptr && quota.limits.is_plain();
+       outer = outer->outer) {
+    if (outer->limits.is_plain() && outer->limits.is_hard() && outer->covers(quota.subject))
+      return "its subtree is no longer checked against the quotas above it, except for patterns";
+  }
+  if (quota.limits.is_hard()) return nullptr;
+  return "it has only soft limits, which refuse nothing; set --hard-bytes or --hard-nodes";
+}
+
+quota_json limit_json(std::int64_t limit) { return limit < 0 ? quota_json{} : quota_json(limit); }
+
+}  // namespace
+
+write_result report_quotas(const check_context& in, std::string_view path, feature_level level) {
+  const auto grants = in.pending.access().policy().grants_of(in.who);
+  auto rows = quota_json::array();
+  // The quotas of a group share a row, unless their limits differ.
+  std::map<std::tuple<const quota_table::account*, std::int64_t, std::int64_t>, std::size_t> row_of;
+  for (const auto& [subject, quota] : in.committed.quotas().all()) {
+    if (!quota.has_limits || !(path.empty() || quota.covers(path)) ||
+        !concerns_caller(in, grants, quota))
+      continue;
+    const auto& limits = quota.limits;
+    const auto [row, is_new] =
+        row_of.try_emplace({quota.shared.get(), limits.count_hard, limits.bytes_hard}, rows.size());
+    if (is_new) {
+      rows.push_back({{"name", limits.group.empty() ? subject : limits.group},
+                      {"paths", quota_json::array()},
+                      {"nodes", quota.shared->usage.count},
+                      {"bytes", quota.shared->usage.bytes},
+                      {"hard_nodes", limit_json(limits.count_hard)},
+                      {"hard_bytes", limit_json(limits.bytes_hard)},
+                      {"soft_nodes", limit_json(limits.count)},
+                      {"soft_bytes", limit_json(limits.bytes)},
+                      {"warning", nullptr}});
+    }
+    rows[row->second]["paths"].push_back(subject);
+    if (const auto* warning = quota_warning(in, quota, level))
+      rows[row->second]["warning"] = warning;
+  }
+  const quota_json answer{{"feature_level", static_cast<int>(level)}, {"quotas", std::move(rows)}};
+  return {error_code::ok, answer.dump(-1, ' ', false, quota_json::error_handler_t::replace), {}};
+}
+
+void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
+                        std::vector<std::pair<std::string, std::string>>& facts) {
+  const auto is_near = [](std::int64_t used, std::int64_t limit) {
+    return limit > -1 && used >= limit - limit / 5;
+  };
+  std::set<const quota_table::account*> hard, nearly_full;
+  for (const auto& [subject, quota] : quotas.all()) {
+    if (!leads || !quota.limits.is_hard()) continue;
+    hard.insert(quota.shared.get());
+    if (is_near(quota.shared->usage.bytes, quota.limits.bytes_hard) ||
+        is_near(quota.shared->usage.count, quota.limits.count_hard))
+      nearly_full.insert(quota.shared.get());
+  }
+  health::add_finding(facts,
+                      {"quota_nearly_full", "quotas at 80 % of a hard limit or more",
+                       "run `troupe quota`. Consume or delete data, or raise the quota"},
+                      is_enforced ? nearly_full.size() : 0);
+  health::add_finding(facts,
+                      {"quota_not_enforced", "hard quotas that are not enforced",
+                       "set `enforce_quota: true` on tree.znode of all members, and reload"},
+                      is_enforced ? 0 : hard.size());
+}
+
+}  // namespace troupe::tree

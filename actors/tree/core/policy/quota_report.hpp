@@ -1,0 +1,22 @@
+/// What callers and operators learn about the quotas (docs/operate/quotas.md).
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "actors/tree/core/deciding/checks.hpp"
+
+namespace troupe::tree {
+
+/// Answers `list_quotas` with the quotas that concern the caller. A `path` that is not empty
+/// selects those that cover it.
+[[nodiscard]] write_result report_quotas(const check_context& in, std::string_view path,
+                                         feature_level level);
+
+/// Adds the findings about quotas to the tree's status. Only the leader counts them.
+void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
+                        std::vector<std::pair<std::string, std::string>>& facts);
+
+}  // namespace troupe::tree
