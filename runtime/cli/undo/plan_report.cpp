@@ -18,7 +18,7 @@ struct skip_text {
   const char* explanation;
 };
 /// In the order of `skipped_path::reason`.
-constexpr std::array<skip_text, 7> skip_texts{{
+constexpr std::array<skip_text, 9> skip_texts{{
     {"excluded", "a recipe's mount, or data of the server"},
     {"ephemeral", "an ephemeral znode"},
     {"below_ephemeral", "an ancestor is an ephemeral znode now"},
@@ -26,6 +26,8 @@ constexpr std::array<skip_text, 7> skip_texts{{
     {"empty_container", "a container without children, which the server would remove again"},
     {"expired", "its TTL has run out"},
     {"other_kind", "its kind or TTL has changed, and cannot be restored while it has children"},
+    {"recreated", "a client has created it again; it keeps its new data and ACL"},
+    {"newer", "created and deleted after the point; to restore it, choose a later point"},
 }};
 
 const skip_text& text_of(const skipped_path& skipped) {

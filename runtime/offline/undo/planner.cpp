@@ -57,11 +57,12 @@ public:
     for (const auto& entry : paths_)
       if (entry.is_created) add_creation(entry);
     for (const auto& entry : std::views::reverse(paths_))
-      add_updates(entry);
+      if (!only_missing()) add_updates(entry);
     return std::move(plan_);
   }
 
 private:
+  [[nodiscard]] bool only_missing() const { return history_.reverts() == scope::missing; }
   [[nodiscard]] bool is_ancestor(const changed_path& entry) const {
     return entry.path.size() < history_.top().size();
   }
@@ -89,6 +90,8 @@ private:
   void decide(changed_path& entry) {
     if (is_ancestor(entry))
       entry.is_created = entry.current == nullptr && entry.gets_children;
+    else if (only_missing() && (entry.current != nullptr || !entry.history->earlier))
+      report_left(entry);
     else if (entry.is_blocked)
       report_blocked(entry);
     else
@@ -96,6 +99,17 @@ private:
     if (entry.parent == nullptr) return;
     if (entry.is_created) entry.parent->gets_children = true;
     if (entry.is_removed) ++entry.parent->removed_children;
+  }
+
+  /// Reports the deletions that `scope::missing` does not take back.
+  void report_left(const changed_path& entry) {
+    const auto* const wanted = entry.wanted();
+    if (entry.current == nullptr) {
+      if (entry.history->was_deleted) skip(entry, reason::newer);
+    } else if (wanted != nullptr && entry.history->was_deleted &&
+               !(has_kind(entry, *wanted) && has_data(entry, *wanted) && has_acl(entry, *wanted))) {
+      skip(entry, reason::recreated);
+    }
   }
 
   void report_blocked(const changed_path& entry) {

@@ -19,6 +19,8 @@ struct skipped_path {
     empty_container,  ///< The server would remove the container again.
     expired,          ///< The znode's TTL has run out.
     other_kind,       ///< The znode has another kind or TTL now, and has children that stay.
+    recreated,        ///< With `scope::missing`: a client has created the deleted znode again.
+    newer,            ///< With `scope::missing`: the deleted znode did not exist at the point.
   };
   std::string_view path;
   reason why = reason::excluded;

@@ -14,10 +14,16 @@ void raise_counter(std::int32_t& counter, std::int32_t value) {
   if (static_cast<std::uint32_t>(value) > static_cast<std::uint32_t>(counter)) counter = value;
 }
 
+znode_image image_of(const tree::state& state, const tree::node& node) {
+  return {state.nodes().share_data(node), state.acl_of(node).list, node.kind(), node.ttl_ms(),
+          state.steps().elapsed_at(node.mzxid, {node.mtime_ms})};
+}
+
 }  // namespace
 
-subtree_history::subtree_history(std::string top, const std::vector<std::string>& excluded)
-    : top_(std::move(top)) {
+subtree_history::subtree_history(std::string top, const std::vector<std::string>& excluded,
+                                 scope reverts)
+    : top_(std::move(top)), reverts_(reverts) {
   auto sorted = excluded;
   std::ranges::sort(sorted);
   for (auto& path : sorted) {
@@ -34,7 +40,13 @@ void subtree_history::add(const tree::state& before, const txn& next) {
       if (auto* parent = touch(before, parent_path(created->path)))
         raise_counter(parent->last_sequence, created->parent_children_created);
     } else if (const auto* deleted = std::get_if<change::delete_node>(&any_change)) {
-      touch(before, deleted->path);
+      auto* const entry = touch(before, deleted->path);
+      const auto* const node = entry != nullptr ? before.find(deleted->path) : nullptr;
+      if (node == nullptr || node->kind() == node_kind::ephemeral) continue;
+      const bool is_first = !std::exchange(entry->was_deleted, true);
+      if (is_first && reverts_ == scope::missing && entry->earlier &&
+          entry->earlier->kind != node_kind::ephemeral)
+        entry->earlier = image_of(before, *node);
     } else if (const auto* data = std::get_if<change::set_data>(&any_change)) {
       if (auto* entry = touch(before, data->path))
         raise_counter(entry->last_version, data->version);
@@ -56,10 +68,8 @@ path_history* subtree_history::touch(const tree::state& before, std::string_view
   auto& history = entry->second;
   // Before its first change, a znode is what it was at the point.
   if (const auto* const node = is_first ? before.find(path) : nullptr) {
-    history = {znode_image{before.nodes().share_data(*node), before.acl_of(*node).list,
-                           node->kind(), node->ttl_ms(),
-                           before.steps().elapsed_at(node->mzxid, {node->mtime_ms})},
-               node->version, node->aversion, before.nodes().children_created(*node)};
+    history = {image_of(before, *node), node->version, node->aversion,
+               before.nodes().children_created(*node)};
   }
   return &history;
 }

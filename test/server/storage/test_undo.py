@@ -75,7 +75,8 @@ class Undo(BackupCase):
 
     def deleted_shop(self, options=None):
         """Returns a connection, the contents of /shop before its deletion, and that point."""
-        link = self.connect(self.serve(options).address)
+        self.server = self.serve(options)
+        link = self.connect(self.server.address)
         original = self.fill(link)
         point = hex(link.last_zxid)
         self.delete(link, original)
@@ -183,6 +184,42 @@ class Undo(BackupCase):
         self.assertEqual(process.returncode, 3, errors)
         self.assertRegex(errors, "(?s)stopped after 0 of.*/shop.*changed at this path while undo")
         self.assertEqual(contents(link, "/shop"), {"/shop": (b"newer", list(wire.OPEN))})
+
+    def test_missing_recreates_a_deleted_subtree_beside_a_heartbeat_writer(self):
+        link, original, point = self.deleted_shop()
+        link.ok(wire.create("/shop", b"again"))
+        link.ok(wire.create("/shop/heartbeat"))
+        stop = threading.Event()
+        self.addCleanup(stop.set)
+
+        def beat(writer):
+            while not stop.is_set():
+                writer.ok(wire.set_data("/shop/heartbeat", b"alive"))
+        writer = Worker(beat, self.connect(self.server.address))
+        words = ("undo", "/shop", "--to", point, "--apply", "--limit", str(ITEMS))
+        self.assertIn("add --missing", self.stopped_by_a_write(link, *words))
+
+        # The difference exceeds the pipe's capacity, so the command waits before its first batch.
+        process = self.spawn(*words, "--missing")
+        self.assertIn("Undo of /shop", process.stdout.readline())
+        link.ok(wire.create("/shop/orders", b"newer"))
+        output, errors = process.communicate(timeout=30)
+        stop.set()
+        writer.finish()
+        self.assertEqual(process.returncode, 0, errors)
+        self.assertRegex(output, r"skip +/shop  \(a client has created it again")
+        self.assertIn("skipped /shop/orders, which a client has just created", errors)
+        left = {"/shop": b"again", "/shop/heartbeat": b"alive", "/shop/orders": b"newer"}
+        self.assertEqual(contents(link, "/shop"),
+                         original | {path: (data, list(wire.OPEN)) for path, data in left.items()})
+        self.assertIn("nothing that undo can change", self.troupe(*words, "--missing").stdout)
+
+    def stopped_by_a_write(self, link, *words):
+        """Runs an undo whose subtree changes before its first batch, and returns its errors."""
+        process = self.spawn(*words)
+        process.stdout.readline()
+        link.ok(wire.set_data("/shop/heartbeat", b"alive"))
+        return process.communicate(timeout=30)[1]
 
     def test_it_skips_what_it_does_not_own_and_can_be_undone(self):
         link = self.connect(self.serve().address)

@@ -33,8 +33,8 @@ tree_options with_ttls() {
 struct undo_world : fixture {
   undo_world() : fixture(with_ttls()) {}
 
-  void set_point(const std::string& top) {
-    changes.emplace(top, std::vector<std::string>{"/app/mount", "/zookeeper"});
+  void set_point(const std::string& top, undo::scope reverts = undo::scope::everything) {
+    changes.emplace(top, std::vector<std::string>{"/app/mount", "/zookeeper"}, reverts);
   }
 
   /// Returns whether the write changed anything.
@@ -238,6 +238,25 @@ TEST_CASE("undo: batches keep their limits, and a parent stays with its first ch
   world.revert({3, 4000});
   CHECK(world.batch_sizes == std::vector<std::size_t>{2, 2, 1, 2});
   CHECK(world.data_of("/app/large").size() == 9000);
+}
+
+TEST_CASE("undo: only missing znodes come back, as they were when they were deleted", "[undo]") {
+  undo_world world;
+  world.run_all({create("/app", "old"), create("/app/kept", "old"), create("/app/lost", "old"),
+                 create("/app/lost/child"), create("/app/again", "old")});
+  world.set_point("/app", undo::scope::missing);
+  world.run_all({set("/app/kept", "new"), set("/app/lost", "new"), create("/app/added"),
+                 create("/app/brief"), delete_op{"/app/brief"}, delete_op{"/app/lost/child"},
+                 delete_op{"/app/lost"}, delete_op{"/app/again"}, create("/app/again", "new")});
+  const skip_list expected{{"/app/again", reason::recreated}, {"/app/brief", reason::newer}};
+  CHECK(world.revert() == 2);
+  CHECK(world.skipped == expected);
+  for (const auto* const path : {"/app/kept", "/app/lost", "/app/again"})
+    CHECK(world.data_of(path) == "new");
+  CHECK(world.exists("/app/lost/child"));
+  CHECK(world.exists("/app/added"));
+  CHECK(world.revert() == 0);
+  CHECK(world.skipped == expected);
 }
 
 }  // namespace troupe::tree::test::plans
