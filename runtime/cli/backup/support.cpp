@@ -67,6 +67,23 @@ int report_problem(workplace& at, const std::string& path, const client::problem
   return refused(at, path, client::to_error_code(error.what), error.text);
 }
 
+void warn_of_recipe_data(workplace& at, const std::vector<std::string>& paths) {
+  for (const auto& mount : at.with.mounts()) {
+    const auto path = std::ranges::find_if(paths, [&](const std::string& top) {
+      return is_at_or_below(top, mount.path) ||
+             (is_at_or_below(mount.path, top) &&
+              (top != "/" || !is_at_or_below(mount.path, "/troupe")));
+    });
+    if (path == paths.end()) continue;
+    at.err << "troupe: warning: " << harmless(*path) << " has data of the recipe "
+           << harmless(mount.component)
+           << ". The copy lacks what a recipe keeps outside the visible znodes, such as delayed, "
+              "blocked and taken messages, a topic's messages, revisions and timers. Use the "
+              "recipe's commands to copy those, or 'troupe backup' to keep everything\n";
+    return;
+  }
+}
+
 std::string json_line(const json& value) {
   return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -35,6 +36,9 @@ T value_or_throw(result<T>&& outcome) {
 
 /// Reports the error of a native call. Returns the exit code.
 int report_problem(workplace& at, const std::string& path, const client::problem& error);
+
+/// Warns if one of `paths` is in a recipe's mount, whose private data an export lacks.
+void warn_of_recipe_data(workplace& at, const std::vector<std::string>& paths);
 
 /// One line of JSON, without the line break.
 std::string json_line(const json& value);

@@ -139,6 +139,7 @@ public:
     }
     writer_.finish(at_.err,
                    "; it lists container and TTL znodes as persistent, unless you use --from");
+    warn_of_recipe_data(at_, {top_});
     return exit_ok;
   }
 

@@ -133,7 +133,8 @@ bool needs_importer_entry(const tree_line& line) {
          });
 }
 
-int import_subtree(const std::vector<tree_line>& lines, workplace& at) {
+int import_subtree(const std::vector<tree_line>& lines, const std::string& exported_top,
+                   workplace& at) {
   if (const int code = check_import_target(lines, at)) return code;
   const auto importer = importer_entry(at);
   import_writer writer{at};
@@ -164,6 +165,8 @@ int import_subtree(const std::vector<tree_line>& lines, workplace& at) {
             "repeat old numbers (imported names that end in such a number: "
          << std::ranges::count_if(lines, has_sequence_suffix)
          << "). 'troupe backup' and 'troupe import' keep the counters\n";
+  if (top == "/") at.err << "troupe: warning: the data and the ACL of / were not imported\n";
+  warn_of_recipe_data(at, {exported_top, top});
   print_summary(at.show, {{"path", top}, {"znodes", created}});
   return exit_ok;
 }
@@ -179,11 +182,13 @@ void declare_tree_import(command_spec& program, const runners& run) {
   command.add_option("--to", options->top, "A new path for the top of the subtree")
       ->type_name("PATH")
       ->check(znode_path_problem);
-  command.footer("The subtree must not exist yet. Sequence counters are not imported.");
+  command.footer("The subtree must not exist yet. Sequence counters and the private data of "
+                 "recipes are not imported.");
   command.callback([options, run] {
     auto lines = read_import_file(options->file);
+    const auto exported_top = lines.front().znode.path;
     if (!options->top.empty()) move_subtree(lines, options->top);
-    run.online([&](workplace& at) { return import_subtree(lines, at); });
+    run.online([&](workplace& at) { return import_subtree(lines, exported_top, at); });
   });
 }
 
