@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/access_policy.hpp>
-#include <troupe/base/identity_set.hpp>
+#include <troupe/base/client_info.hpp>
 
 namespace troupe::audit {
 namespace {
@@ -42,15 +42,6 @@ const char* outcome_name(error_code error) {
   return is_denial(error) ? "denied" : "failed";
 }
 
-/// Returns the user name of a digest id, or nothing if the name might be a password.
-std::string digest_user(const std::string& id) {
-  const auto colon = id.find(':');
-  if (colon == std::string::npos) return {};
-  auto user = id.substr(0, colon);
-  // A credential without a colon becomes the user name as a whole.
-  return digest_id(user) == id ? std::string{} : user;
-}
-
 /// Shows only the ids that are known to be public. Users often put a password into the id of an
 /// `auth` entry, which the server ignores.
 std::string identity_text(const identity& subject) {
@@ -80,6 +71,7 @@ void add_caller(const std::vector<identity>& caller, document& line) {
     else
       names.push_back(identity_text(subject));
   }
+  if (auto user = shown_user(caller); !user.empty()) line["user"] = std::move(user);
   line["identities"] = std::move(names);
 }
 

@@ -158,6 +158,7 @@ void session_actor::open(const role::session::open& message) {
     auto& request = submit.requests.emplace_back();
     request.origin = wish.origin;
     request.session = ids_.next(wish.origin.start);
+    request.who = wish.caller;
     request.op = create_session_op{negotiate(wish.timeout)};
   }
   broadcast_.send(std::move(submit));

@@ -58,7 +58,7 @@ void lane_outputs::add_one(effect::session_closed& e) {
     sessions_.changes.emplace_back(role::tree::session_changes::closed{e.session, e.cause});
   if (!e.to_lanes) return;
   for (const auto& [number, lane] : lanes_)
-    put(number, role::tree::session_ended{e.session, e.cause});
+    put(number, role::tree::session_ended{e.session, e.cause, e.user});
 }
 
 void lane_outputs::add_one(effect::secret_changed&) { sessions_.secret = secret_; }

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/client_info.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -52,13 +53,14 @@ bool is_valid_key(const sdk::txn& txn, const std::string& key) {
   }
 }
 
-/// Prefers a user to an address. Leaves out a digest's hash, which would allow guessing a password.
+/// Prefers a login to an address.
 std::string author_of(const troupe::identities& caller) {
   std::string author = "anonymous";
   if (!caller) return author;
+  if (auto user = troupe::shown_user(*caller); !user.empty()) return user;
   for (const auto& [scheme, id] : *caller) {
     if (scheme == "world") continue;
-    author = scheme + ":" + (scheme == "digest" ? id.substr(0, id.find(':')) : id);
+    author = scheme + ":" + id;
     if (scheme != "ip") break;
   }
   return author;

@@ -52,6 +52,12 @@ kj::Promise<answer> session::quarantines() { return machine_->quarantines(std::n
 kj::Promise<answer> session::resume_recipe(std::string name) {
   return machine_->quarantines(std::move(name));
 }
+kj::Promise<answer> session::list_sessions(session_id after) {
+  return machine_->manage_sessions(after, false);
+}
+kj::Promise<answer> session::close_session(session_id other) {
+  return machine_->manage_sessions(other, true);
+}
 
 session_state session::state() const noexcept { return machine_->state(); }
 const std::string& session::last_failure() const noexcept { return machine_->last_failure(); }

@@ -345,6 +345,17 @@ kj::Promise<std::vector<mount>> session::state_machine::refresh_mounts() {
       [this](kj::Exception&&) { return facts_.mounts; });  // The next connection updates them.
 }
 
+kj::Promise<answer> session::state_machine::manage_sessions(session_id id, bool closes) {
+  return when_connected()
+      .then([this, id, closes] {
+        return state_ == session_state::connected ? connection_->manage_sessions(id, closes)
+                                                  : manage_sessions(id, closes);
+      })
+      .catch_([](kj::Exception&& error) {
+        return failed_feature(error, "this call; upgrade it, or use /v1/sessions of its HTTP API");
+      });
+}
+
 kj::Promise<answer> session::state_machine::top() {
   return when_connected()
       .then([this] { return state_ == session_state::connected ? connection_->top() : top(); })

@@ -48,6 +48,8 @@ public:
   kj::Promise<answer> top();
   kj::Promise<std::vector<mount>> refresh_mounts();
   kj::Promise<answer> member_reports();
+  /// Closes `id`, or lists the sessions after it.
+  kj::Promise<answer> manage_sessions(session_id id, bool closes);
   /// Lists the quarantines, or ends those of the recipe `resume`.
   kj::Promise<answer> quarantines(std::optional<std::string> resume);
   capnp::Capability::Client recipe(std::string mount, capnp::InterfaceSchema interface) {

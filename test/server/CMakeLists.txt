@@ -104,6 +104,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(server:local_admins security/test_local_admins.py 120)
   troupe_process_test(server:session_renewal security/test_session_renewal.py 180)
   troupe_process_test(server:init security/test_init.py 120)
+  troupe_process_test(server:user_names security/test_user_names.py 180)
   troupe_process_test(server:secure_deployment security/test_secure_deployment.py 180)
 endif()
 

@@ -82,9 +82,10 @@ void local_gateway::take(role::tree::write_reply& reply) {
   if (request->kind == kind::transact) {
     auto error = reply.results.empty() ? error_code::ok : reply.results.front().error;
     if (request->metered) {
-      role::coordinator::transact asked{request->client, request->token, request->session,
-                                        std::move(request->metered), std::move(request->to),
-                                        request->parameter_bytes};
+      role::coordinator::transact asked{request->client,           request->token,
+                                        request->session,          std::move(request->metered),
+                                        std::move(request->to),    request->parameter_bytes,
+                                        std::move(request->caller)};
       const auto outcome = turns_.finished(asked, error);
       if (!outcome) return;
       error = *outcome;

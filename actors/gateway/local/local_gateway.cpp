@@ -303,11 +303,18 @@ void local_gateway::transact(role::coordinator::transact& message) {
 
 void local_gateway::submit_decision(role::coordinator::transact& message, bool is_metered) {
   auto metered = is_metered ? message.decision : nullptr;
-  const auto ticket = core_.write(*core_.find(message.client), message.session, {}, 0,
+  const auto ticket = core_.write(*core_.find(message.client), message.session, message.caller, 0,
                                   decide_op{std::move(message.decision)}, message.parameter_bytes);
-  pending_[ticket] = {message.client,        message.token,      kind::transact, 1, {},
-                      std::move(message.to), std::move(metered), message.session,
-                      message.parameter_bytes};
+  pending_[ticket] = {message.client,
+                      message.token,
+                      kind::transact,
+                      1,
+                      {},
+                      std::move(message.to),
+                      std::move(metered),
+                      message.session,
+                      message.parameter_bytes,
+                      std::move(message.caller)};
 }
 
 void local_gateway::refuse_waiting_decisions() {

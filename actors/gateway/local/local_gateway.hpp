@@ -85,6 +85,7 @@ private:
     std::shared_ptr<const decision> metered = {};
     session_id session = {};
     std::size_t parameter_bytes = 0;
+    identities caller = {};
   };
 
   void start();

@@ -204,6 +204,7 @@ void api_host::acquire_session(pending& request) {
     wish.password = token->password;
     ++request.resumes;
   }
+  if (!wish.resumes) wish.who = request.ticket.caller();
   desk_.open(std::move(wish), std::make_unique<on_session>(*this, request.request.key));
 }
 

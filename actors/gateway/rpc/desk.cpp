@@ -90,7 +90,7 @@ void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   if (client.resumes)
     core_.resume(client, wish.resumes, std::move(wish.password), wish.timeout);
   else
-    core_.open(client, wish.timeout);
+    core_.open(client, wish.timeout, client.caller);
   core_.hint().heard(client.link, now_);
 }
 

@@ -11,6 +11,8 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/gateway/sessions/session_json.hpp"
+
 namespace troupe::rpc {
 namespace {
 
@@ -55,6 +57,19 @@ role::api::reply report_reply(role::api::session_report report) {
 
 }  // namespace
 
+blob json_of(const role::api::reply& reply) {
+  if (const auto* document = std::get_if<blob>(&reply.value)) return *document;
+  const auto* report = std::get_if<role::api::session_report>(&reply.value);
+  if (report == nullptr) return {};
+  nlohmann::json page{{"sessions", nlohmann::json::array()}, {"more", report->more}};
+  for (const auto& session : report->sessions) {
+    auto& shown = page["sessions"].emplace_back(gateways::session_json(session));
+    if (session.facts.wrote != zxid{}) shown["wrote"] = to_string(session.facts.wrote);
+  }
+  return blob{
+      std::string_view{page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)}};
+}
+
 session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
                              std::function<void()> request_usage,
                              std::function<void()> request_members,
@@ -66,8 +81,6 @@ session_admin::session_admin(desk& sessions, const link_limits& limits, const sd
 
 void session_admin::execute(role::api::manage_sessions action, identities caller, completion done,
                             audit_protocol protocol) {
-  if (action.what == session_task::list_ended)
-    return done(report_reply({.recently_ended = {ended_.begin(), ended_.end()}}));
   // It reads no ACL, so it also works without a leader.
   if (action.what == session_task::member_reports)
     return member_reports({action, std::move(caller), std::move(done), false});
@@ -98,13 +111,14 @@ void session_admin::deny_control(const task& request, std::string_view action) c
 
 void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
+  if (request.action.what == session_task::list_ended) return list_ended(request);
   if (request.action.what == session_task::top) return top(request);
   if (request.action.what == session_task::quarantines ||
       request.action.what == session_task::resume_recipe)
     return quarantines(request);
   const bool closes = request.action.what == session_task::close;
   if (limits_.audit && (closes || !request.privileged)) {
-    limits_.audit->admin(audit_protocol::http, request.caller, request.action.session,
+    limits_.audit->admin(request.protocol, request.caller, request.action.session,
                          closes ? "close_session" : "describe_session", "", request.privileged);
   }
   if (!request.privileged) return deny_control(request, "describing or closing a session");
@@ -125,6 +139,13 @@ void session_admin::list(const task& request) {
              report.sessions.push_back({facts});
            add_clients(request, std::move(report));
          });
+}
+
+void session_admin::list_ended(const task& request) const {
+  role::api::session_report report{.recently_ended = {ended_.begin(), ended_.end()}};
+  for (auto& session : report.recently_ended)
+    if (!request.privileged) session.user.clear();
+  request.done(report_reply(std::move(report)));
 }
 
 void session_admin::top(const task& request) {
@@ -255,6 +276,8 @@ void session_admin::submit(const identities& caller, session_id session,
 }
 
 void session_admin::add_clients(const task& request, role::api::session_report report) {
+  for (auto& session : report.sessions)
+    if (!report.privileged) session.facts.user.clear();
   if (report.sessions.empty() || !client_board_)
     return request.done(report_reply(std::move(report)));
   const session_range sessions{report.sessions.front().facts.session,
@@ -317,7 +340,7 @@ void session_admin::ended(const role::tree::session_ended& event) {
   http_clients_.erase(event.session);
   // A member that does not serve is replaying older transactions, whose time is not now.
   if (event.cause == close_cause::client || !desk_.server().serving) return;
-  ended_.push_front({event.session, event.cause, clock_.wall()});
+  ended_.push_front({event.session, event.cause, clock_.wall(), event.user});
   if (ended_.size() > max_ended_sessions) ended_.pop_back();
 }
 

@@ -19,6 +19,9 @@
 
 namespace troupe::rpc {
 
+/// Returns what a native call shows of a successful reply of `session_admin`.
+[[nodiscard]] blob json_of(const role::api::reply& reply);
+
 /// Describing and closing a session bypass ACLs, so they need the privilege `control_session`.
 class session_admin {
 public:
@@ -85,6 +88,7 @@ private:
   void deny_control(const task& request, std::string_view action) const;
   void run(const task& request);
   void list(const task& request);
+  void list_ended(const task& request) const;
   void top(const task& request);
   void member_reports(const task& request);
   void await_members(const task& request);

@@ -46,6 +46,7 @@ private:
   zxid since_;                    ///< See `write_request::since`.
   write_weight in_flight_ = 0;    ///< Of its submitted and unanswered writes.
   write_weight credit_ = 0;       ///< Earned in its turns and not yet spent.
+  bool awaits_user_ = false;      ///< It has opened a session, and has not logged in as a user.
   decision_estimate decisions_;
   /// Requests that wait for admission, in order. The first one is always a write.
   fifo<std::variant<queued_write, role::tree::read_request>> backlog_;

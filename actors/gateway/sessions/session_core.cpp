@@ -12,6 +12,10 @@ namespace {
 /// A heavier write saves up over several turns, so clients get equal work rather than equal counts.
 constexpr write_weight credit_per_turn = 16;
 
+bool has_user_identity(const identities& caller) {
+  return caller && std::ranges::count(*caller, user_scheme, &identity::scheme) > 0;
+}
+
 }  // namespace
 
 // ------------------------------------------------------------------- clients
@@ -67,17 +71,25 @@ void session_core::drop_watcher(std::uint64_t id) {
   want_turn();
 }
 
-void session_core::identify(const session_client& client, identities caller) {
+void session_core::identify(session_client& client, identities caller) {
+  // Other logins take no zxid, as in ZooKeeper. The session's first write records them.
+  if (client.awaits_user_ && has_user_identity(caller) && client.sessions_.size() == 1 &&
+      server_.serving) {
+    client.awaits_user_ = false;
+    turn_.writes.requests.push_back({origin_of(next_number()), *client.sessions_.begin(), caller, 0,
+                                     script_op{}, client.since_});
+  }
   turn_.identities.push_back({{lane_, client.id_}, std::move(caller)});
   want_turn();
 }
 
 // ------------------------------------------------------------------ sessions
 
-std::uint64_t session_core::open(session_client& client, milliseconds timeout) {
+std::uint64_t session_core::open(session_client& client, milliseconds timeout, identities caller) {
   const auto ticket = client.handshake_ = next_number();
   handshakes_.emplace(ticket, handshake{client.id_, {}});
-  turn_.opens.sessions.push_back({origin_of(ticket), timeout});
+  client.awaits_user_ = !has_user_identity(caller);
+  turn_.opens.sessions.push_back({origin_of(ticket), timeout, std::move(caller)});
   want_turn();
   return ticket;
 }

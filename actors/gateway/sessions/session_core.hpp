@@ -98,12 +98,13 @@ public:
   [[nodiscard]] const session_client* writer_of(std::uint64_t sequence) const;
   /// Removes the watches and the parked reads of a client, or of the gateway's own watcher.
   void drop_watcher(std::uint64_t id);
-  void identify(const session_client& client, identities caller);
+  /// Reports a login. The first login as a user is recorded in the session that the client opened.
+  void identify(session_client& client, identities caller);
 
   // Sessions.
 
   /// Returns the ticket. A session whose client is removed before it exists is closed again.
-  std::uint64_t open(session_client& client, milliseconds timeout);
+  std::uint64_t open(session_client& client, milliseconds timeout, identities caller = {});
   void resume(session_client& client, session_id session, std::string password,
               milliseconds timeout);
   /// Like `resume`, but needs no leader and does not prove that the session is alive. The client

@@ -247,7 +247,7 @@ void switchboard::admit(connection& from, const connect_request& request) {
   if (refuse_if_ahead(from, request, core_.applied())) return;
   const milliseconds timeout{request.timeout_ms};
   if (!request.session) {
-    core_.open(from, timeout);
+    core_.open(from, timeout, from.who());
   } else if (from.may_renew()) {
     core_.resume(from, request.session, request.password, timeout);
   } else {

@@ -51,7 +51,8 @@ void fields(std::string& out, const snapshot::session& r) {
   put(out, std::int64_t{r.timeout.count()});
   put(out, r.newest.server.value);
   put(out, r.newest.at.value);
-  if (r.imported) put(out, std::uint8_t{1});
+  if (r.imported || !r.user.empty()) put(out, static_cast<std::uint8_t>(r.imported));
+  if (!r.user.empty()) put_text(out, r.user);
 }
 void fields(std::string& out, const snapshot::access_list& r) {
   put(out, r.number);
@@ -413,9 +414,8 @@ std::string read(std::string_view bytes, snapshot::record& out) {
       in.get(r.newest.server.value);
       in.get(r.newest.at.value);
     }
-    std::uint8_t imported = 0;
-    if (in.left() > 0) in.get(imported);
-    r.imported = imported == 1;
+    r.imported = in.left() > 0 && in.next<std::uint8_t>() == 1;
+    if (in.left() > 0) r.user = in.text();
     r.timeout = milliseconds{timeout_ms};
     out = r;
     break;

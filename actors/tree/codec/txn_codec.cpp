@@ -126,10 +126,12 @@ void put_message(std::uint64_t* words, std::size_t size, const txn& decided) {
   into.setKind(static_cast<wire::TxnKind>(decided.kind));
   into.setSupport(static_cast<wire::MemberSupport>(code_of_level(decided.level)));
   const unsigned steps = decided.clock_step != milliseconds{0} ? 1 : 0;
-  auto changes = into.initChanges(steps + static_cast<unsigned>(decided.changes.size()));
+  const unsigned first = steps + (decided.user.empty() ? 0 : 1);
+  auto changes = into.initChanges(first + static_cast<unsigned>(decided.changes.size()));
   if (steps > 0) changes[0].initClockStep().setSizeMs(decided.clock_step.count());
+  if (first > steps) changes[steps].setUser(bytes_of(decided.user));
   for (unsigned i = 0; i < decided.changes.size(); ++i)
-    std::visit([&](const auto& c) { put(changes[steps + i], c); }, decided.changes[i]);
+    std::visit([&](const auto& c) { put(changes[first + i], c); }, decided.changes[i]);
   message.requireFilled();
 }
 
@@ -180,6 +182,7 @@ std::size_t words_of(const txn& t) noexcept {
     words += std::visit([](const auto& c) { return words_of(c); }, change);
   if (t.clock_step != milliseconds{0})
     words += words_in<wire::Change>() + words_in<wire::ClockStep>();
+  if (!t.user.empty()) words += words_in<wire::Change>() + words_of(t.user);
   return words;
 }
 
@@ -273,6 +276,8 @@ txn_change get(wire::Change::Reader from) {
     return get(from.getAnswered());
   case wire::Change::CLOCK_STEP:
     throw not_understood{"a clock step is not the first change"};
+  case wire::Change::USER:
+    throw not_understood{"the user follows another change"};
   }
   throw not_understood{"unknown kind of change"};
 }
@@ -294,6 +299,8 @@ txn get(wire::Txn::Reader from) {
   for (const auto change : from.getChanges()) {
     if (change.isClockStep() && decided.changes.empty() && decided.clock_step == milliseconds{0})
       decided.clock_step = milliseconds{change.getClockStep().getSizeMs()};
+    else if (change.isUser() && decided.changes.empty() && decided.user.empty())
+      decided.user = view_of(change.getUser());
     else
       decided.changes.push_back(get(change));
   }

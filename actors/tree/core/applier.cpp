@@ -59,8 +59,7 @@ std::string_view applier::apply_changes(const txn& decided) {
       return wrong;
   }
   changes_.end_txn();
-  if (decided.origin.server != server_id{})
-    state_.note_write(decided.session, decided.origin.server, decided.zxid);
+  if (decided.origin.server != server_id{}) state_.note_write(decided);
   state_.set_applied(decided.zxid);
   audit_state_if_due(state_);
   return {};

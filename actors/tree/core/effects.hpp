@@ -59,6 +59,7 @@ struct session_closed {
   close_cause cause = close_cause::client;
   /// The lanes are notified later than the session component if the reply to the close is held.
   bool to_sessions = true, to_lanes = true;
+  std::string user = {};
 };
 /// The key of passwords is another one now.
 struct secret_changed {};

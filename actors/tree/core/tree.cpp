@@ -64,10 +64,11 @@ void tree::announce_close(const txn& decided, bool answered) {
   if (!cause) {
     for (const auto& change : decided.changes)
       if (const auto* closed = std::get_if<change::close_session>(&change))
-        effects_.emplace_back(effect::session_closed{closed->session, closed->cause});
+        effects_.emplace_back(effect::session_closed{
+            .session = closed->session, .cause = closed->cause, .user = decided.user});
     return;
   }
-  effect::session_closed closed{decided.session, *cause};
+  effect::session_closed closed{.session = decided.session, .cause = *cause, .user = decided.user};
   if (answered && cause == close_cause::client) {
     held_closes_.emplace(decided.session, std::get<effect::write_outcome>(effects_.back()));
     effects_.pop_back();

@@ -27,7 +27,7 @@ void print_transaction(printer& show, const txn& decided, bool is_committed) {
   std::string text;
   for (const auto& change : decided.changes) {
     changes.push_back(history::change_json(change));
-    text += prefix + history::change_text(changes.back()) + '\n';
+    text += prefix + history::change_text(changes.back()) + history::user_text(decided) + '\n';
   }
   auto object = history::transaction_json(decided);
   object["committed"] = is_committed;

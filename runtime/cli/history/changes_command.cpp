@@ -1,8 +1,10 @@
 #include "runtime/cli/history/changes_command.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <ostream>
+#include <ranges>
 #include <utility>
 #include <variant>
 
@@ -14,6 +16,7 @@
 #include "runtime/cli/history/history_point.hpp"
 #include "runtime/cli/history/transaction_text.hpp"
 #include "runtime/cli/shell/printer.hpp"
+#include "runtime/cli/undo/undo_command.hpp"
 
 namespace troupe::cli::history {
 namespace {
@@ -37,6 +40,34 @@ const std::string* modified_path(const txn_change& any) {
   return nullptr;
 }
 
+constexpr const char* undo_advice = R"(
+To see what an undo would restore: troupe undo PATH --to BEFORE
+With --missing, it recreates only the deleted znodes and leaves every other change.
+)";
+constexpr const char* backup_advice = R"(
+The data of a recipe cannot be undone. Read it from a copy of the earlier state, and write it again
+with the recipe's commands. POINT is a time before the mistake, such as 10m, or the `before` of its
+first change. A recipe may mark an object in one transaction, and delete it in a later one.
+  troupe backup save earlier.backup --at POINT
+  troupe backup restore earlier.backup --data-dir earlier
+  troupe run --temporary --set log.type=storage.wal --set node.data_dir=earlier
+The last command prints the copy's "native" address. Pass it to the recipe's commands as --server.
+)";
+
+/// Returns the cause if the transaction ends a session, and so deletes its ephemeral znodes.
+std::optional<close_cause> session_end_of(const txn& decided) {
+  for (const auto& any : std::views::reverse(decided.changes)) {
+    if (decided.kind != txn_kind::close_session) break;
+    if (const auto* closed = std::get_if<change::close_session>(&any)) return closed->cause;
+  }
+  return std::nullopt;
+}
+
+std::string session_end_text(const txn& decided) {
+  const auto cause = session_end_of(decided);
+  return cause ? " session_end=" + std::string{to_string(*cause)} : "";
+}
+
 class change_lister {
 public:
   change_lister(const changes_options& options, workplace& at, progress_reporter& progress,
@@ -57,6 +88,7 @@ public:
     }
     if (!changes.empty()) {
       auto object = transaction_json(decided);
+      if (const auto cause = session_end_of(decided)) object["session_end"] = to_string(*cause);
       object["before"] = to_string(before_);
       object["changes"] = std::move(changes);
       print(backup::json_line(object), "");
@@ -65,34 +97,43 @@ public:
     before_ = decided.zxid;
   }
 
-  /// The last lines stay on the screen, so they have the runs of deletes.
+  /// The last lines stay on the screen, so they have the runs of deletes and the advice.
   void finish() {
     auto rows = backup::json::array();
+    bool needs_undo = false, needs_backup = has_deletes_ && !can_undo(options_.path);
     for (const auto& run : runs_.finish()) {
       rows.push_back({{"time", utc_text(run.begin.ms)},
                       {"session", to_string(run.session)},
+                      {"user", run.user.empty() ? "-" : run.user},
                       {"znodes", run.znodes},
                       {"before", to_string(run.before)},
                       {"path", run.path}});
+      (can_undo(run.path) ? needs_undo : needs_backup) = true;
     }
-    if (!rows.empty()) {
-      print("", backup::table_text("Largest deletes", rows) +
-                    "\nTo see what an undo would restore: troupe undo PATH --to BEFORE\n");
-    }
+    if (!needs_undo && !needs_backup) return;
+    print("", backup::table_text("Largest deletes", rows) + (needs_undo ? undo_advice : "") +
+                  (needs_backup ? backup_advice : ""));
   }
 
   [[nodiscard]] bool has_printed() const noexcept { return has_printed_; }
 
 private:
+  [[nodiscard]] bool can_undo(const std::string& path) const {
+    return std::ranges::none_of(excluded_,
+                                [&](const auto& top) { return is_at_or_below(path, top); });
+  }
+
   std::string line_of(const txn& decided, const txn_change& any, const std::string& path) {
     std::uint64_t deletes = 0;
     if (std::holds_alternative<change::delete_node>(any))
       deletes = runs_.add_delete(decided, before_, path);
     else
       runs_.end_run(decided.session);
+    has_deletes_ = has_deletes_ || deletes > 0;
     if (options_.all || deletes <= max_listed_deletes) {
       return transaction_prefix(decided, true) + change_text(change_json(any)) +
-             " before=" + to_string(before_) + '\n';
+             user_text(decided) + session_end_text(decided) + " before=" + to_string(before_) +
+             '\n';
     }
     if (deletes > max_listed_deletes + 1) return {};
     return transaction_prefix(decided, true) + "... more deletes; --all lists them\n";
@@ -109,8 +150,9 @@ private:
   progress_reporter& progress_;
   zxid before_;  ///< The last transaction that `add` has seen.
   const bool is_json_;
+  const std::vector<std::string> excluded_ = undo::excluded_subtrees(at_);
   delete_runs runs_;
-  bool has_printed_ = false;
+  bool has_printed_ = false, has_deletes_ = false;
 };
 
 int list_changes(const changes_options& options, workplace& at) {
@@ -158,7 +200,7 @@ void add_changes_verb(command_spec& app, const take_job& take) {
       ->check(point_problem);
   command.add_flag("--all", options->all, "List every znode of a recursive delete, as --json does");
   backup::add_key_file(command, options->key_file);
-  command.footer("Each change is listed with its zxid, time and session. To go back to the "
+  command.footer("Each change is listed with its zxid, time, session and user. To go back to the "
                  "state before a change, pass its `before` to `troupe undo PATH --apply --to`.");
   command.callback(
       [take, options] { take([options](workplace& at) { return list_changes(*options, at); }); });

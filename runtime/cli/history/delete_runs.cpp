@@ -19,10 +19,12 @@ std::uint64_t delete_runs::add_delete(const txn& decided, zxid before, std::stri
       if (has_paused(current->second)) end_run(current->first);
     }
   }
-  if (const auto old = open_.find(decided.session); old != open_.end() && has_paused(old->second))
+  if (const auto old = open_.find(decided.session);
+      old != open_.end() && (has_paused(old->second) || old->second.user != decided.user))
     end_run(decided.session);
   auto& run = open_[decided.session];
-  if (run.znodes == 0) run = {std::string{path}, 0, decided.session, before, decided.time, {}};
+  if (run.znodes == 0)
+    run = {std::string{path}, 0, decided.session, before, decided.time, {}, decided.user};
   while (run.path.size() > 1 && !is_at_or_below(path, run.path))
     run.path.resize(std::min(parent_path(run.path).size(), run.path.size() - 1));
   run.end = decided.time;

@@ -11,13 +11,14 @@
 
 namespace troupe::cli::history {
 
-/// Deletes by one session, without a pause and without another change by that session between.
+/// Deletes by one session and user, without a pause or another change by that session between.
 struct delete_run {
   std::string path;  ///< The longest path that all deleted znodes are at or below.
   std::uint64_t znodes = 0;
   session_id session;
   zxid before;  ///< The last transaction before the first delete.
   wall_time begin, end;
+  std::string user = {};
 };
 
 /// Memory is bounded: a run that has paused ends, and only the largest ended runs are kept.

@@ -52,9 +52,15 @@ struct change_describer {
 }  // namespace
 
 json transaction_json(const txn& decided) {
-  return {{"zxid", to_string(decided.zxid)},
-          {"time_ms", decided.time.ms},
-          {"session", to_string(decided.session)}};
+  json object{{"zxid", to_string(decided.zxid)},
+              {"time_ms", decided.time.ms},
+              {"session", to_string(decided.session)}};
+  if (!decided.user.empty()) object["user"] = decided.user;
+  return object;
+}
+
+std::string user_text(const txn& decided) {
+  return decided.user.empty() ? "" : " by=" + harmless(decided.user);
 }
 
 std::string transaction_prefix(const txn& decided, bool is_committed) {

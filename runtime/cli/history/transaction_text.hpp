@@ -9,9 +9,11 @@
 
 namespace troupe::cli::history {
 
-/// The zxid, the time and the session, as JSON and as the start of a line.
+/// The zxid, the time and the session, as JSON and as the start of a line. JSON also has the user.
 backup::json transaction_json(const txn& decided);
 std::string transaction_prefix(const txn& decided, bool is_committed);
+/// The user as a part of a line, with a space before it. Empty if the transaction names none.
+std::string user_text(const txn& decided);
 
 /// The session secret is never shown.
 backup::json change_json(const txn_change& any);

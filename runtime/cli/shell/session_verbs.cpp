@@ -1,9 +1,14 @@
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include <troupe/client/blocking_session.hpp>
+
+#include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/shell/verbs.hpp"
+#include "runtime/cli/shell/words.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -21,22 +26,93 @@ int status(workplace& at) {
   return exit_ok;
 }
 
-int sessions(workplace& at) {
-  std::vector<std::vector<std::string>> all;
+using session_rows = std::vector<std::vector<std::string>>;
+
+/// Returns the exit code, or nothing if the server or the protocol cannot report the clients.
+std::optional<int> list_with_clients(workplace& at, session_rows& rows) {
+  client::blocking_session* native = nullptr;
+  try {
+    native = &at.with.native();
+  } catch (const not_connected&) {
+    return std::nullopt;
+  }
+  for (session_id last;;) {
+    const auto answer =
+        native->call([last](client::session& inner) { return inner.list_sessions(last); });
+    if (answer.why.what == client::fault::unimplemented && rows.empty()) return std::nullopt;
+    if (!answer.ok()) return backup::report_problem(at, "sessions", answer.why);
+    const auto page = backup::json::parse(answer.read.data.view());
+    for (const auto& entry : page.at("sessions")) {
+      last = {std::stoull(entry.at("id").get<std::string>())};
+      auto& row = rows.emplace_back(1, to_string(last));
+      for (const auto* key :
+           {"timeout_ms", "ephemeral_count", "member", "wrote", "user", "address", "client"}) {
+        const auto value = entry.value(key, backup::json(""));
+        row.push_back(value.is_string() ? value.get<std::string>() : value.dump());
+      }
+    }
+    if (!page.value("more", false) || page.at("sessions").empty()) return exit_ok;
+  }
+}
+
+int list_without_clients(workplace& at, session_rows& rows) {
   list_sessions_op next;
   for (bool more = true; more;) {
     const auto page = at.with.read(next);
     if (page.error != error_code::ok) return refused(at, "sessions", page.error);
     for (const auto& one : page.sessions)
-      all.push_back({to_string(one.session), std::to_string(one.timeout.count()),
-                     std::to_string(one.ephemerals),
-                     one.server.value == 0 ? "" : std::to_string(one.server.value),
-                     one.wrote == zxid{} ? "" : to_string(one.wrote)});
+      rows.push_back({to_string(one.session), std::to_string(one.timeout.count()),
+                      std::to_string(one.ephemerals),
+                      one.server.value == 0 ? "" : std::to_string(one.server.value),
+                      one.wrote == zxid{} ? "" : to_string(one.wrote)});
     more = page.number != 0 && !page.sessions.empty();
     if (more) next.after = page.sessions.back().session;
   }
-  at.show.lines("sessions", {"session", "timeout_ms", "ephemerals", "server", "wrote"}, all);
   return exit_ok;
+}
+
+int sessions(workplace& at) {
+  std::vector<std::string> columns{"session", "timeout_ms", "ephemerals", "server", "wrote"};
+  session_rows rows;
+  const auto listed = list_with_clients(at, rows);
+  if (listed) columns.insert(columns.end(), {"user", "address", "client"});
+  if (const int code = listed ? *listed : list_without_clients(at, rows)) return code;
+  at.show.lines("sessions", columns, rows);
+  return exit_ok;
+}
+
+/// Returns zero unless `word` is a session id.
+session_id read_session_id(const std::string& word) {
+  return {read_zxid(word).value_or(zxid{}).value};
+}
+
+int close_other_session(session_id other, workplace& at) {
+  const auto answer =
+      at.with.native().call([other](client::session& inner) { return inner.close_session(other); });
+  if (!answer.ok()) return backup::report_problem(at, "session " + to_string(other), answer.why);
+  at.show.done();
+  return exit_ok;
+}
+
+void add_sessions_verb(command_spec& app, const take_job& take) {
+  const auto id = std::make_shared<std::string>();
+  auto& list = *app.add_subcommand("sessions", "List the client sessions, or close one");
+  list.example("sessions");
+  list.footer("Only administrators see the users. Sessions of read-only mode are not listed.");
+  auto& close = *list.add_subcommand("close", "End a session, with its ephemeral znodes and locks");
+  close.example("sessions close 0x100000a2f3c0001");
+  const auto* const given =
+      close.add_option("ID", *id, "The session")->required()->check([](const std::string& word) {
+        return read_session_id(word) ? "" : "write a session id that `troupe sessions` lists";
+      });
+  close.footer("Only for administrators. The client loses its locks at once, even if it is still "
+               "working under one of them. It can open a new session.");
+  close.callback([take, id] {
+    take([other = read_session_id(*id)](workplace& at) { return close_other_session(other, at); });
+  });
+  list.callback([take, given] {
+    if (!given->given()) take(sessions);
+  });
 }
 
 int sync(const std::string& path, workplace& at) {
@@ -73,9 +149,7 @@ void add_session_verbs(command_spec& app, const take_job& take) {
   app.add_subcommand("whoami", "Show the identities of this session")
       ->example("whoami")
       ->callback([take] { take(whoami); });
-  app.add_subcommand("sessions", "List the client sessions, except those opened in read-only mode")
-      ->example("sessions")
-      ->callback([take] { take(sessions); });
+  add_sessions_verb(app, take);
 
   const auto path = std::make_shared<std::string>("/");
   auto& sync_command = *app.add_subcommand(

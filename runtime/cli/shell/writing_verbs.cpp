@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -118,6 +120,11 @@ int delete_all(const std::string& path, std::size_t at_once, workplace& at) {
     if (const int code = list_subtree(parent, paths, at)) return code;
   }
   at.show.number("deleted", count);
+  // Scripts read the bare number.
+  if (::isatty(STDERR_FILENO) != 0) {
+    at.err << "deleted " << count << (count == 1 ? " znode" : " znodes") << " at and below "
+           << harmless(path) << '\n';
+  }
   return exit_ok;
 }
 

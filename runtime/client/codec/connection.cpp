@@ -209,6 +209,16 @@ public:
   kj::Promise<answer> member_reports() override {
     return json_answer(session_.memberReportsRequest());
   }
+  kj::Promise<answer> manage_sessions(session_id session, bool closes) override {
+    if (closes) {
+      auto request = session_.closeSessionRequest();
+      request.setId(session.value);
+      return json_answer(kj::mv(request));
+    }
+    auto request = session_.listSessionsRequest();
+    request.setAfter(session.value);
+    return json_answer(kj::mv(request));
+  }
   kj::Promise<problem> close() override {
     return session_.closeRequest().send().then([](auto&& response) {
       return response.hasRefused() ? decode(response.getRefused()) : problem{};

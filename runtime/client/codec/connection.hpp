@@ -92,6 +92,8 @@ public:
   virtual kj::Promise<answer> quarantines(const std::optional<std::string>& resume) = 0;
   virtual kj::Promise<answer> top() = 0;
   virtual kj::Promise<answer> member_reports() = 0;
+  /// Closes `session`, or lists the sessions after it.
+  virtual kj::Promise<answer> manage_sessions(session_id session, bool closes) = 0;
   virtual kj::Promise<problem> close() = 0;
   /// When the connection is lost.
   virtual kj::Promise<void> lost() = 0;

@@ -170,7 +170,10 @@ timer recipe_driver::after(nanoseconds delay, std::function<void()> callback) {
 
 void recipe_driver::go_on_with(std::uint64_t attempt, const std::function<void()>& rest) {
   const auto before = asked_by_;
-  if (const auto* const open = calls_.find_attempt(attempt)) asked_by_ = open->identity;
+  const auto* const open = calls_.find_attempt(attempt);
+  if (open) asked_by_ = open->identity;
+  auto outer_caller = std::exchange(caller_, open ? open->call.who : nullptr);
+  KJ_DEFER(caller_ = std::move(outer_caller));
   const handler_scope running{asked_by_};
   rest();
   asked_by_ = before;
@@ -257,6 +260,8 @@ void recipe_driver::run_handler(const leader::served_methods::method& method,
   method.counters.calls.add();
   unweighed_bytes_ = attempt.params.size();
   try {
+    auto outer_caller = std::exchange(caller_, attempt.who);
+    KJ_DEFER(caller_ = std::move(outer_caller));
     const handler_scope running{*owner_, handler_kind::call, method.name, asked_by_};
     method.handler(attempt);
   } catch (const bad_call& wrong) {
@@ -341,7 +346,7 @@ void recipe_driver::submit(std::shared_ptr<const decision> what,
   }
   if (option_inherit_acl_) what = with_inherited_acls(std::move(what));
   coordinator_.send(role::coordinator::transact{
-      client_, token, {}, std::move(what), decider, std::exchange(unweighed_bytes_, 0)});
+      client_, token, {}, std::move(what), decider, std::exchange(unweighed_bytes_, 0), caller_});
 }
 
 void recipe_driver::on(role::coordinator::txn_applied& message) {

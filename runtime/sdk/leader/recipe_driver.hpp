@@ -139,6 +139,9 @@ private:
   std::size_t handled_ = 0;  ///< The messages and changes of the running `resume`.
   std::optional<handler_scope> message_scope_;  ///< Set while a message is handled.
   call_identity asked_by_;                      ///< The call that the running code works on.
+  /// The caller of the running handler. Timers and continuations have none, because they may do the
+  /// work of other callers.
+  identities caller_;
   /// The parameters of the call whose handler runs, until its first decision is weighed by them.
   std::size_t unweighed_bytes_ = 0;
   std::shared_ptr<const void> releasing_;  ///< Set while `on_released` runs.

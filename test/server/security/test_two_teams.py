@@ -311,6 +311,7 @@ class TwoTeams(unittest.TestCase):
         lines = [fill(line, self.values) for line in tree_cases.NATIVE_DENIED.values()]
         self.faults += [f"team A fails: {line} -> {output}" for line, output
                         in zip(lines, self.shell(self.owner, lines)) if "troupe:" in output]
+        self.values["session"] = self.owner.send("POST", "/v1/sessions", {}).ok().json["id"]
         self.values["zxid"] = hex(self.owner.zookeeper.last_zxid)
         self.owner.send("PUT", f"/v1/tree/{NAME}/undone", b"").ok()
         for command in tree_cases.NATIVE_ADMIN.values():

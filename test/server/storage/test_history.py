@@ -6,6 +6,7 @@ import json
 import re
 import secrets
 import signal
+import subprocess
 
 from support import secure, servers, wire
 from support.accidents import TRIMMED_LOG
@@ -69,6 +70,44 @@ class History(BackupCase):
         self.assertEqual(self.troupe("changes", "/all", "--all").stdout.count(" delete /all"), 31)
         self.assertEqual(self.changes("/all", "--since", first["before"])[0], first)
         self.assertIn("no change at or below /none", self.troupe("changes", "/none").stderr)
+
+    def test_the_advice_for_a_deleted_job_brings_it_back(self):
+        self.serve()
+        (self.home / "job.yaml").write_text("name: report\ntasks: [{ name: a, command: date }]\n")
+        self.troupe("tasks", "define", "job.yaml")
+        definition = self.troupe("tasks", "show", "report").stdout
+        job = "/troupe/tasks/jobs/report"
+        defined = len(self.changes(job))
+        self.troupe("tasks", "delete", "report")
+        servers.wait_until(lambda: self.troupe("stat", job, code=None).returncode, "the deletion")
+        point = self.changes(job)[defined]["before"]
+
+        advice = self.troupe("changes", job).stdout
+        self.assertNotIn("troupe undo", advice)
+        *copying, serving = (line.split() for line in re.findall(
+            r"(?m)^  troupe (.*)", advice.replace("POINT", point)))
+        for words in copying:
+            self.troupe(*words)
+        copy = self.enterContext(subprocess.Popen(
+            [servers.troupe_program(), *serving], cwd=self.home, stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL))
+        self.addCleanup(copy.kill)
+        native = json.loads(copy.stdout.readline())["native"]
+        (self.home / "old.yaml").write_text(
+            self.troupe("--server", native, "tasks", "show", "report").stdout)
+        self.troupe("tasks", "define", "old.yaml")
+        self.assertEqual(self.troupe("tasks", "show", "report").stdout, definition)
+
+    def test_a_copy_of_a_queue_names_what_it_lacks(self):
+        self.serve()
+        self.troupe("queue", "put", "mail", "later", "--delay", "1h")
+        exported = self.troupe("tree-export", "/troupe/queues/mail")
+        (self.home / "mail").write_text(exported.stdout)
+        imports = [self.troupe("tree-import", "mail", "--to", target)
+                   for target in ("/troupe/queues/copy", "/plain")]
+        for done in (exported, *imports):
+            self.assertRegex(done.stderr, "mail has data of the recipe queues.* lacks .*delayed")
+        self.assertNotIn("recipe", self.troupe("tree-export", "/plain").stderr)
 
     def test_every_kind_of_wrong_point_is_explained(self):
         server = self.serve()

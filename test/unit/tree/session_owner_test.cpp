@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "test/unit/tree/fixture.hpp"
+#include "test/unit/tree/reloading.hpp"
 
 using namespace troupe;
 using namespace troupe::tree::test;
@@ -158,4 +159,33 @@ TEST_CASE("tree: the servers themselves give a session another timeout, but do n
   CHECK(f.through(3, close_session_op{close_cause::client}).empty());
   CHECK(f.through(0, create_session_op{milliseconds{9000}}).at(0).error == code::session_expired);
   CHECK(f.tree_.committed().sessions().find(alice) == nullptr);
+}
+
+TEST_CASE("a session keeps its first user, from feature level 4 on and through a snapshot") {
+  const auto commit = [](fixture& server, write_op op, session_id session, const char* user) {
+    const auto caller = std::make_shared<const std::vector<identity>>(1, identity{"user", user});
+    const auto outcome = server.prepare(std::move(op), session, caller);
+    server.deliver(outcome);
+    const auto* const decided = std::get_if<txn>(&outcome);
+    namespace txns = troupe::tree::codec;
+    return decided ? txns::decode(txns::encode(*decided).body).value().user : "no transaction";
+  };
+  fixture server;
+  CHECK(commit(server, create("/old"), alice, "ann").empty());
+  CHECK(commit(server, script_op{}, alice, "ann") == "no transaction");
+
+  server.tree_.preparing().level().observe({feature_level::v0_4});
+  CHECK(commit(server, script_op{}, alice, "ann") == "user:ann");
+  CHECK(commit(server, script_op{}, alice, "ann") == "no transaction");
+  CHECK(commit(server, create("/new"), alice, "eve") == "user:eve");
+
+  fixture restarted;
+  reload(server, restarted);
+  const auto listed = restarted.read(list_sessions_op{}).sessions;
+  REQUIRE(listed.size() == 2);
+  CHECK(listed[0].user == "user:ann");
+  CHECK(listed[1].user.empty());
+  const close_session_op by_admin{close_cause::administrator};
+  CHECK(commit(server, by_admin, alice, "root") == "user:ann");
+  CHECK(commit(server, by_admin, bob, "root").empty());
 }

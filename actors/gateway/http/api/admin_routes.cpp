@@ -8,6 +8,7 @@
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/api/json.hpp"
 #include "actors/gateway/http/api/routes.hpp"
+#include "actors/gateway/sessions/session_json.hpp"
 
 namespace troupe::http {
 namespace {
@@ -81,21 +82,10 @@ public:
 
   /// Adds `watches` if `with_paths` is set and they are known.
   [[nodiscard]] json describe(const session_report::open& session, bool with_paths) const {
-    const auto& facts = session.facts;
-    json shown = {{"id", std::to_string(facts.session.value)},
-                  {"timeout_ms", facts.timeout.count()},
-                  {"ephemeral_count", facts.ephemerals}};
-    if (facts.server != server_id{}) shown["member"] = facts.server.value;
-    if (!session.client) return shown;
-    const auto& client = *session.client;
-    shown["protocol"] = client.protocol;
-    shown["address"] = client.address;
-    if (client.member != server_id{}) shown["connected_to"] = client.member.value;
-    if (!client.name.empty()) shown["client"] = client.name;
-    if (!client.user.empty()) shown["user"] = client.user;
-    if (session.is_local && client.protocol == "zookeeper")
-      add_watches(shown, std::to_string(static_cast<std::int64_t>(facts.session.value)),
-                  with_paths);
+    auto shown = gateways::session_json(session);
+    const auto id = static_cast<std::int64_t>(session.facts.session.value);
+    if (session.is_local && session.client && session.client->protocol == "zookeeper")
+      add_watches(shown, std::to_string(id), with_paths);
     return shown;
   }
 
@@ -147,6 +137,7 @@ api_plan plan_ended_sessions(const api_request& request) {
               sessions.push_back({{"id", std::to_string(ended.session.value)},
                                   {"cause", std::string{to_string(ended.cause)}},
                                   {"time_ms", ended.at.ms}});
+              if (!ended.user.empty()) sessions.back()["user"] = ended.user;
             }
             return json_response({{"sessions", std::move(sessions)}});
           }};

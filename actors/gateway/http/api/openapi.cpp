@@ -303,7 +303,7 @@ constexpr const char* openapi_objects = R"({
                   "watch_count": "integer", "ephemerals": "string[]", "watches": "string[]"},
   "Sessions": {"sessions": "OpenSession[]", "more": "boolean", "next": "string",
                "privileged": "boolean", "unanswered_members": "integer[]"},
-  "EndedSession": {"id": "string", "cause": "string", "time_ms": "integer"},
+  "EndedSession": {"id": "string", "cause": "string", "time_ms": "integer", "user": "string"},
   "EndedSessions": {"sessions": "EndedSession[]"},
   "TopClient": {"session": "string", "protocol": "string", "address": "string", "user": "string",
                 "requests_per_second": "number", "bytes_in_per_second": "integer",

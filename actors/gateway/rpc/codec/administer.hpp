@@ -23,7 +23,7 @@ kj::Promise<void> administer(const link_context& link, role::api::manage_session
                              session_id session, const identities& caller, const char* audited_as,
                              Context context) {
   auto pair = kj::newPromiseAndFulfiller<role::api::reply>();
-  action.session = session;
+  if (action.what == role::api::manage_sessions::kind::resume_recipe) action.session = session;
   link.administration->execute(
       std::move(action), caller,
       [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), session, caller,
@@ -36,7 +36,7 @@ kj::Promise<void> administer(const link_context& link, role::api::manage_session
       audit_protocol::native);
   return pair.promise.then([context](role::api::reply&& reply) mutable {
     if (reply.error == error_code::ok)
-      return context.getResults().setJson(bytes_of(std::get<blob>(reply.value).view()));
+      return context.getResults().setJson(bytes_of(json_of(reply).view()));
     auto error = as_problem(reply.error);
     error.text = reply.reason;
     put(context.getResults().initRefused(), error, {});

@@ -202,6 +202,18 @@ kj::Promise<void> session_server::quarantines(QuarantinesContext context) {
   return answer_in_json(context, {role::api::manage_sessions::kind::quarantines}, "quarantines");
 }
 
+kj::Promise<void> session_server::listSessions(ListSessionsContext context) {
+  const session_id after{context.getParams().getAfter()};
+  return answer_in_json(
+      context, {role::api::manage_sessions::kind::list, after, client_exchange::max_clients},
+      "list_sessions");
+}
+
+kj::Promise<void> session_server::closeSession(CloseSessionContext context) {
+  const session_id session{context.getParams().getId()};
+  return answer_in_json(context, {role::api::manage_sessions::kind::close, session}, nullptr);
+}
+
 /// The caller judges the quorum, as `troupe recipe resume` does.
 kj::Promise<void> session_server::resumeRecipe(ResumeRecipeContext context) {
   return answer_in_json(context,

@@ -116,9 +116,7 @@ std::variant<txn, verdict> preparer::prepare(write_request request, wall_time no
                    last_proposed_,
                    {write_result{error_code::ok, sync->path, {}}},
                    kind};
-  // Nothing to decide: it succeeds, and there is nothing to log.
-  if (is_empty(request.op))
-    return verdict{request.origin, request.session, last_proposed_, {}, kind};
+  if (is_empty(request.op)) return prepare_empty(request, now);
   if (exhausted()) return refuse(request, error_code::not_read_only, 0, kind);
   if (what) return decide(request, *what->what, now);
   if (request.request_id != 0 && reuses_number(request, committed_, overlay_))
@@ -169,6 +167,7 @@ txn preparer::begin(const write_request& request, txn_kind kind, wall_time now) 
   decided.origin = request.origin;
   decided.request_id = request.session ? request.request_id : 0;
   decided.kind = kind;
+  decided.user = user_of(request);
   if (!secret_.empty()) decided.changes.emplace_back(change::set_secret{secret_});
   return decided;
 }

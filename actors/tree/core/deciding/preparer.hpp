@@ -128,6 +128,9 @@ private:
             request.session, request.who, guards_.empty() ? nullptr : &guards_};
   }
   [[nodiscard]] txn begin(const write_request& request, txn_kind kind, wall_time now);
+  /// Returns the caller's name, or nothing below feature level 4.
+  [[nodiscard]] std::string user_of(const write_request& request) const;
+  std::variant<txn, verdict> prepare_empty(const write_request& request, wall_time now);
   [[nodiscard]] bool is_repeated(const write_request& request) const;
   outcome prepare_op(const write_request& request, txn& into, write_op& op);
   outcome prepare_multi(const write_request& request, txn& into, multi_op& op);

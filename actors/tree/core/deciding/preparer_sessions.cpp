@@ -1,10 +1,11 @@
-// The ends of sessions in the prepare stage.
+// The users and the ends of sessions in the prepare stage.
 #include <algorithm>
 #include <cstddef>
 #include <string_view>
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/client_info.hpp>
 
 #include "actors/tree/core/deciding/checks.hpp"
 #include "actors/tree/core/deciding/decision_run.hpp"
@@ -27,9 +28,30 @@ struct preparer::remains {
   milliseconds lifetime{0};
 };
 
+std::string preparer::user_of(const write_request& request) const {
+  return request.who && level_.has(feature_level::v0_4) ? shown_user(*request.who) : std::string{};
+}
+
+/// A write without operations succeeds, and is not logged. The exception is an empty script that
+/// gives its session a user: a gateway sends one when a client logs in after its handshake.
+std::variant<txn, verdict> preparer::prepare_empty(const write_request& request, wall_time now) {
+  const auto* const known = committed_.sessions().find(request.session);
+  if (!std::holds_alternative<script_op>(request.op) || !known || !known->user.empty() ||
+      !overlay_.is_open(request.session) || exhausted() || user_of(request).empty())
+    return verdict{request.origin, request.session, last_proposed_, {}, txn_kind::multi};
+  auto decided = begin(request, txn_kind::multi, now);
+  finish(decided);
+  return decided;
+}
+
 preparer::outcome preparer::close_session(session_id session, close_cause cause, txn& into) {
   if (!overlay_.is_open(session)) return error_code::session_expired;
   const auto* const known = committed_.sessions().find(session);
+  // The transaction belongs to the session, even if an administrator has asked for it.
+  if (known && !known->user.empty())
+    into.user = known->user;
+  else if (cause != close_cause::client)
+    into.user.clear();
   if (known && known->ephemerals.size() > options_.atomic_session_end) {
     into.changes.emplace_back(change::create_session{session, ending_timeout(cause)});
   } else {
@@ -53,6 +75,7 @@ txn preparer::continue_session_end(wall_time now) {
   const auto& ending = *committed_.sessions().find(session);
   const bool is_last = ending.ephemerals.size() <= options_.session_end_step;
   auto decided = begin({}, is_last ? txn_kind::close_session : txn_kind::reap, now);
+  decided.user = ending.user;
   std::vector<std::string> paths;
   for (const auto& path : ending.ephemerals) {
     if (paths.size() == options_.session_end_step) break;

@@ -105,7 +105,7 @@ public:
       if (session.ending()) continue;
       result.sessions.push_back({id, session.timeout,
                                  static_cast<std::uint32_t>(session.ephemerals.size()),
-                                 session.newest.server, session.newest.at});
+                                 session.newest.server, session.newest.at, session.user});
     }
     return result;
   }

@@ -36,6 +36,7 @@ struct session {
   milliseconds timeout{0};
   last_write newest;
   bool imported = false;  ///< See `session_table::entry`.
+  std::string user = {};
 };
 /// Numbers have a meaning only within one snapshot.
 struct access_list {

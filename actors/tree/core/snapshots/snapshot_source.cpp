@@ -20,7 +20,7 @@ snapshot_source::snapshot_source(state& of, consumer take, const change_feed* fe
   take_(snapshot::header{at_, end_.nodes});
   take_(secret_);
   for (const auto& [id, session] : of.sessions().all()) {
-    take_(snapshot::session{id, session.timeout, session.newest, session.imported});
+    take_(snapshot::session{id, session.timeout, session.newest, session.imported, session.user});
     if (!session.requests) continue;
     for (const auto& one : session.requests->all())
       take_(snapshot::request{id, one});

@@ -36,6 +36,7 @@ public:
     last_write newest;
     std::unique_ptr<request_window> requests;  ///< null: none was ever remembered
     bool imported = false;  ///< ZooKeeper opened it, so its client has ZooKeeper's password.
+    std::string user;       ///< The first `txn::user` of the session. The digest omits it.
 
     /// The cause, if the session has ended and only its ephemeral znodes are left to delete.
     [[nodiscard]] std::optional<close_cause> ending() const noexcept {
@@ -59,9 +60,11 @@ public:
     sessions_.at(session).imported = imported;
   }
   /// The session has written through `server`. Unknown sessions are left alone.
-  void wrote(session_id session, server_id server, zxid at) {
-    if (const auto found = sessions_.find(session); found != sessions_.end())
-      found->second.newest = {server, at};
+  void wrote(session_id session, server_id server, zxid at, const std::string& user) {
+    const auto found = sessions_.find(session);
+    if (found == sessions_.end()) return;
+    found->second.newest = {server, at};
+    if (!user.empty() && found->second.user.empty()) found->second.user = user;
   }
   /// The session remembers a request from now on; null if there is no such session.
   request_window* window(session_id session) {

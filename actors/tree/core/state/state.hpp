@@ -52,9 +52,9 @@ public:
   fault apply(const change::set_secret& c);
   /// Makes the passwords that ZooKeeper gave to imported sessions invalid.
   void forget_imported_passwords();
-  /// The session's client made a transaction through `server`.
-  void note_write(session_id session, server_id server, zxid at) {
-    sessions_.wrote(session, server, at);
+  /// A client has made this transaction.
+  void note_write(const txn& decided) {
+    sessions_.wrote(decided.session, decided.origin.server, decided.zxid, decided.user);
   }
   /// The session remembers the answer to this request. Nothing happens if it is gone.
   void remember(session_id session, remembered_request request);

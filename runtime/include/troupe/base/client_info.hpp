@@ -51,6 +51,8 @@ struct client_exchange {
 
 /// Returns up to 100 bytes of a client's name, with `?` for each byte that is not printable ASCII.
 [[nodiscard]] std::string shown_client_name(std::string_view name);
+/// Returns the user name of a digest id, or nothing if the name might be a password.
+[[nodiscard]] std::string digest_user(const std::string& id);
 /// Returns a login such as "user:ann", without a password hash; empty for an anonymous caller.
 [[nodiscard]] std::string shown_user(const std::vector<identity>& caller);
 

@@ -105,6 +105,12 @@ public:
   /// `{"resumed": [ENTRY...]}`. Fails with `no_node` for an unknown name, and with `no_auth` unless
   /// the caller is an administrator.
   kj::Promise<answer> resume_recipe(std::string name);
+  /// Returns a page of the sessions with ids above `after` as JSON in `read.data`, as
+  /// `GET /v1/sessions` does: `{"sessions": [SESSION...], "more": BOOLEAN}`.
+  kj::Promise<answer> list_sessions(session_id after);
+  /// Ends another client's session. Only for administrators. Fails with `no_node` if it is not
+  /// open.
+  kj::Promise<answer> close_session(session_id other);
 
   [[nodiscard]] session_state state() const noexcept;
   /// Why the last attempt to connect failed, or why the session is lost; for people. Empty if

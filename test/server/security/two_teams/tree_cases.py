@@ -90,7 +90,8 @@ NATIVE_OPEN = {"sync": f"sync {TOP}", "ephemerals": "ephemerals /", "identities"
                "addWatch": "addWatch /", "removeWatches": "removewatches / -a"}
 # Whole commands, by the same names.
 NATIVE_ADMIN = {
-    "sessions": ["sessions"],
+    "listSessions": ["sessions"],
+    "closeSession": ["sessions", "close", "{session}"],
     "access": ["user", "list"],
     "top": ["top"],
     "backup": ["backup", "save", "{folder}/backup"],
@@ -104,7 +105,7 @@ NATIVE_ADMIN = {
 NATIVE_ELSEWHERE = {
     "list": "?children", "readTogether": "multi_read", "checkWatches": "check_watches",
     "restoreWatches": "set_watches2", "quarantines": "/v1/quarantines",
-    "memberReports": "/v1/members/reports",
+    "memberReports": "/v1/members/reports", "sessions": "/v1/sessions",
 }
 # These only carry the other cases.
 NATIVE_WITHOUT_PATH = {"hello", "openSession", "resumeSession", "submit", "keepAlive",

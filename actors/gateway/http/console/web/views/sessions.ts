@@ -31,6 +31,7 @@ interface EndedSession {
   id: string;
   cause: string;
   time_ms: number;
+  user?: string;
 }
 
 const { h, format } = ui;
@@ -102,6 +103,7 @@ function sessionList(visit: Visit): Child {
     ui.card("Recently expired or closed", visit.live(() => loadEnded(visit), ended =>
       ui.table<EndedSession>([
         ["Session", ({ id }) => mono(format.hex(id))],
+        ["User", ({ user }) => user ?? muted("–")],
         ["Cause", cause],
         ["Ended", ({ time_ms }) => ui.time(time_ms), "right"],
       ], ended, "None since this server started."))),
@@ -147,6 +149,7 @@ export function sessionsView(visit: Visit): Child {
   return [
     ui.header(`Session ${format.hex(id)}`, { trail: [["Sessions", href("sessions")]] }),
     visit.live(load, ({ open, ended }) => (open ? sessionDetails(open) : ui.card(null,
-      ui.empty("This session is not open", ended && [cause(ended), " ", ui.time(ended.time_ms)])))),
+      ui.empty("This session is not open", ended && [cause(ended), " ", ui.time(ended.time_ms),
+        ended.user && h("div", null, `Its user was ${ended.user}.`)])))),
   ];
 }
