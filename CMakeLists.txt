@@ -13,6 +13,7 @@ option(TROUPE_FUZZ "Build the fuzz targets (clang only; use the preset fuzz)" OF
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
 option(TROUPE_PCH "Use precompiled headers; OFF finds missing includes" ON)
 option(TROUPE_UNITY "Compile sources in groups, which more than halves a full build" ON)
+option(TROUPE_QUICK_BUILD "Optimise the commands and offline tools less, to build faster" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined")
 set(TROUPE_TEST_OBJECTS "" CACHE PATH "A finished build whose compiled tests this build links")
 

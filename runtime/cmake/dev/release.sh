@@ -97,7 +97,7 @@ build_release() {
   has_apt || die "packages, archives and images are made on Debian;" \
     "on this system, run: ./dev install PREFIX"
   install_missing "${package_packages[@]:?}"
-  build_program installed_files
+  build_installed_files
   make_release "$root/build/release" "$root/build/release/package"
 }
 
