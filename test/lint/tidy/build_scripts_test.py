@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Tests of the scripts behind the build: source groups, the progress line and failed tests."""
+"""Tests of the scripts behind ./dev: source groups, progress, failed tests and the release check."""
 
 import contextlib
 import io
+import json
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "cmake"))
 
 import build_progress  # noqa: E402
 import failed_tests  # noqa: E402
+import release_check  # noqa: E402
 import source_groups  # noqa: E402
 
 
@@ -74,14 +76,29 @@ class SourceGroups(unittest.TestCase):
 
 class Progress(unittest.TestCase):
 
-    def test_the_estimate_follows_the_compilations_and_errors_pass_through(self):
-        lines = ["[1/21] Compiling schema\n",
-                 *(f"[{n}/21] Building CXX object\n" for n in range(2, 12)), "a.cpp:1: error\n"]
-        times = iter([0, 0, *range(10, 110, 10), 100])
+    def test_the_estimate_follows_the_weights_and_errors_pass_through(self):
+        weights = {"large.o": 90, **{f"{n}.o": 1 for n in range(10)}}
+        lines = ["[1/12] Compiling schema\n", "[2/12] Building CXX object large.o\n",
+                 "a.cpp:1: error\n"]
+        times = iter([0, 0, 180, 180])
         out = io.StringIO()
-        build_progress.follow(lines, out, lambda: next(times))
-        self.assertIn("build: 11 of 21 steps, 1:40 elapsed, about 1:40 left\na.cpp:1: error\n",
-                      out.getvalue())
+        build_progress.follow(lines, weights, out, lambda: next(times))
+        self.assertRegex(out.getvalue(),
+                         "build: 2 of 12 steps, 3:00 elapsed, about 0:(19|20) left\na.cpp:1: error\n")
+
+    def test_a_group_weighs_as_its_sources_and_only_planned_objects_count(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "large.cpp").write_text("x" * 50_000)
+        (folder / "small.cpp").write_text("x" * 500)
+        (folder / "group.cpp").write_text(f'#include "{folder}/large.cpp"\n')
+        (folder / "compile_commands.json").write_text(json.dumps([
+            {"command": f"c++ -O2 -o {name}.o -c {name}.cpp", "file": f"{folder}/{name}.cpp"}
+            for name in ("group", "small", "large")]))
+        weights = build_progress.read_weights(
+            folder, "[1/3] Building CXX object group.o\n[2/3] Building CXX object small.o\n"
+            "[3/3] Linking CXX executable x\n")
+        self.assertEqual(set(weights), {"group.o", "small.o"})
+        self.assertGreater(weights["group.o"], 3 * weights["small.o"])
 
 
 class FailedTests(unittest.TestCase):
@@ -103,6 +120,71 @@ class FailedTests(unittest.TestCase):
         self.assertEqual([line.split()[1] for line in lines if line.startswith("FAILED")],
                          ["fails", "absent"])
         self.assertEqual(lines[1:16], [f"    {number}" for number in range(86, 101)])
+
+
+class ReleaseCheck(unittest.TestCase):
+    """A repository whose ./dev records its calls, and fails those that a file names."""
+
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.root / "build").mkdir()
+        (self.root / ".gitignore").write_text("build\n")
+        (self.root / "dev").write_text(
+            '#!/bin/sh\necho "$*" >>build/calls\necho "seeds $TROUPE_SEEDS"\n'
+            '[ ! -e "build/fail-$1" ]\n')
+        (self.root / "dev").chmod(0o755)
+        self.git("init")
+        self.commit("0.4.0")
+
+    def git(self, *arguments):
+        return subprocess.check_output(
+            ["git", "-c", "user.name=Test", "-c", "user.email=test@example.org", *arguments],
+            cwd=self.root, text=True, stderr=subprocess.DEVNULL)
+
+    def commit(self, version):
+        (self.root / "CMakeLists.txt").write_text(f"project(troupe VERSION {version} CXX)\n")
+        self.git("add", ".")
+        self.git("commit", "--allow-empty", "--message", version)
+        return self.git("rev-parse", "HEAD")[:8]
+
+    def check(self, *arguments):
+        """Returns the exit code, the calls of ./dev and the output."""
+        calls = self.root / "build" / "calls"
+        calls.write_text("")
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            code = release_check.main(self.root, arguments)
+        return code, calls.read_text().splitlines(), out.getvalue()
+
+    def test_a_second_call_repeats_only_the_failed_part(self):
+        first = self.git("rev-parse", "HEAD")[:8]
+        (self.root / "build" / "fail-soak").touch()
+        code, calls, out = self.check()
+        self.assertEqual((code, len(calls)), (1, len(release_check.PARTS)))
+        self.assertRegex(out, rf"seeds +FAILED +{first} +0 ")
+        self.assertEqual((self.root / "build/release-check/seeds.log").read_text(), "seeds 1000\n")
+        (self.root / "build" / "fail-soak").unlink()
+        second = self.commit("0.4.0")
+        code, calls, out = self.check()
+        self.assertEqual((code, calls), (0, ["soak"]))
+        self.assertRegex(out, rf"seeds +passed +{second} +0 ")
+        self.assertRegex(out, rf"fuzz +passed +{first} +1 ")
+        self.assertEqual(self.check("fuzz")[:2], (0, ["fuzz 20"]))
+
+    def test_results_of_another_version_or_branch_do_not_count(self):
+        self.commit("0.4.0")
+        self.assertEqual(self.check()[0], 0)
+        self.commit("0.5.0")
+        self.assertEqual(self.check("--table")[:2], (1, []))
+        self.git("reset", "--hard", "HEAD~1")
+        self.assertEqual(self.check("--table")[0], 0)
+        self.git("reset", "--hard", "HEAD~1")
+        self.assertRegex(self.check("--table")[2], "fuzz +not run")
+
+    def test_a_pass_of_uncommitted_code_does_not_count(self):
+        (self.root / "edit").touch()
+        code, _, out = self.check()
+        self.assertEqual(code, 1)
+        self.assertIn("passed with uncommitted changes", out)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""`./dev release-check`: runs the checks that CI leaves out, one after another.
+
+Each result is kept in build/release-check with its commit and its log. A later call runs only the
+parts that have not passed. A pass counts while the project's version is the same and its commit is
+in the history of HEAD; the table shows how many commits have followed it.
+"""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+
+@dataclass(frozen=True)
+class Part:
+    arguments: tuple[str, ...]  # of ./dev
+    environment: Mapping[str, str] = field(default_factory=dict)
+
+
+# The parts that need no second build come first.
+PARTS = {
+    "long-tests": Part(("long-test",)),
+    "history": Part(("abandon-test",)),
+    "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}),
+    "applications": Part(("applications",)),
+    "archive": Part(("archive-test",)),
+    "chart-objects": Part(("chart-check",)),
+    "chart": Part(("chart-test",)),
+    "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
+    "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),
+    "fuzz": Part(("fuzz", "20")),
+    "sanitizers": Part(("sanitize",)),
+    "debian-13": Part(("in-debian", "13", "./dev", "test")),
+}
+
+
+@dataclass(frozen=True)
+class Result:
+    passed: bool
+    version: str
+    commit: str
+    modified: bool  # The work tree had uncommitted changes, or HEAD moved during the run.
+    seconds: int
+
+
+class Checkout:
+    """A work tree of the project, and the results that are kept in it."""
+
+    def __init__(self, root: Path) -> None:
+        self.root = root
+        self.folder = root / "build" / "release-check"
+
+    def git(self, *arguments: str) -> str | None:
+        done = subprocess.run(["git", *arguments], cwd=self.root, capture_output=True, text=True,
+                              check=False)
+        return done.stdout.strip() if done.returncode == 0 else None
+
+    def version(self) -> str:
+        project = re.search(r"^project\(troupe VERSION (\S+)",
+                            (self.root / "CMakeLists.txt").read_text("utf-8"), re.MULTILINE)
+        return project[1] if project else ""
+
+    def log(self, name: str) -> Path:
+        return self.folder / f"{name}.log"
+
+    def result(self, name: str) -> Result | None:
+        """Returns the last result of a part, unless it belongs to another release or branch."""
+        try:
+            result = Result(**json.loads((self.folder / f"{name}.json").read_text("utf-8")))
+        except (OSError, ValueError, TypeError):
+            return None
+        in_history = self.git("merge-base", "--is-ancestor", result.commit, "HEAD") is not None
+        return result if in_history and result.version == self.version() else None
+
+    def run(self, name: str) -> None:
+        """Runs a part. If it is interrupted, it has no result."""
+        part, record = PARTS[name], self.folder / f"{name}.json"
+        self.folder.mkdir(parents=True, exist_ok=True)
+        record.unlink(missing_ok=True)
+        commit, start = self.git("rev-parse", "HEAD") or "", time.monotonic()
+        modified = bool(self.git("status", "--porcelain"))
+        print(f"release-check: running {name}; its output is in {self.log(name)}", flush=True)
+        with self.log(name).open("wb") as log:
+            # With CI=true, a test that is skipped for a missing package fails.
+            done = subprocess.run([self.root / "dev", *part.arguments], cwd=self.root, check=False,
+                                  env={**os.environ, "CI": "true", **part.environment},
+                                  stdout=log, stderr=subprocess.STDOUT)
+        modified = modified or self.git("rev-parse", "HEAD") != commit
+        result = Result(done.returncode == 0, self.version(), commit, modified,
+                        round(time.monotonic() - start))
+        record.write_text(json.dumps(asdict(result)), "utf-8")
+
+    def has_passed(self, name: str) -> bool:
+        result = self.result(name)
+        return result is not None and result.passed and not result.modified
+
+    def row(self, name: str) -> list[str]:
+        result = self.result(name)
+        if result is None:
+            return [name, "not run", "", "", ""]
+        verdict = "passed" if result.passed else "FAILED"
+        return [name, verdict + (" with uncommitted changes" if result.modified else ""),
+                result.commit[:8], self.git("rev-list", "--count", f"{result.commit}..HEAD") or "",
+                f"{result.seconds // 60}:{result.seconds % 60:02}"]
+
+
+def table(rows: Sequence[Sequence[str]]) -> str:
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+
+
+def main(root: Path, arguments: Sequence[str]) -> int:
+    parser = argparse.ArgumentParser(
+        prog="./dev release-check", formatter_class=argparse.RawDescriptionHelpFormatter,
+        description="Runs the parts that have not passed yet, or the named parts, and prints the\n"
+        "results of all. The exit code is 0 once every part has passed on committed code.",
+        epilog="parts:\n" + table([[f"  {name}", " ".join(
+            [*(f"{key}={value}" for key, value in part.environment.items()), "./dev",
+             *part.arguments])] for name, part in PARTS.items()]))
+    parser.add_argument("parts", nargs="*", metavar="PART", help="run it, even if it has passed")
+    parser.add_argument("--table", action="store_true", help="only print the results")
+    options = parser.parse_args(arguments)
+    for name in options.parts:
+        if name not in PARTS:
+            parser.error(f"there is no part {name}; there are {', '.join(PARTS)}")
+    checkout = Checkout(root)
+    if checkout.git("rev-parse", "HEAD") is None:
+        parser.error(f"{root} is not a git checkout; each result needs its commit")
+    pending = options.parts or [name for name in PARTS if not checkout.has_passed(name)]
+    try:
+        for name in [] if options.table else pending:
+            checkout.run(name)
+    except KeyboardInterrupt:
+        print("release-check: interrupted; run it again to continue")
+    print(table([["part", "result", "commit", "commits since", "minutes"],
+                 *map(checkout.row, PARTS)]))
+    return 0 if all(map(checkout.has_passed, PARTS)) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(Path(__file__).resolve().parents[2], sys.argv[1:]))
