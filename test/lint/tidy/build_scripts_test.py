@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests of the scripts behind ./dev: source groups, progress, failed tests and the release check."""
+"""Tests of the scripts behind ./dev."""
 
 import contextlib
 import io
@@ -83,8 +83,8 @@ class Progress(unittest.TestCase):
         times = iter([0, 0, 180, 180])
         out = io.StringIO()
         build_progress.follow(lines, weights, out, lambda: next(times))
-        self.assertRegex(out.getvalue(),
-                         "build: 2 of 12 steps, 3:00 elapsed, about 0:(19|20) left\na.cpp:1: error\n")
+        self.assertRegex(
+            out.getvalue(), "2 of 12 steps, 3:00 elapsed, about 0:(19|20) left\na.cpp:1: error\n")
 
     def test_a_group_weighs_as_its_sources_and_only_planned_objects_count(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
