@@ -217,7 +217,8 @@ std::uint64_t session_core::write(session_client& client, session_id session, id
   } else if (rotation_.empty() && window_.has_bulk_room() && window_.fits_bulk_bytes(cost)) {
     submit(client, std::move(request), known, write_window::pool::bulk);
   } else {
-    rotation_.push_back(&client);
+    // A recipe shares its own turns among its callers.
+    rotation_.add(client, known.weight == 0 ? std::string{} : charged_client(request.who));
     client.backlog_.push(session_client::queued_write{std::move(request), known});
   }
   return ticket;
@@ -318,22 +319,18 @@ session_core::addressee session_core::on(const role::tree::write_reply& reply) {
 // ----------------------------------------------------------------- admission
 
 void session_core::admit_backlog() {
-  for (auto untouched = rotation_.size(); admission_due();) {
-    auto& client = *rotation_.front();
-    rotation_.pop_front();
+  for (++admission_round_; admission_due();) {
+    auto& client = *rotation_.front().client;
     // A gateway stops reading a connection with a long backlog, and so misses its pings.
-    if (untouched > 0) {
-      --untouched;
-      if (client.sessions_.size() == 1) touch(*client.sessions_.begin());
-    }
+    if (std::exchange(rotation_.front().round, admission_round_) != admission_round_ &&
+        client.sessions_.size() == 1)
+      touch(*client.sessions_.begin());
     client.credit_ += credit_per_turn;
     spend_credit(client);
-    if (client.has_backlog()) {
-      rotation_.push_back(&client);
-    } else {
-      client.credit_ = 0;
-      client.backlog_.release();
-    }
+    rotation_.end_turn(client.has_backlog());
+    if (client.has_backlog()) continue;
+    client.credit_ = 0;
+    client.backlog_.release();
   }
 }
 
@@ -368,7 +365,7 @@ void session_core::spend_credit(session_client& client) {
 
 std::size_t session_core::drop_backlog(session_client& client) {
   if (!client.has_backlog()) return 0;
-  std::erase(rotation_, &client);
+  rotation_.remove(client);
   client.credit_ = 0;
   return std::exchange(client.backlog_, {}).size();
 }

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <string>
@@ -20,6 +19,7 @@
 #include <troupe/roles/tree.hpp>
 
 #include "actors/gateway/sessions/access_change.hpp"
+#include "actors/gateway/sessions/client_rotation.hpp"
 #include "actors/gateway/sessions/disk_hint.hpp"
 #include "actors/gateway/sessions/session_client.hpp"
 
@@ -210,7 +210,7 @@ private:
   }
   [[nodiscard]] bool admission_due() const noexcept {
     return !rotation_.empty() && server_.serving && window_.has_bulk_room() &&
-           !waits_for_bytes(*rotation_.front());
+           !waits_for_bytes(*rotation_.front().client);
   }
   /// Whether the client's next turn pays for a write whose bytes do not fit. The other clients then
   /// wait too, or their smaller writes would keep it out for ever.
@@ -243,7 +243,8 @@ private:
   std::map<std::uint64_t, std::vector<std::function<void(bool)>>> syncs_;
   std::uint64_t unsent_sync_ = 0;  ///< The sequence number of the sync in `turn_`, or zero.
   write_window window_;
-  std::deque<session_client*> rotation_;  ///< Clients with a backlog; the first has the next turn.
+  client_rotation rotation_;
+  std::uint64_t admission_round_ = 0;  ///< Counts the calls of `admit_backlog`.
 
   std::shared_ptr<const access_policy> access_ = access_policy::none();
   role::broadcast::serving_changed server_;

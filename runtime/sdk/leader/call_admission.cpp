@@ -19,21 +19,29 @@ call_admission::check(const call_table& calls, const role::recipe::call& message
   if (calls.attempts() >= max_calls_)
     return exceeded_limit{"too many calls are waiting for an answer (max_calls); retry later",
                           max_calls_};
-  const auto session = counted_session(message);
-  const auto of_session = calls.attempts_of(session);
+  const auto client = counted_client(message);
+  const auto of_session = calls.attempts_of(counted_session(message, client));
   if (of_session >= max_calls_per_session_)
-    return exceeded_limit{"too many calls of this session, or without a session, are waiting for "
-                          "an answer (max_calls_per_session); retry later",
+    return exceeded_limit{"too many calls of this session, or of this client without a session, "
+                          "are waiting for an answer (max_calls_per_session); retry later",
                           max_calls_per_session_};
   const bool only_reserve_left = calls.attempts() >= max_calls_ - max_calls_ / 8;
-  // Calls without a session come from many clients, and the HTTP gateway bounds each client's.
-  if (only_reserve_left && session != all_sessionless && of_session >= max_calls_in_reserve)
+  const bool is_page = message.interface_id == role::recipe::page_interface;
+  // A client's calls without a session may come from many programs.
+  if (only_reserve_left && (message.session || is_page) && of_session >= max_calls_in_reserve)
     return exceeded_limit{"this session has many unanswered calls, and the rest of max_calls is "
                           "kept for other sessions; retry later",
                           max_calls_};
-  if (session == session_id{} && of_session >= max_open_pages)
-    return exceeded_limit{"too many requests for the recipe's pages are in progress; retry later",
-                          max_open_pages};
+  if (const auto free = max_calls_ - calls.attempts();
+      free <= max_calls_ / 16 && calls.attempts_of_client(client) > free)
+    return exceeded_limit{"this user or address has many unanswered calls, and the rest of "
+                          "max_calls is kept for other clients; retry later",
+                          max_calls_};
+  if (is_page && !message.session && of_session >= max_open_pages)
+    return exceeded_limit{
+        "too many requests of this client for the recipe's pages are in progress; "
+        "retry later",
+        max_open_pages};
   return std::nullopt;
 }
 

@@ -16,9 +16,15 @@ call_identity identity_of_call(const role::recipe::call& call) {
 
 }  // namespace
 
-session_id counted_session(const role::recipe::call& message) noexcept {
+std::uint64_t counted_client(const role::recipe::call& message) {
+  return std::hash<std::string>{}(charged_client(message.who));
+}
+
+session_id counted_session(const role::recipe::call& message, std::uint64_t client) noexcept {
+  if (message.session) return message.session;
+  // No server has the id 255, with which these begin.
   const bool is_page = message.interface_id == role::recipe::page_interface;
-  return message.session.value == 0 && !is_page ? all_sessionless : message.session;
+  return {std::uint64_t{0xff} << 56U | client << 1U | (is_page ? 1U : 0U)};
 }
 
 // ---------------------------------------------------------------- transitions
@@ -39,7 +45,8 @@ open_call& call_table::add(role::recipe::call message) {
   call.interface_id = message.interface_id;
   call.method = message.method;
   auto& attempt = call.attempts[number];
-  attempt.counted_as = counted_session(message);
+  attempt.client = counted_client(message);
+  attempt.counted_as = counted_session(message, attempt.client);
   attempt.identity = identity_of_call(message);
   attempt.from = std::move(message.from);
   attempt.caller_number = message.number;
@@ -52,6 +59,7 @@ open_call& call_table::add(role::recipe::call message) {
                   message.scope};
   by_caller_[{attempt.from.pointer().get(), attempt.caller_number}] = number;
   ++per_session_[attempt.counted_as.value];
+  ++per_client_[attempt.client];
   ++attempts_;
   return call;
 }
@@ -123,6 +131,8 @@ void call_table::remove_from_indexes(const call_attempt& attempt) {
   const auto count = per_session_.find(attempt.counted_as.value);
   TROUPE_CHECK(count != per_session_.end() && attempts_ > 0, "each open attempt is counted");
   if (--count->second == 0) per_session_.erase(count);
+  const auto of_client = per_client_.find(attempt.client);
+  if (--of_client->second == 0) per_client_.erase(of_client);
   --attempts_;
 }
 
@@ -137,6 +147,7 @@ std::vector<call_attempt> call_table::end_all() {
   attempts_ = 0;
   by_caller_.clear();
   per_session_.clear();
+  per_client_.clear();
   by_key_.clear();
   joined_.clear();
   waiters_.clear();
@@ -194,6 +205,11 @@ std::vector<std::uint64_t> call_table::attempt_numbers() const {
 std::size_t call_table::attempts_of(session_id counted_as) const {
   const auto found = per_session_.find(counted_as.value);
   return found != per_session_.end() ? found->second : 0;
+}
+
+std::size_t call_table::attempts_of_client(std::uint64_t client) const {
+  const auto found = per_client_.find(client);
+  return found != per_client_.end() ? found->second : 0;
 }
 
 }  // namespace troupe::sdk::leader

@@ -17,9 +17,11 @@
 
 namespace troupe::sdk::leader {
 
-/// Calls without a session count as calls of this one. Pages count as calls of session zero.
-inline constexpr session_id all_sessionless{~std::uint64_t{0}};
-[[nodiscard]] session_id counted_session(const role::recipe::call& message) noexcept;
+/// Stands for the caller's user, or else for its address.
+[[nodiscard]] std::uint64_t counted_client(const role::recipe::call& message);
+/// A client's calls without a session count as those of one session, and its pages as another's.
+[[nodiscard]] session_id counted_session(const role::recipe::call& message,
+                                         std::uint64_t client) noexcept;
 
 /// Owns the records and their indexes, and makes each transition of `call_transitions`. It sends
 /// no message. A reference to a call stays valid until the call ends.
@@ -62,6 +64,7 @@ public:
   [[nodiscard]] std::vector<std::uint64_t> attempt_numbers() const;
   [[nodiscard]] std::size_t attempts() const noexcept { return attempts_; }
   [[nodiscard]] std::size_t attempts_of(session_id counted_as) const;
+  [[nodiscard]] std::size_t attempts_of_client(std::uint64_t client) const;
   [[nodiscard]] bool has_keys() const noexcept { return !by_key_.empty(); }
   [[nodiscard]] bool has_waiters() const noexcept { return !waiters_.empty(); }
 
@@ -79,6 +82,7 @@ private:
   // Indexes. No loop may depend on the order of a hash table, or a seed would not repeat its run.
   absl::flat_hash_map<caller_key, std::uint64_t> by_caller_;     ///< The numbers of all attempts.
   absl::flat_hash_map<std::uint64_t, std::size_t> per_session_;  ///< Counts of attempts.
+  absl::flat_hash_map<std::uint64_t, std::size_t> per_client_;
   std::map<call_key, std::uint64_t> by_key_;       ///< The ids of the calls that have a `key`.
   std::map<std::uint64_t, std::uint64_t> joined_;  ///< The id for each attempt but a call's first.
   wait_queues waiters_;                            ///< The ids of the `parked` calls.

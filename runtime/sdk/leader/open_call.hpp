@@ -23,7 +23,7 @@ namespace troupe::sdk::leader {
 /// A call of a plain `recipe_actor` stays in `handling` until the recipe answers it. Only the typed
 /// SDK uses the states from `deciding` to `woken`.
 enum class call_state : std::uint8_t {
-  queued,    ///< The recipe's watch is not set yet. No handler has seen the call.
+  queued,    ///< The call waits for the recipe's watch or for its turn. No handler has seen it.
   handling,  ///< The recipe's code has the call, and takes the next step.
   deciding,  ///< The call's one decision is in progress.
   parked,    ///< The call is in the queue of `waits_for`, and has no decision in progress.
@@ -32,7 +32,7 @@ enum class call_state : std::uint8_t {
 };
 
 enum class call_event : std::uint8_t {
-  start,    ///< The recipe serves.
+  start,    ///< The recipe serves, and the call has its turn.
   join,     ///< The call's only attempt moves to an earlier call with the same key.
   submit,   ///< A decision begins.
   outcome,  ///< The decision has ended.
@@ -75,6 +75,7 @@ struct call_attempt {
   role::recipe::caller from;
   std::uint64_t caller_number = 0;          ///< The number that `from` has given it.
   session_id counted_as;                    ///< The session against whose limit it counts.
+  std::uint64_t client = 0;                 ///< See `counted_client`.
   call_identity identity;                   ///< Names it in the notices of faults.
   std::vector<required_grant> grants = {};  ///< Checked again whenever the policy changes.
   std::string object = {};                  ///< Names it in the audit log.

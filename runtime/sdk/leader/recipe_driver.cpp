@@ -19,20 +19,8 @@ using leader::lead_state;
 
 namespace {
 
-/// Adds the parts that every recipe has to those that it declares, or to the default.
-std::vector<object_parts> parts_of_objects(const recipe_declarations& declared,
-                                           const std::string& mount) {
-  auto parts = declared.parts.value_or(std::vector<object_parts>{});
-  if (!declared.parts) {
-    for (const auto& kind : declared.object_parents)
-      parts.push_back({".sdk/data/" + kind, kind});
-    parts.push_back({".sdk/data/*"});
-  }
-  for (const auto& alias : declared.aliases)
-    parts.push_back({alias.parts.substr(mount.size() + 1), alias.objects.substr(mount.size() + 1)});
-  parts.push_back({.parent = ".sdk/timers", .named_by_data = true});
-  return parts;
-}
+/// More than the write window admits at once. Further calls wait, and their clients take turns.
+constexpr std::size_t max_decisions_before_turns = 256;
 
 /// The tree filters events by the watcher's identities. A recipe must receive all of them.
 identities recipe_identity() {
@@ -184,7 +172,18 @@ void recipe_driver::go_on_with(std::uint64_t attempt, const std::function<void()
 void recipe_driver::on(role::recipe::call& message) {
   if (auto refusal = screen(message)) return send(message.from, *std::move(refusal));
   auto& call = calls_.add(std::move(message));
-  if (lead_.leads()) start_call(call);
+  if (!lead_.leads()) return;
+  const bool has_room = turns_.empty() && decisions_.size() < max_decisions_before_turns;
+  // The release of a capability must not overtake a call on it.
+  if (has_room || call.preferred_attempt().capability != 0) return start_call(call);
+  turns_.push(call.attempts.begin()->second.client, call.id);
+  start_waiting_calls(false);
+}
+
+void recipe_driver::start_waiting_calls(bool at_least_one) {
+  while (!turns_.empty() && actor_.alive() &&
+         (std::exchange(at_least_one, false) || decisions_.size() < max_decisions_before_turns))
+    if (auto* const call = calls_.find(turns_.pop())) start_call(*call);
 }
 
 std::optional<role::recipe::answered> recipe_driver::screen(const role::recipe::call& message) {
@@ -281,15 +280,17 @@ void recipe_driver::on(const role::recipe::cancel& message) {
   if (!attempt) return;
   // The error says that no handler has looked for what an earlier attempt has acquired.
   if (calls_.find_by_attempt(*attempt)->state == call_state::queued)
-    return responder_.refuse(*attempt, error_code::throttled, "the recipe is starting; retry");
+    return responder_.refuse(*attempt, error_code::throttled,
+                             "the call has not started yet; retry");
   run_hook("on_cancel", [&] { actor_.on_cancel(*attempt); });
 }
 
 void recipe_driver::on(const role::recipe::forget& message) {
   const auto attempt = calls_.number_of(message.from, message.number);
   if (!attempt) return;
+  const bool has_started = calls_.find_by_attempt(*attempt)->state != call_state::queued;
   calls_.end_attempt(*attempt);
-  run_hook("on_forget", [&] { actor_.on_forget(*attempt); });
+  if (has_started) run_hook("on_forget", [&] { actor_.on_forget(*attempt); });
 }
 
 void recipe_driver::on(const role::recipe::released& message) {
@@ -374,6 +375,8 @@ void recipe_driver::on(const role::coordinator::transacted& message) {
   guarded(handler_kind::message, "a decision's outcome", [&] { pending->then(message); });
   responder_.clear_failed_decision();
   asked_by_ = {};
+  // Calls also advance while the recipe's own decisions stay above the bound.
+  start_waiting_calls(++outcomes_ % 16 == 0);
 }
 
 // ---------------------------------------------------------------- the mount and its terms
@@ -405,14 +408,7 @@ void recipe_driver::attached(std::uint64_t client) {
 }
 
 void recipe_driver::claim_mount() {
-  const mount_limits limits{max_mount_bytes_,
-                            declared_.holds_bulk_data,
-                            declared_.inherits_acls || option_inherit_acl_,
-                            declared_.aliases,
-                            declared_.hidden_child,
-                            declared_.object_parents,
-                            parts_of_objects(declared_, mount_),
-                            declared_.parts.has_value()};
+  const auto limits = declared_.limits(mount_, max_mount_bytes_, option_inherit_acl_);
   coordinator_.send(role::coordinator::guard_mount{
       client_, mount_, guard_, limits, actor_.self<handle<role::coordinator::policy_changed>>(),
       actor_.self<handle<role::coordinator::txn_applied>>()});

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/round_robin_queue.hpp>
 #include <troupe/sdk/recipe.hpp>
 
 #include "runtime/sdk/leader/call_admission.hpp"
@@ -18,28 +19,13 @@
 #include "runtime/sdk/leader/call_table.hpp"
 #include "runtime/sdk/leader/leadership.hpp"
 #include "runtime/sdk/leader/pending_decisions.hpp"
+#include "runtime/sdk/leader/recipe_declarations.hpp"
 #include "runtime/sdk/leader/recipe_report.hpp"
 #include "runtime/sdk/leader/served_methods.hpp"
 #include "runtime/sdk/quarantine/keeper.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
 
 namespace troupe::sdk::detail {
-
-/// What a recipe's constructor declares. `recipe_actor` describes each member at its setter.
-struct recipe_declarations {
-  blob schema, console_page;
-  bool holds_bulk_data = false;
-  std::string hidden_child = {};
-  bool uses_retry_store = false;
-  std::set<std::string, std::less<>> essential = {};  ///< See `never_quarantine`.
-  bool repeats_stalled_calls = false;
-  bool decisions_check_gate = false;
-  bool handlers_check_permissions = false;
-  bool inherits_acls = false;
-  std::vector<path_alias> aliases = {};
-  std::vector<std::string> object_parents = {};
-  std::optional<std::vector<object_parts>> parts = {};  ///< See `support_quotas`.
-};
 
 /// Connects the parts of a `recipe_actor`. Its own state is the context of the code that runs now.
 class recipe_driver {
@@ -83,6 +69,7 @@ private:
   /// Returns the answer for a call that gets no record.
   [[nodiscard]] std::optional<role::recipe::answered> screen(const role::recipe::call& message);
   void start_call(leader::open_call& call);
+  void start_waiting_calls(bool at_least_one);
   /// Both return false if they have refused the attempt.
   [[nodiscard]] bool authorize(const recipe_call& attempt, bool is_page);
   [[nodiscard]] bool pass_quarantine(std::uint64_t attempt, const std::string& method);
@@ -132,6 +119,9 @@ private:
   leader::call_table calls_;
   leader::call_responder responder_;
   leader::pending_decisions decisions_;
+  /// The ids of the calls that wait for their turn, by client. Some may have ended.
+  round_robin_queue<std::uint64_t, std::uint64_t> turns_;
+  std::uint64_t outcomes_ = 0;  ///< Of decisions, so far.
   std::shared_ptr<const mount_guard> guard_;
   std::shared_ptr<const quarantine::recipe_gate> gate_;  ///< Null until the actor is attached.
   std::unique_ptr<quarantine::keeper> keeper_;           ///< Null without a fault board.

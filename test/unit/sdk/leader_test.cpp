@@ -142,6 +142,25 @@ TEST_CASE_METHOD(table_world, "call admission: pages and calls without a session
   CHECK_FALSE(admission.check(calls, arriving(5, 0, 0)));
 }
 
+TEST_CASE_METHOD(table_world, "call admission: one user's sessions leave calls for another user",
+                 "[leader]") {
+  const call_admission admission{option_values::defaults_of(recipe_options())};
+  const auto from = [](const char* user, role::recipe::call call) {
+    call.who = std::make_shared<const std::vector<identity>>(1, identity{"user", user});
+    return call;
+  };
+  // Pages, calls without a session, and a session for each call.
+  const auto [interface_id, has_sessions, share] = GENERATE(table<std::uint64_t, bool, std::size_t>(
+      {{0, false, 4}, {1, false, 10'000}, {1, true, 93'750}}));
+  for (std::uint64_t number = 1;; ++number) {
+    auto call = from("ann", arriving(number, has_sessions ? number : 0, interface_id));
+    if (admission.check(calls, call)) break;
+    calls.add(std::move(call));
+  }
+  CHECK(calls.attempts() == share);
+  CHECK_FALSE(admission.check(calls, from("bob", arriving(0, 0, interface_id))));
+}
+
 TEST_CASE_METHOD(table_world, "call responder: an attempt gets one answer, with its audit object",
                  "[leader]") {
   started(10);

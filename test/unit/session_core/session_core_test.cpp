@@ -16,6 +16,7 @@ namespace {
 
 struct counting_client : session_client {
   session_id session;
+  identities caller;
   std::deque<std::uint64_t> unanswered;  ///< Tickets, in the order of the requests.
   std::uint64_t written = 0;             ///< Each write carries this count as its request id.
   std::uint64_t applied = 0;
@@ -43,7 +44,7 @@ struct core_world : session_listener {
   void write(counting_client& client, std::uint64_t count, const write_op& op = delete_op{"/a"}) {
     for (; count > 0; --count)
       client.unanswered.push_back(
-          core.write(client, client.session, {}, ++client.written, write_op{op}));
+          core.write(client, client.session, client.caller, ++client.written, write_op{op}));
   }
   void read(counting_client& client, std::uint64_t barrier = 0) {
     const auto ticket = core.read(client, client.session, {}, barrier).sequence;
@@ -183,6 +184,19 @@ TEST_CASE_METHOD(core_world, "session core: pipelines take turns, and a light cl
   send();
   commit(write_window::min_bulk + 16 + 1);  // The last turn may overfill the window.
   CHECK(quiet.unanswered.empty());
+}
+
+TEST_CASE_METHOD(core_world, "session core: a user gets no more turns with more connections") {
+  const std::string scheme = GENERATE("user", "ip");
+  for (int i = 0; i <= 100; ++i) {
+    auto& client = connect();
+    client.caller = std::make_shared<const std::vector<identity>>(
+        1, identity{scheme, i < 100 ? "10.0.0.1" : "10.0.0.2"});
+    write(client, 1000);
+  }
+  rounds(6);  // Each admits at least 256 writes in turns.
+  CHECK(clients.back().applied >= 500);
+  CHECK(clients[50].applied < 100);
 }
 
 TEST_CASE_METHOD(core_world, "session core: many short pipelines are not held back") {

@@ -133,6 +133,24 @@ TEST_CASE("recipe: the last calls are kept for sessions with few calls", "[recip
   CHECK(w.ensemble.host().find(other)->error == error_code::ok);
 }
 
+TEST_CASE("recipe: a user's call does not wait behind another user's flood", "[recipe]") {
+  scripted_world w{usual(), 1, ", max_decisions: 500"};
+  auto& host = w.ensemble.host();
+  const auto begin_as = [&](const char* user) {
+    auto call = scripted_world::call_of(grows);
+    call.who = std::make_shared<const std::vector<identity>>(1, identity{"user", user});
+    return host.begin(1, call);
+  };
+  std::uint64_t last = 0;
+  for (int i = 0; i < 600; ++i)
+    last = begin_as("ann");
+  const auto other = begin_as("bob");
+  REQUIRE(w.ensemble.run_until([&] { return host.ended(last) && host.ended(other); }));
+  CHECK(host.find(other)->error == error_code::ok);
+  CHECK(host.find(other)->results.view() < "/odd/n0000000300");
+  CHECK(host.find(last)->results.view() == "/odd/n0000000600");
+}
+
 TEST_CASE("recipe: those who look at pages do not take the time of all", "[recipe]") {
   auto script = usual();
   script.page = [](auto&, const auto&) { /* for ever */ };
