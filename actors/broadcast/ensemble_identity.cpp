@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/history_verdict.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
@@ -40,6 +41,8 @@ void ensemble_identity::load(const zab::epochs& stored) {
     agreement_.stored(*tag);
   else if (stored.founds())
     store({new_id(), false});
+  const auto judged = judge_history(evidence::trial{disk_.full_path(""), true, tag().id});
+  if (!judged.allows()) error_ = judged.reason;
 }
 
 bool ensemble_identity::admit(zab::member& core, server_id from, const zab::message& message) {

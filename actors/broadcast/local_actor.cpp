@@ -182,7 +182,8 @@ bool local_actor::may_run_alone(const storage::recovery::end& end) {
     if (const auto tag = sdk::read_ensemble_file(disk_); found.is_member && tag && *tag)
       found.ensemble = (*tag)->id;
   }
-  const auto judged = judge_history(found);
+  auto judged = judge_history(evidence::trial{found.path, found.has_history, found.ensemble});
+  if (judged.allows()) judged = judge_history(found);
   if (!judged.allows()) {
     fail(judged.reason);
     return false;

@@ -94,7 +94,8 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
   serving_ = message.serving;
   leading_ = message.leading;
   writable_ = message.writable;
-  ensemble_ = ensemble_ ||
+  is_trial_ = message.trial != nullptr;
+  ensemble_ = ensemble_ || is_trial_ ||
               (message.mode != server_mode::starting && message.mode != server_mode::standalone);
   // While nobody led, no touch could arrive: every session begins again with its full timeout.
   if (begins) {

@@ -65,6 +65,8 @@ private:
   void tell_lanes(session_id session, session_owner former, std::uint32_t but = 0);
   /// Whether this server knows which sessions live.
   [[nodiscard]] bool decides() const noexcept { return leading_ || !ensemble_; }
+  /// ZooKeeper's passwords need no key.
+  [[nodiscard]] bool knows_passwords() const noexcept { return is_trial_ || !secret_.empty(); }
 
   void tell_leader_later();
   void tell_leader();
@@ -100,6 +102,7 @@ private:
   bool serving_ = false;
   bool leading_ = false;
   bool ensemble_ = false;  ///< there are other servers
+  bool is_trial_ = false;  ///< This server follows a ZooKeeper ensemble.
   bool writable_ = false;  ///< false while there is no space for the log
   /// Resumes that wait for the leader's word, for a leader, or for the key of passwords, by the
   /// token of the claim. Bounded by the connections of the gateways.

@@ -5,7 +5,6 @@
 
 #include <troupe/base/session_password.hpp>
 
-#include "actors/session/core/zookeeper_password.hpp"
 #include "actors/session/session_actor.hpp"
 
 namespace troupe::session {
@@ -24,8 +23,8 @@ void session_actor::resume(const role::session::resume& message) {
   // may be on its way here: then only the leader knows whether there is one.
   const bool may_be_right =
       imported_.contains(message.session)
-          ? !message.refuse_imported && message.password == zookeeper_password(message.session)
-          : secret_.empty() || is_session_password(secret_, message.session, message.password);
+          ? !message.refuse_imported && is_session_password({}, message.session, message.password)
+          : !knows_passwords() || is_session_password(secret_, message.session, message.password);
   if (!may_be_right) return refuse(message);
   if (message.verify_only) return verify(message);
   if (decides()) return resume_here(message);
@@ -35,7 +34,7 @@ void session_actor::resume(const role::session::resume& message) {
 
 void session_actor::verify(const role::session::resume& message) {
   const auto* known = deadlines_.find(message.session);
-  const bool is_password_checked = !secret_.empty() || imported_.contains(message.session);
+  const bool is_password_checked = knows_passwords() || imported_.contains(message.session);
   if (!known || !is_password_checked) return refuse(message);
   if (const auto lane = lanes_.find(message.lane); lane != lanes_.end()) {
     lane->second.send(role::session::resumed{message.sequence, true, message.session,
@@ -113,7 +112,7 @@ void session_actor::ask_leader(const std::map<std::uint64_t, role::session::resu
   role::broadcast::ask_leader question;
   for (const auto& [token, one] : all) {
     // Whose password cannot be checked yet takes no session from anybody.
-    const bool only_asks = one.check_only || secret_.empty();
+    const bool only_asks = one.check_only || !knows_passwords();
     const auto timeout = only_asks ? session_claim::only_asks : negotiate(one.timeout);
     question.claims.push_back({token, one.session, timeout});
   }
@@ -143,7 +142,7 @@ void session_actor::resume_again() {
 void session_actor::claims_answered(const role::broadcast::claims_answered& message) {
   for (const auto& answer : message.answers) {
     // The password still has to be checked, whatever the leader took the question for.
-    if (answer.alive && secret_.empty()) continue;
+    if (answer.alive && !knows_passwords()) continue;
     const auto asked = waiting_.extract(answer.token);
     if (asked.empty()) continue;
     const auto& one = asked.mapped();

@@ -47,9 +47,24 @@ private:
   std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context_{nullptr, EVP_MAC_CTX_free};
 };
 
+/// The first bytes of `java.util.Random`, seeded with the id and a constant.
+std::string zookeeper_password(session_id session) {
+  constexpr std::uint64_t multiplier = 0x5deece66d, increment = 11, mask = 0xffff'ffff'ffff;
+  constexpr std::uint64_t zookeeper_constant = 0xb3415c00;
+  auto seed = session.value ^ zookeeper_constant ^ multiplier;
+  std::string password;
+  while (password.size() < session_password_size) {
+    seed = (seed * multiplier + increment) & mask;
+    for (unsigned shift = 16; shift < 48; shift += 8)
+      password += static_cast<char>(seed >> shift);
+  }
+  return password;
+}
+
 }  // namespace
 
 std::string session_password(std::string_view secret, session_id session) {
+  if (secret.empty()) return zookeeper_password(session);
   // A deployment has one key for ever, so the last one used is the next.
   thread_local std::unique_ptr<keyed_hash> last;
   if (!last || !last->has_key(secret)) last = std::make_unique<keyed_hash>(secret);

@@ -7,6 +7,7 @@
 #include "actors/gateway/local/component.hpp"
 #include "actors/gateway/rpc/component.hpp"
 #include "actors/gateway/zookeeper/component.hpp"
+#include "actors/learner/component.hpp"
 #include "actors/peer/component.hpp"
 #include "actors/session/component.hpp"
 #include "actors/storage/component.hpp"
@@ -21,6 +22,7 @@ void register_builtin_types(sdk::catalog& types) {
   types.add(tree::znode_type());
   types.add(broadcast::local_type());
   types.add(broadcast::zab_type());
+  types.add(zk_learner::zookeeper_type());
   types.add(election::fast_type());
   types.add(election::fixed_type());
   types.add(session::replicated_type());

@@ -8,6 +8,7 @@ namespace troupe::history_rules {
 history_verdict judge(const evidence::migration& found);
 history_verdict judge(const evidence::directory& found);
 history_verdict judge(const evidence::single_server& found);
+history_verdict judge(const evidence::trial& found);
 history_verdict judge(const evidence::link& found);
 history_verdict judge(const evidence::ensemble& found);
 history_verdict judge(const evidence::election& found);

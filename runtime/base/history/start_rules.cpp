@@ -147,6 +147,22 @@ history_verdict judge(const evidence::directory& found) {
   return {};
 }
 
+history_verdict judge(const evidence::trial& found) {
+  const bool is_copy = found.ensemble == trial_ensemble;
+  if (!found.has_history || is_copy == found.follows_zookeeper) return {};
+  if (found.follows_zookeeper) {
+    return {history_action::refuse, "trial_on_history",
+            "the data directory " + found.path +
+                " holds another history, which ZooKeeper's data would replace. Nothing was "
+                "changed. Set node.data_dir to a new directory"};
+  }
+  return {history_action::refuse, "trial_directory",
+          "the data directory " + found.path +
+              " holds a copy that `troupe follow` has made, which can lack writes that ZooKeeper "
+              "has acknowledged. Set node.data_dir to a new directory, and import ZooKeeper's "
+              "files as docs/start/migration.md describes"};
+}
+
 history_verdict judge(const evidence::single_server& found) {
   if (found.quarantined) {
     return {history_action::refuse, "quarantined_alone",

@@ -13,8 +13,6 @@
 
 #include <troupe/base/check.hpp>
 
-#include "runtime/offline/zookeeper/buffered_input.hpp"
-
 namespace troupe::offline::zookeeper {
 namespace {
 

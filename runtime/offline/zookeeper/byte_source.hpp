@@ -1,22 +1,14 @@
 /// Streams of bytes: a file, and the two kinds of compression of ZooKeeper's snapshots.
 #pragma once
 
-#include <cstddef>
-#include <functional>
-#include <span>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 
+#include "actors/learner/data/buffered_input.hpp"
+
 namespace troupe::offline::zookeeper {
 
-/// Input that cannot be read or is invalid. The readers in this directory throw it.
-struct read_error : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-
-/// Fills a prefix of a non-empty buffer and returns its length, which is 0 only at the end.
-using byte_source = std::function<std::size_t(std::span<char>)>;
+using namespace zk_data;
 
 /// Opens the file read-only.
 byte_source file_source(const std::string& path);

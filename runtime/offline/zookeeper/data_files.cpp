@@ -7,8 +7,9 @@
 #include <system_error>
 #include <tuple>
 
+#include "actors/learner/data/transaction.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/log_file.hpp"
-#include "runtime/offline/zookeeper/transaction.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {

@@ -5,8 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/offline/zookeeper/data_tree.hpp"
-#include "runtime/offline/zookeeper/znodes.hpp"
+#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/data/znodes.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {

@@ -8,9 +8,11 @@
 
 #include <troupe/base/time.hpp>
 
-namespace troupe::offline::zookeeper {
-
+namespace troupe::zk_data {
 class data_tree;
+}
+
+namespace troupe::offline::zookeeper {
 
 struct znode_group {
   std::uint64_t count = 0;
@@ -28,6 +30,6 @@ struct data_statistics {
 };
 
 /// `tree` is finished.
-data_statistics statistics_of(const data_tree& tree);
+data_statistics statistics_of(const zk_data::data_tree& tree);
 
 }  // namespace troupe::offline::zookeeper

@@ -12,11 +12,12 @@
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
+#include "actors/learner/data/buffered_input.hpp"
+#include "actors/learner/data/znodes.hpp"
 #include "runtime/offline/stored_tree.hpp"
-#include "runtime/offline/zookeeper/buffered_input.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"
 #include "runtime/offline/zookeeper/lost_protection.hpp"
-#include "runtime/offline/zookeeper/znodes.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 
 namespace troupe::offline::zookeeper {

@@ -8,11 +8,11 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/learner/data/converted_snapshot.hpp"
 #include "actors/storage/files/key_file.hpp"
 #include "runtime/offline/import_notes.hpp"
 #include "runtime/offline/new_directory.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
-#include "runtime/offline/zookeeper/converted_snapshot.hpp"
 #include "runtime/offline/zookeeper/recovery.hpp"
 
 namespace troupe::offline::zookeeper {

@@ -1,6 +1,7 @@
 #include "runtime/offline/zookeeper/log_file.hpp"
 
-#include "runtime/offline/zookeeper/znodes.hpp"
+#include "actors/learner/data/znodes.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {

@@ -6,7 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/offline/zookeeper/buffered_input.hpp"
+#include "actors/learner/data/buffered_input.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {
 

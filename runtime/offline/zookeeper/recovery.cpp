@@ -5,10 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "actors/learner/data/snapshot_file.hpp"
+#include "actors/learner/data/transaction.hpp"
+#include "actors/learner/data/znodes.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/log_file.hpp"
-#include "runtime/offline/zookeeper/snapshot_file.hpp"
-#include "runtime/offline/zookeeper/transaction.hpp"
-#include "runtime/offline/zookeeper/znodes.hpp"
 
 namespace troupe::offline::zookeeper {
 namespace {
@@ -154,7 +155,7 @@ private:
   void check_digest(bool ignore_mismatch) {
     if (!digest_) return;
     report_.progress("comparing the tree with ZooKeeper's digest");
-    for (const auto encoding : {path_encoding::utf8, path_encoding::ascii, path_encoding::latin1}) {
+    for (const auto encoding : path_encodings) {
       result_.digest_verified = zookeeper_digest(result_.tree->nodes(), encoding) == *digest_;
       if (result_.digest_verified) return;
     }

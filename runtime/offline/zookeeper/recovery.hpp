@@ -5,8 +5,9 @@
 #include <memory>
 #include <string>
 
+#include "actors/learner/data/data_tree.hpp"
+#include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"
-#include "runtime/offline/zookeeper/data_tree.hpp"
 #include "runtime/offline/zookeeper/reporter.hpp"
 
 namespace troupe::offline::zookeeper {

@@ -22,6 +22,7 @@ public:
       : owner_(owner), ports_(owner.ports_), settings_(owner.settings_), events_(std::move(events)),
         credentials_(std::move(credentials)), handshaker_(ports_.workers),
         accept_log_(ports_, owner.component_, "accept_failed", 1) {
+    if (settings_.only_connects) return;
     if (credentials_) {
       acceptor_.emplace(ports_, *owner.metrics_,
                         tls_acceptor::settings{owner.component_, owner.tls_,

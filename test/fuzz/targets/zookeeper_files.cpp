@@ -1,11 +1,11 @@
 #include <troupe/base/check.hpp>
 
+#include "actors/learner/data/converted_snapshot.hpp"
+#include "actors/learner/data/snapshot_file.hpp"
+#include "actors/learner/data/transaction.hpp"
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/core/snapshots/snapshot_loader.hpp"
-#include "runtime/offline/zookeeper/converted_snapshot.hpp"
 #include "runtime/offline/zookeeper/log_file.hpp"
-#include "runtime/offline/zookeeper/snapshot_file.hpp"
-#include "runtime/offline/zookeeper/transaction.hpp"
 #include "test/fuzz/targets.hpp"
 
 namespace troupe::fuzz {

@@ -14,8 +14,13 @@ PUBLIC_FOR_ROOMS = ("troupe/adapter/", "troupe/base/", "troupe/roles/", "troupe/
                     "troupe/version.hpp")
 # The only places that know the list of built-in components.
 KNOWS_BUILT_INS = ("runtime/embed/builtins.cpp",)
-# The offline tools work on stored data, so they use storage, the tree and the Jute codec.
-OFFLINE_MODULES = ("actors/storage/", "actors/tree/", "actors/gateway/zookeeper/codec/")
+# ZooKeeper's data is Jute, and becomes a tree, so the learner uses both.
+LEARNER = "actors/learner"
+LEARNER_MODULES = ("actors/tree/core/state/", "actors/tree/codec/",
+                   "actors/gateway/zookeeper/codec/")
+# The offline tools work on stored data, so they also use storage and the learner's readers.
+OFFLINE_MODULES = ("actors/storage/", "actors/tree/", "actors/gateway/zookeeper/codec/",
+                   "actors/learner/data/")
 # The one module that the gateways share.
 SESSION_CORE = "actors/gateway/sessions/"
 
@@ -86,6 +91,8 @@ def room_is_closed(file, name):
     if name.startswith("troupe/") and not name.startswith(PUBLIC_FOR_ROOMS):
         return f"room includes {name}; rooms may include base, roles and sdk"
     if room.startswith("actors/gateway/") and name.startswith(SESSION_CORE):
+        return None
+    if room == LEARNER and name.startswith(LEARNER_MODULES):
         return None
     if name.startswith("actors/") and room_of(tuple(name.split("/"))) != room:
         return f"{room} includes {name}; a room never includes another room"

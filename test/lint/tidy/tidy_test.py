@@ -27,6 +27,8 @@ VIOLATIONS = [
     ("layering", "actors/gateway/rpc/a.cpp", '#include "actors/gateway/zookeeper/door.hpp"\n'),
     ("layering", "actors/tree/a.cpp", '#include "actors/gateway/sessions/a.hpp"\n'),
     ("layering", "actors/gateway/sessions/a.cpp", '#include "actors/gateway/rpc/desk.hpp"\n'),
+    ("layering", "actors/learner/a.cpp", '#include "actors/tree/tree_actor.hpp"\n'),
+    ("layering", "actors/learner/core/a.cpp", '#include "actors/tree/codec/a.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "actors/tree/core/tree.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "plugins/queue/queue.hpp"\n'),
     ("caf-adapter", "actors/tree/a.cpp", "void run(caf::execution_unit* unit);\n"),

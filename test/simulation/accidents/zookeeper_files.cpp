@@ -3,13 +3,13 @@
 #include <fstream>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "runtime/offline/zookeeper/buffered_input.hpp"
-#include "runtime/offline/zookeeper/znodes.hpp"
+#include "actors/learner/data/buffered_input.hpp"
+#include "actors/learner/data/znodes.hpp"
 
 namespace troupe::test::accidents {
 namespace {
 
-namespace stored = offline::zookeeper;
+namespace stored = zk_data;
 
 std::string empty_zookeeper_snapshot() {
   constexpr std::size_t stat_bytes = 60;

@@ -78,6 +78,14 @@ struct single_server {
   std::uint64_t supersede = 0;  ///< The option of that name, or 0.
 };
 
+/// Before a server uses a history that may be a copy of a live ZooKeeper, or makes such a copy.
+struct trial {
+  std::string path;
+  bool has_history = false;
+  std::uint64_t ensemble = 0;      ///< The id in the directory; 0 for none.
+  bool follows_zookeeper = false;  ///< The deployment has `broadcast.zookeeper`.
+};
+
 /// Before two servers exchange messages.
 struct link {
   history_info own, other;
@@ -117,7 +125,7 @@ struct election {
 
 using history_evidence =
     std::variant<evidence::migration, evidence::directory, evidence::single_server, evidence::link,
-                 evidence::ensemble, evidence::election>;
+                 evidence::ensemble, evidence::election, evidence::trial>;
 
 enum class history_action : std::uint8_t {
   proceed,

@@ -14,6 +14,9 @@ inline constexpr std::size_t session_password_size = 16;
 
 /// The password of a session: the first 16 bytes of HMAC-SHA256(`secret`, id in big-endian order).
 /// `secret` is the deployment's replicated key, so every server can check any session.
+///
+/// Without a secret, the password is ZooKeeper's. The id alone gives that away, so it is valid only
+/// for a session that ZooKeeper has opened.
 std::string session_password(std::string_view secret, session_id session);
 
 /// Whether `password` is the session's. The time it takes does not tell how much of it is right.

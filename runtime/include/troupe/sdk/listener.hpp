@@ -49,6 +49,8 @@ struct listener_settings {
   bool dispensable = false;
   /// For a port between members: the host for which the own certificate must be valid.
   std::string member_host = {};
+  /// No port is opened. The component only uses `connect`, and `listener_events::failed`.
+  bool only_connects = false;
 };
 
 /// The callbacks run in events of the reactor. They must not stop or destroy the listener.

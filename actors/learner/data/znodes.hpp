@@ -8,14 +8,15 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/membership.hpp>
+
 #include "actors/tree/core/state/node_store.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 
 inline constexpr std::int32_t snapshot_magic = 0x5a4b534e;  // "ZKSN"
 inline constexpr std::int32_t file_version = 2;
 inline constexpr std::int32_t digest_version = 2;
-inline constexpr std::string_view config_path = "/zookeeper/config";
 
 /// The values of `ephemeralOwner` that mark a container and, in the top 24 bits, a TTL znode.
 inline constexpr std::uint64_t container_owner = 0x8000'0000'0000'0000;
@@ -47,8 +48,13 @@ private:
 
 /// ZooKeeper hashes paths in the JVM's default character set, so a tree has several valid digests.
 enum class path_encoding { utf8, ascii, latin1 };
+inline constexpr path_encoding path_encodings[] = {path_encoding::utf8, path_encoding::ascii,
+                                                   path_encoding::latin1};
 
+/// One znode's share of `zookeeper_digest`.
+std::uint32_t node_digest(const tree::node_store& nodes, const tree::node& node,
+                          std::string_view path, path_encoding encoding);
 /// Version 2 of ZooKeeper's tree digest, which covers paths, data and Stats but not ACLs.
 std::uint64_t zookeeper_digest(const tree::node_store& nodes, path_encoding encoding);
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

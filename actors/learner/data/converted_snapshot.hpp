@@ -7,16 +7,16 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "runtime/offline/zookeeper/data_tree.hpp"
-#include "runtime/offline/zookeeper/znodes.hpp"
+#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/data/znodes.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 
 /// The snapshot has no key for session passwords: each member imports by itself, and all must
 /// arrive at one digest. The first leader adds the key.
 class converted_snapshot {
 public:
-  /// `tree` is finished, and outlives this object.
+  /// `tree` is finished or settled, and does not change while this object lives.
   converted_snapshot(const data_tree& tree, zxid at);
 
   /// Troupe's digest of the tree.
@@ -36,4 +36,4 @@ private:
   bool ended_ = false;     ///< The end record is encoded.
 };
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

@@ -1,4 +1,4 @@
-#include "runtime/offline/zookeeper/transaction.hpp"
+#include "actors/learner/data/transaction.hpp"
 
 #include <algorithm>
 #include <string>
@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "runtime/offline/zookeeper/byte_source.hpp"
-#include "runtime/offline/zookeeper/znodes.hpp"
+#include "actors/learner/data/buffered_input.hpp"
+#include "actors/learner/data/znodes.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 namespace {
 
 using zk::jute_reader;
@@ -37,6 +37,7 @@ constexpr std::size_t min_operation_bytes = 4 + min_text_bytes;
 
 struct transaction_header {
   session_id session;
+  std::int32_t xid = 0;
   zxid at;
   std::int64_t time_ms = 0;
   opcode type = opcode::error;
@@ -58,7 +59,7 @@ std::string_view read_text(jute_reader& input) {
 transaction_header read_header(jute_reader& input) {
   transaction_header header;
   header.session = {input.uint64()};
-  input.int32();  // The client's request number.
+  header.xid = input.int32();
   header.at = {input.uint64()};
   header.time_ms = input.int64();
   header.type = static_cast<opcode>(input.int32());
@@ -113,9 +114,7 @@ bool apply_operation(jute_reader& input, const transaction_header& header, data_
     return true;
   }
   case opcode::check:
-    read_text(input);
-    [[fallthrough]];
-  case opcode::error:
+    tree.check(read_text(input));
     checked(input, input.int32());
     return false;
   default:
@@ -124,21 +123,55 @@ bool apply_operation(jute_reader& input, const transaction_header& header, data_
   }
 }
 
-bool apply_multi(jute_reader& input, transaction_header header, data_tree& tree) {
+error_code read_refusal(jute_reader& input) {
+  return static_cast<error_code>(checked(input, input.int32()));
+}
+
+/// Returns the errors of a multi that has failed.
+std::vector<error_code> apply_multi(jute_reader& input, transaction_header header,
+                                    data_tree& tree) {
   std::vector<std::pair<opcode, std::string_view>> operations;
   for (auto count = checked(input, input.count(min_operation_bytes)); count > 0; --count) {
     const auto type = static_cast<opcode>(input.int32());
     operations.emplace_back(type, read_text(input));
   }
   // A failed multi keeps the operations before the error, but none takes effect.
-  if (std::ranges::any_of(operations, [](const auto& op) { return op.first == opcode::error; }))
-    return false;
+  const bool has_failed =
+      std::ranges::any_of(operations, [](const auto& op) { return op.first == opcode::error; });
+  std::vector<error_code> errors;
   for (const auto& [type, bytes] : operations) {
     jute_reader operation{bytes};
     header.type = type;
-    apply_operation(operation, header, tree);
+    if (has_failed)
+      errors.push_back(type == opcode::error ? read_refusal(operation) : error_code::ok);
+    else
+      apply_operation(operation, header, tree);
   }
-  return true;
+  return errors;
+}
+
+txn_kind kind_of_type(opcode type) {
+  switch (type) {
+  case opcode::create_session:
+    return txn_kind::create_session;
+  case opcode::close_session:
+    return txn_kind::close_session;
+  case opcode::remove:
+    return txn_kind::remove;
+  case opcode::set_data:
+  case opcode::reconfig:
+    return txn_kind::set_data;
+  case opcode::set_acl:
+    return txn_kind::set_acl;
+  case opcode::multi:
+  case opcode::check:
+    return txn_kind::multi;
+  case opcode::remove_container:
+  case opcode::error:
+    return txn_kind::reap;
+  default:
+    return txn_kind::create;
+  }
 }
 
 /// Since ZooKeeper 3.6 the transaction can list the session's ephemeral znodes.
@@ -161,13 +194,21 @@ applied_transaction apply_transaction(std::string_view transaction, data_tree& t
   jute_reader input{transaction};
   const auto header = read_header(input);
   applied_transaction applied;
-  if (header.type == opcode::create_session) {
+  applied.session = header.session;
+  applied.xid = header.xid;
+  applied.time = {header.time_ms};
+  applied.kind = kind_of_type(header.type);
+  applied.is_reconfig = header.type == opcode::reconfig;
+  if (header.type == opcode::error) {
+    applied.errors = {read_refusal(input)};
+  } else if (header.type == opcode::create_session) {
     tree.open_session(header.session, checked(input, input.int32()));
   } else if (header.type == opcode::close_session) {
     apply_close_session(input, header, tree);
     applied.changed_znodes = true;
   } else if (header.type == opcode::multi) {
-    applied.changed_znodes = apply_multi(input, header, tree);
+    applied.errors = apply_multi(input, header, tree);
+    applied.changed_znodes = applied.errors.empty();
   } else {
     applied.changed_znodes = apply_operation(input, header, tree);
   }
@@ -178,4 +219,4 @@ applied_transaction apply_transaction(std::string_view transaction, data_tree& t
   return applied;
 }
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

@@ -4,14 +4,23 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "runtime/offline/zookeeper/byte_source.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
+
+/// Input that cannot be read or is invalid. The readers of ZooKeeper's data throw it.
+struct read_error : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// Fills a prefix of a non-empty buffer and returns its length, which is 0 only at the end.
+using byte_source = std::function<std::size_t(std::span<char>)>;
 
 /// The limit for a znode and for a transaction. ZooKeeper's default limit is 1 MiB.
 inline constexpr std::size_t max_record_bytes = std::size_t{256} << 20U;
@@ -65,4 +74,4 @@ private:
   std::uint32_t dropped_checksum_ = 1;
 };
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

@@ -4,12 +4,20 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
-#include "runtime/offline/zookeeper/data_tree.hpp"
+#include "actors/learner/data/data_tree.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 
 struct applied_transaction {
+  session_id session;
+  std::int32_t xid = 0;  ///< The number of the client's request.
+  wall_time time;
+  txn_kind kind = txn_kind::reap;
+  /// Empty unless ZooKeeper has refused the request. A multi has one entry for each operation.
+  std::vector<error_code> errors;
+  bool is_reconfig = false;
   bool changed_znodes = false;
   std::optional<std::uint64_t> digest;  ///< Of ZooKeeper's tree after the transaction.
 };
@@ -18,4 +26,4 @@ struct applied_transaction {
 zxid zxid_of(std::string_view transaction);
 applied_transaction apply_transaction(std::string_view transaction, data_tree& tree);
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

@@ -1,13 +1,12 @@
-#include "runtime/offline/zookeeper/converted_snapshot.hpp"
+#include "actors/learner/data/converted_snapshot.hpp"
 
 #include <utility>
 
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/codec/snapshot_stream.hpp"
-#include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/digest.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 
 converted_snapshot::converted_snapshot(const data_tree& tree, zxid at)
     : tree_(tree), walk_(tree.nodes()), acl_is_encoded_(tree.acls().size()) {
@@ -16,19 +15,16 @@ converted_snapshot::converted_snapshot(const data_tree& tree, zxid at)
   tree::codec::append(encoded_, tree::snapshot::secret{});
   for (const auto& [id, timeout_ms] : tree.sessions()) {
     const milliseconds timeout{timeout_ms};
-    tree::codec::append(encoded_, tree::snapshot::session{id, timeout, {}, true});
+    tree::codec::append(encoded_, tree::snapshot::session{id, timeout, {}, !tree.is_live()});
     digest_ += tree::session_hash(id, timeout) + tree::imported_session_hash(id);
   }
-  std::vector<std::uint64_t> acl_hashes;
-  acl_hashes.reserve(tree.acls().size());
-  for (const auto& list : tree.acls())
-    acl_hashes.push_back(tree::hash_of(list));
-  node_walk walk{nodes};
-  while (const auto* const node = walk.next()) {
-    const auto place = tree::place_hash(walk.path());
-    digest_ += tree::fields_hash(place, nodes, *node, acl_hashes[node->acl]) +
-               tree::data_hash(place, nodes.data(*node), !nodes.has_data(*node));
+  if (tree.is_live()) {
+    digest_ = tree.troupe_digest();
+    return;
   }
+  node_walk walk{nodes};
+  while (const auto* const node = walk.next())
+    digest_ += tree.troupe_hash(walk.path(), *node);
 }
 
 void converted_snapshot::encode(const tree::node& node) {
@@ -74,4 +70,4 @@ blob converted_snapshot::next_chunk() {
   return chunk.empty() ? blob{} : blob{chunk};
 }
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

@@ -1,4 +1,4 @@
-#include "runtime/offline/zookeeper/buffered_input.hpp"
+#include "actors/learner/data/buffered_input.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -6,7 +6,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 namespace {
 
 constexpr std::size_t refill_bytes = std::size_t{128} << 10U;
@@ -56,4 +56,4 @@ void buffered_input::extend() {
     throw read_error{"the record is invalid or incomplete"};
 }
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data

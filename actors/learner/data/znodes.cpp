@@ -1,11 +1,11 @@
-#include "runtime/offline/zookeeper/znodes.hpp"
+#include "actors/learner/data/znodes.hpp"
 
 #define ZLIB_CONST
 #include <zlib.h>
 
 #include "actors/gateway/zookeeper/codec/big_endian.hpp"
 
-namespace troupe::offline::zookeeper {
+namespace troupe::zk_data {
 namespace {
 
 /// Java replaces a character that the character set lacks by a question mark.
@@ -47,23 +47,28 @@ const tree::node* node_walk::next() {
   return node;
 }
 
+std::uint32_t node_digest(const tree::node_store& nodes, const tree::node& node,
+                          std::string_view path, path_encoding encoding) {
+  if (path.starts_with("/zookeeper/")) return 0;
+  thread_local std::string bytes;  // One call of zlib is faster than three.
+  bytes.clear();
+  if (path != "/") append_path(bytes, path, encoding);
+  bytes += nodes.data(node);
+  const zk::fixed_bytes<60> fields{
+      node.czxid.value,  node.mzxid.value, nodes.pzxid(node).value,      node.ctime_ms,
+      node.mtime_ms,     node.version,     nodes.children_created(node), node.aversion,
+      stored_owner(node)};
+  bytes += fields.view();
+  return static_cast<std::uint32_t>(
+      crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+}
+
 std::uint64_t zookeeper_digest(const tree::node_store& nodes, path_encoding encoding) {
   std::uint64_t sum = 0;
-  std::string bytes;
   node_walk walk{nodes};
-  while (const auto* const node = walk.next()) {
-    if (walk.path().starts_with("/zookeeper/")) continue;
-    bytes.clear();
-    append_path(bytes, walk.stored_path(), encoding);
-    bytes += nodes.data(*node);
-    const zk::fixed_bytes<60> fields{
-        node->czxid.value,  node->mzxid.value, nodes.pzxid(*node).value,      node->ctime_ms,
-        node->mtime_ms,     node->version,     nodes.children_created(*node), node->aversion,
-        stored_owner(*node)};
-    bytes += fields.view();
-    sum += crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size());
-  }
+  while (const auto* const node = walk.next())
+    sum += node_digest(nodes, *node, walk.path(), encoding);
   return sum;
 }
 
-}  // namespace troupe::offline::zookeeper
+}  // namespace troupe::zk_data
