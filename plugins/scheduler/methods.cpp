@@ -220,6 +220,10 @@ void plan_call(calls::ListJobsParams::Reader /*params*/, call_plan& plan) {
   plan.object.is_list = true;
 }
 
+void plan_call(calls::ListWaitingParams::Reader /*params*/, call_plan& plan) {
+  plan.object.is_list = true;
+}
+
 void plan_call(calls::ListWorkersParams::Reader /*params*/, call_plan& plan) {
   plan.object = {"workers", {}, true};
 }
@@ -277,6 +281,13 @@ void serve_list_workers(call_context& in, calls::ListWorkersParams::Reader param
                         calls::ListWorkersResults::Builder results) {
   const auto page = list_workers(in.with, string_of(params.getAfter()), in.call.who);
   put_each(page.workers, results.initWorkers(list_size(page.workers)));
+  results.setNext(text_of(page.next));
+}
+
+void serve_list_waiting(call_context& in, calls::ListWaitingParams::Reader params,
+                        calls::ListWaitingResults::Builder results) {
+  const auto page = list_waiting(in.with, string_of(params.getAfter()), in.call.who);
+  put_each(page.kinds, results.initKinds(list_size(page.kinds)));
   results.setNext(text_of(page.next));
 }
 
@@ -471,6 +482,7 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::listRunsRequest, right::to_look, serve_list_runs),
       typed_method(&calls::Client::listJobsRequest, right::to_look, serve_list_jobs),
       typed_method(&calls::Client::listWorkersRequest, right::to_look, serve_list_workers),
+      typed_method(&calls::Client::listWaitingRequest, right::to_look, serve_list_waiting),
       typed_method(&calls::Client::readLogRequest, right::to_look, serve_read_log),
       typed_method(&calls::Client::registerRequest, right::to_work, serve_register),
       typed_method(&calls::Client::pollRequest, right::of_own_worker, serve_poll),

@@ -131,6 +131,19 @@ interface Scheduler {
                 -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool) $Recipe.sessionless;
   # Returns the number of fire times in a range, and those of their runs that exist, which a
   # backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
+
+  listWaiting @21 (after :Text) -> (kinds :List(WaitingKind), next :Text) $Recipe.sessionless;
+  # Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may read.
+  # Pass a non-empty `next` as `after` for more.
+}
+
+struct WaitingKind {            # The waiting tasks of one job that have the same demands.
+  kind @0 :Text;
+  job @1 :Text;
+  pool @2 :Text;
+  labels @3 :List(Text);
+  sinceMs @4 :Int64 $Recipe.timestamp;  # The time at which the oldest task became ready.
+  reason @5 :Text;              # Why no worker has got one, if the scheduler knows.
 }
 
 struct LogPage {

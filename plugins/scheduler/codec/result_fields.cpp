@@ -115,6 +115,16 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   put_each(job.runs, to.initRuns(list_size(job.runs)));
 }
 
+void put_fields(const waiting_status& waiting, wire::WaitingKind::Builder to) {
+  const auto& needs = waiting.record.needs;
+  to.setKind(text_of(waiting.kind));
+  to.setJob(text_of(waiting.record.job));
+  to.setPool(text_of(needs.pool));
+  put_texts(to.initLabels(list_size(needs.labels)), needs.labels);
+  to.setSinceMs(waiting.since);
+  to.setReason(text_of(waiting.record.obstacle));
+}
+
 void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
   to.setWorker(text_of(worker.worker));
   to.setSession(worker.session.value);

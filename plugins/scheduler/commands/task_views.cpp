@@ -33,19 +33,27 @@ std::optional<read_result> node_at(workplace& at, const std::string& path) {
   return answer;
 }
 
-/// Asks the scheduler for the jobs or workers that the caller may read.
-std::vector<std::string> readable_names(const task_wish& wish, workplace& at,
-                                        const std::string& folder) {
-  const auto field = folder.substr(0, folder.size() - 1);
-  std::vector<std::string> names;
+/// Returns the entries in `field` of all pages of one of the scheduler's lists.
+nlohmann::json readable_entries(const task_wish& wish, workplace& at, const std::string& method,
+                                const std::string& field) {
+  auto entries = nlohmann::json::array();
   std::string after;
   do {
     const auto page = nlohmann::json::parse(
-        at.with.call(wish.mount, "list_" + folder, nlohmann::json{{"after", after}}.dump()));
-    for (const auto& entry : page.at(folder))
-      names.push_back(entry.at(field));
+        at.with.call(wish.mount, method, nlohmann::json{{"after", after}}.dump()));
+    for (const auto& entry : page.at(field))
+      entries.push_back(entry);
     after = page.at("next");
   } while (!after.empty());
+  return entries;
+}
+
+/// Asks the scheduler for the jobs or workers that the caller may read.
+std::vector<std::string> readable_names(const task_wish& wish, workplace& at,
+                                        const std::string& folder) {
+  std::vector<std::string> names;
+  for (const auto& entry : readable_entries(wish, at, "list_" + folder, folder))
+    names.push_back(entry.at(folder.substr(0, folder.size() - 1)));
   return names;
 }
 
@@ -322,8 +330,20 @@ int show_pools(const task_wish& wish, task_door&, workplace& at) {
 }
 
 int show_waiting(const task_wish& wish, task_door&, workplace& at) {
+  const table_line columns{"kind", "job", "pool", "labels", "since", "why"};
+  // Reading the znodes also works with a server that lacks `list_waiting`.
+  if (at.with.read(get_children_op{wish.mount + "/ready"}).error == error_code::no_auth) {
+    std::vector<table_line> rows;
+    for (const auto& kind : readable_entries(wish, at, "list_waiting", "kinds")) {
+      rows.push_back({kind.at("kind"), kind.at("job"), kind.at("pool"),
+                      joined_by_commas(kind.at("labels").get<std::vector<std::string>>()),
+                      utc_text(kind.at("since_ms").get<std::int64_t>()), kind.at("reason")});
+    }
+    at.show.lines("ready", columns, rows);
+    return exit_ok;
+  }
   return show_folder(
-      wish, at, "ready", {"kind", "job", "pool", "labels", "since", "why"},
+      wish, at, "ready", columns,
       [&](const std::string& name, const read_result& node) -> std::optional<table_line> {
         const auto kind = waiting_kind_in(node.data.view());
         if (!kind) return std::nullopt;

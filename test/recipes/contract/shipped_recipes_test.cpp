@@ -92,6 +92,7 @@ TEST_CASE("recipe.scheduler") {
       {"rerun", updates, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"list_runs", reads},
       {"list_jobs", reads},
+      {"list_waiting", reads},
       {"list_workers", reads},
       {"run_once", adds, R"({"name": "mail", "slot": 1})"},
       {"control", updates, R"({"action": "pause_job", "job": "etl"})"},

@@ -5,6 +5,7 @@
 
 #include "core/text.hpp"
 #include "decisions/calls/rights.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 
@@ -154,6 +155,31 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
     if (const auto* const holding = with.holding(name)) worker.tasks = holding->tasks;
     if (may_read(with.tree(), inbox, caller))
       worker.assignments = with.tree().children_after(inbox, {}, max_assignments);
+  }
+  return page;
+}
+
+waiting_page list_waiting(book& with, const std::string& after, const troupe::identities& caller) {
+  const auto parent = with.paths().folder("ready");
+  waiting_page page;
+  std::size_t accesses = 0;
+  for (const auto& name : with.tree().children_after(parent, after, most_classes)) {
+    if (page.kinds.size() == page_size || accesses > page_accesses) {
+      page.next = page.kinds.back().kind;
+      break;
+    }
+    const auto job = name.substr(0, name.find('.'));
+    const auto path = std::string{parent}.append("/").append(name);
+    if (!is_name(job) || !may_read(with.tree(), with.paths().job(job), caller) ||
+        with.aside().has(path))
+      continue;
+    auto found = look_into(with, path);
+    list_first(with, found, 1);
+    accesses += found.listed;
+    auto since = with.elapsed();
+    for (const auto& task : found.first)
+      since = std::min(since, task.since);
+    page.kinds.push_back({name, std::move(found.what), since + with.clock_offset()});
   }
   return page;
 }

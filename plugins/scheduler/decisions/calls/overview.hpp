@@ -49,6 +49,17 @@ struct worker_page {
   std::string next;  ///< The name after which the next page begins; empty on the last page.
 };
 
+struct waiting_status {
+  std::string kind;
+  class_record record;
+  instant since = 0;  ///< In calendar time.
+};
+
+struct waiting_page {
+  std::vector<waiting_status> kinds;
+  std::string next;  ///< The name after which the next page begins; empty on the last page.
+};
+
 /// Leaves out deleted jobs, and jobs whose definition `caller` may not read.
 /// @param search a part of the name, in any case
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
@@ -61,5 +72,8 @@ job_details describe_job(book& with, const std::string& job, std::uint32_t revis
 
 /// Refuses unless `caller` may list the workers. Leaves out workers whose znode it may not read.
 worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller);
+
+/// Leaves out the kinds of the jobs that `caller` may not read.
+waiting_page list_waiting(book& with, const std::string& after, const troupe::identities& caller);
 
 }  // namespace scheduler

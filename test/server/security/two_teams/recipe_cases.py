@@ -130,8 +130,8 @@ def tasks():
               for field in ("name", "attempt", "fence")}
     return [Call("define_job", {"job": definition}),
             Call("set_pool", {"pool": NAME, "limit": 1}),
-            worker("register", slots=2, labels=["gpu"]),
-            job("start_run", key="first", parameters=SECRET), worker("poll", wait_ms=20_000),
+            job("start_run", key="first", parameters=SECRET), Call("list_waiting", {}, lists=True),
+            worker("register", slots=2, labels=["gpu"]), worker("poll", wait_ms=20_000),
             worker("append_logs", chunks=[report | {"data": SECRET}]), run("read_log", task="t"),
             run("describe_run"), run("describe_task", task="t"), job("describe_job"),
             job("check_backfill", from_ms=1_600_000_000_000, until_ms=1_610_000_000_000),
