@@ -75,6 +75,17 @@ class AccessPage(BrowserCase):
         self.assertIn("ops", browser.text(".account"))
         self.assertNotIn("Access", browser.texts("nav a"))
 
+    def test_the_root_of_the_tree_leads_a_team_to_its_subtrees(self):
+        _, access = self.enterContext(closed_server())
+        browser = self.browser
+        access.troupe("create", "-p", "/apps/shop/cart")
+        token = access.add_user("shop", "read /apps/shop", "read /troupe/queues/shop-*")
+        browser.open(access.ports[1][1], "tree")
+        self.sign_in(token)
+        browser.see("Your subtrees", "/troupe/queues/shop-", within="main")
+        browser.click("/apps/shop")
+        browser.see("cart", within="main")
+
 
 if __name__ == "__main__":
     main()

@@ -154,9 +154,12 @@ api_plan plan_users(const api_request& request, const route_segments& names,
   if (names.size() == 1) {
     allow_methods(request, "GET, HEAD, POST, DELETE");
     if (request.method == "POST") return plan_identities(request, access_action::add_user, user);
-    if (request.method == "GET")
-      return plan_one_of("users", {.what = access_action::list_users, .user = user});
-    return plan_access_op({.what = access_action::remove_user, .user = user});
+    if (request.method != "GET")
+      return plan_access_op({.what = access_action::remove_user, .user = user});
+    auto plan = plan_one_of("users", {.what = access_action::list_users, .user = user});
+    const identity own{std::string{user_scheme}, user};
+    plan.administrative = !request.caller.all || std::ranges::count(*request.caller.all, own) == 0;
+    return plan;
   }
   if (names.size() == 2 && names[1] == "tokens") return plan_new_token(request, user, entropy);
   if (names.size() == 2 && names[1] == "remove-identities") {

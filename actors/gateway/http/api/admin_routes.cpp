@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/api/json.hpp"
@@ -214,14 +216,25 @@ api_plan plan_resume(const api_request& request) {
   return plan;
 }
 
-api_response identity_response(const api_request& request, bool has_admins, bool is_admin) {
+api_response identity_response(const api_request& request, const access_policy& policy,
+                               bool has_admins, bool is_admin) {
   allow_methods(request, "GET, HEAD");
   allow_parameters(request, {});
   auto subjects = json::array();
   for (const auto& [scheme, id] : *request.caller.all)
     subjects.push_back({{"scheme", scheme}, {"id", id}});
-  return json_response(
-      {{"identities", std::move(subjects)}, {"admin", is_admin}, {"has_admins", has_admins}});
+  auto grants = json::array();
+  const auto held = policy.grants_of(request.caller.all);
+  for (const auto* const role : held.roles) {
+    for (const auto& [path, permissions] : role->grants) {
+      const auto words = grant_permissions_text(permissions);
+      grants.push_back({{"path", path}, {"permissions", split(words, ",")}});
+    }
+  }
+  return json_response({{"identities", std::move(subjects)},
+                        {"admin", is_admin},
+                        {"has_admins", has_admins},
+                        {"grants", std::move(grants)}});
 }
 
 }  // namespace troupe::http

@@ -134,8 +134,8 @@ void api_record::dispatch() {
   request_.caller = connection_.identity.identify(request_.headers);
   if (path == "/v1/identity") {
     const auto& access = gateway_.access;
-    return respond(
-        identity_response(request_, access.requires_admin(), access.is_admin(request_.caller)));
+    return respond(identity_response(request_, *access.state().policy, access.requires_admin(),
+                                     access.is_admin(request_.caller)));
   }
   if (!gateway_.recipes) {
     throw api_error{501, "unimplemented",

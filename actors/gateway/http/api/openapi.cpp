@@ -210,7 +210,7 @@ constexpr const char* openapi_paths = R"({
   "/v1/identity": {
     "get": {
       "operationId": "identity",
-      "summary": "Returns the caller's identities, and whether it may use administrative routes.",
+      "summary": "Returns the caller's identities and grants, and whether it is an administrator.",
       "responses": {"200": "Caller"}}},
   "/v1/quotas": {
     "get": {
@@ -356,7 +356,8 @@ constexpr const char* openapi_objects = R"({
   "Explanation": {"allowed": "boolean", "mode": "string", "reason": "string",
                   "grant": "DecidingGrant", "acl": "DecidingAcl"},
   "Identity": {"scheme": "string", "id": "string"},
-  "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean"},
+  "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean",
+             "grants": "Grant[]"},
   "Problem": {"status": "integer", "title": "string", "code": "string", "detail": "string",
               "path": "string", "field": "string", "operation": "integer", "limit": "integer",
               "size": "integer", "result_gone": "boolean"}

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/access_policy.hpp>
+
 #include "actors/gateway/http/api/message.hpp"
 
 namespace troupe::http {
@@ -26,7 +28,8 @@ api_plan plan_session_admin(const api_request& request);
 api_plan plan_document(const api_request& request, role::api::manage_sessions::kind kind);
 api_plan plan_resume(const api_request& request);
 /// Answers `/v1/identity`.
-api_response identity_response(const api_request& request, bool has_admins, bool is_admin);
+api_response identity_response(const api_request& request, const access_policy& policy,
+                               bool has_admins, bool is_admin);
 
 /// `methods` has the form of the Allow header.
 void allow_methods(const api_request& request, std::string_view methods);

@@ -18,6 +18,7 @@ RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json"
 # Fields that shipped result types have gained since their first release. Programs that construct
 # such a type, as tests do, need not give them.
 ADDED_FIELDS = {"Assignment": {"date", "env", "fire_time", "secrets"},
+                "Caller": {"grants"},
                 "JobFacts": {"failing", "job_set", "last_success_ms"},
                 "Message": {"alone"}, "RunFacts": {"archived"}, "TakeResult": {"stale"},
                 "WorkerFacts": {"features"}}

@@ -7,6 +7,7 @@ import { refreshAll } from "../toolkit/live";
 import { errorNotice, mono, muted } from "../toolkit/widgets";
 import { Visit, sessionHref, treeHref } from "../visit";
 import { asIndentedJson, asText, hexDump } from "./bytes";
+import type { Grant } from "./access_actions";
 import { AclEntry, childPath, createChild, deleteNode, editData } from "./tree_actions";
 
 const { h, format } = ui;
@@ -109,6 +110,30 @@ function aclCard(visit: Visit, path: string): Child {
   ], acl)));
 }
 
+/** Links to the znodes below `path` that the caller's grants make readable. */
+function grantsCard(visit: Visit, path: string): Child {
+  const prefix = path === "/" ? path : path + "/";
+  const load = async (): Promise<string[]> => {
+    const { grants } = await json<{ grants: Grant[] }>("/v1/identity", { signal: visit.signal });
+    const readable = grants.filter(grant => grant.path.startsWith(prefix) &&
+      grant.permissions.some(permission => permission !== "write"));
+    return [...new Set(readable.map(grant => grant.path))].sort();
+  };
+  // Only a grant on the parent would list the matches of a pattern.
+  const open = (pattern: string): Child => {
+    const stem = pattern.slice(0, -1);
+    const rest = h("input", { type: "text", placeholder: "rest of the name, then Enter",
+                              "aria-label": `Open a znode that matches ${pattern}` });
+    rest.addEventListener("keydown", ({ key }) => {
+      if (key === "Enter") location.hash = treeHref(stem + rest.value);
+    });
+    return h("div", { class: "row" }, stem, rest);
+  };
+  return visit.live(load, paths => paths.length > 0 && ui.card("Your subtrees",
+    h("ul", { class: "list mono" }, paths.map(granted => h("li", null,
+      granted.endsWith("*") ? open(granted) : ui.link(treeHref(granted), granted))))));
+}
+
 export function treeView(visit: Visit): Child {
   const names = visit.route;
   const path = "/" + names.join("/");
@@ -116,6 +141,7 @@ export function treeView(visit: Visit): Child {
   const trail = names.map((_, depth): [string, string] =>
     [names[depth - 1] ?? "Tree", treeHref(names.slice(0, depth).join("/"))]);
   const problem = h("div", { hidden: true });
+  const subtrees = h("div", { hidden: true });
   const actions = h("div", { class: "row" },
     ui.button("New child", () => createChild(path), "primary"),
     !builtInPaths.includes(path) && ui.button("Delete", () => deleteNode(path), "danger"));
@@ -124,14 +150,22 @@ export function treeView(visit: Visit): Child {
     const isReadable = stat !== null && !(stat instanceof Error);
     actions.hidden = stat === null;
     panels.hidden = !isReadable;
+    const isDenied = isError(stat, "no_auth");
+    if (isDenied && !subtrees.hasChildNodes()) redraw(subtrees, grantsCard(visit, path));
+    subtrees.hidden = !isDenied;
     problem.hidden = isReadable;
     if (isReadable) return statList(stat);
     redraw(problem, stat ? errorNotice(stat) : ui.card(null,
       ui.empty("This znode does not exist", "It appears here as soon as a client creates it.")));
     return null;
   };
+  const tree = treeReader(visit.signal);
   const loadStat = (): Promise<Stat | Error | null> =>
-    treeReader(visit.signal).stat(path).catch(error => {
+    tree.stat(path).then(async stat => {
+      // A grant below a znode shows that it exists, with an empty stat, but does not open it.
+      if (stat?.czxid === "0") await tree.children(path, { limit: 1 });
+      return stat;
+    }).catch(error => {
       if (!isError(error) || isOutage(error)) throw error;
       return error;
     });
@@ -140,6 +174,6 @@ export function treeView(visit: Visit): Child {
       ui.card("Stat", visit.live(loadStat, drawStat)), aclCard(visit, path)));
   return [
     ui.header(names[names.length - 1] ?? "Tree", { trail, subtitle: mono(path), actions }),
-    problem, panels,
+    problem, subtrees, panels,
   ];
 }
