@@ -150,7 +150,9 @@ void report::print(std::string& out, const diagnostic& what) const {
     out += margin + " = hint: " + printable(omit_secrets(what.hint, secrets)) + '\n';
 }
 
-std::string report::text() const {
+std::string report::text() const { return text("nothing was started"); }
+
+std::string report::text(std::string_view outcome) const {
   const auto all = sorted();
   std::string out;
   for (std::size_t i = 0; i < all.size() && i < max_printed; ++i)
@@ -159,7 +161,7 @@ std::string report::text() const {
     out += "... and " + std::to_string(all.size() - max_printed) + " more\n";
   }
   out += std::to_string(all.size()) + (all.size() == 1 ? " error" : " errors");
-  out += "; nothing was started\n";
+  out.append("; ").append(outcome).append("\n");
   return out;
 }
 

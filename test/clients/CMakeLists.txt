@@ -64,6 +64,7 @@ endif()
 
 if(TARGET plugin_scheduler)
   troupe_process_test(clients:access_commands shell/test_access_commands.py 120)
+  troupe_process_test(clients:access_file shell/test_access_file.py 120)
   troupe_process_test(clients:tokens native/test_tokens.py 120
                       ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
   troupe_process_test(clients:unknown_outcomes http/test_unknown_outcomes.py 120)

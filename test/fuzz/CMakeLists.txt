@@ -2,7 +2,7 @@
 # every other build with tests, fuzz_replay runs them over corpus/NAME, which is what finds a
 # regression. `./dev fuzz` builds and runs the former.
 
-set(fuzz_targets access_record
+set(fuzz_targets access_file access_record
                  connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage member_list tree_lines zoo_cfg
@@ -51,6 +51,7 @@ if(TROUPE_FUZZ)
   add_library(
     fuzz_subjects STATIC
     ${subjects} ${target_sources} ${support_sources}
+    "${PROJECT_SOURCE_DIR}/runtime/cli/access/policy_file.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/cli/backup/tree_lines.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/acl_words.cpp"
     "${PROJECT_SOURCE_DIR}/runtime/cli/shell/words.cpp"

@@ -247,6 +247,17 @@ def plugin_file():
     write("plugin_file", "half", library[:200])
 
 
+def access_file():
+    write("access_file", "teams", b"teams:\n  billing: { quota: 1MiB, roles: reports }\n"
+          b"  web: { owns: [ web*, /apps/web ], identities: [ 'x509:CN=web, O=Acme' ] }\n"
+          b"roles:\n  reports: { read: [ '/a b', web-* ], write: /c }\n")
+    write("access_file", "quotas", b"x-limits: &limits { hard_bytes: 1KiB, nodes: 5, group: a }\n"
+          b"users: { ann: , bob: { identities: 'sasl:bob' } }\n"
+          b"quotas: { /a: *limits, b-*: *limits }\n")
+    write("access_file", "document", b"user a identity sasl:a\nuser a role r\nrole r read x*\n"
+          b"group g\nquota nodes=1,group=g /q\nprune\n")
+
+
 def access_record():
     write("access_record", "user", b"identity sasl:ann\nrole a\ntoken " + b"0f" * 32 + b" 1 2\n")
     grants = b"".join(b"grant read,write /a/%d*\n" % number for number in range(20))
@@ -476,6 +487,6 @@ if __name__ == "__main__":
     zookeeper_files()
     for make in (jute, frames, connection, journal, snapshot, transaction, server_files,
                  peer_greeting, peer_link, zab_message, election_notification, recipe_message,
-                 native, deployment, distinguished_name, access_record,
+                 native, deployment, distinguished_name, access_file, access_record,
                  tokens_file, packed_storage, tree_lines, plugin_file, http_framing, http_parsers):
         make()

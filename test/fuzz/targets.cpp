@@ -4,6 +4,7 @@ namespace troupe::fuzz {
 
 std::span<const target> targets() noexcept {
   static constexpr target all[] = {
+      {"access_file", access_file},
       {"access_record", access_record},
       {"connection", connection},
       {"deployment", deployment},

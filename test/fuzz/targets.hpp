@@ -47,6 +47,8 @@ void http_framing(std::string_view input);
 void http_parsers(std::string_view input);
 /// The bearer tokens of `gateway.http`.
 void tokens_file(std::string_view input);
+/// The file of `troupe auth apply`. The leader also gets the input as a document.
+void access_file(std::string_view input);
 /// The data of a znode of the access policy. Its last line is also a path to look up.
 void access_record(std::string_view input);
 /// The ids of two x509 ACL entries, on a line each.

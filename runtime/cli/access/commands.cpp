@@ -1,6 +1,9 @@
 #include "runtime/cli/access/commands.hpp"
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <ostream>
@@ -11,6 +14,7 @@
 #include <troupe/base/access_policy.hpp>
 #include <troupe/config/diagnostic.hpp>
 
+#include "runtime/cli/access/policy_file.hpp"
 #include "runtime/cli/access/views.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/reactor/system_ports.hpp"
@@ -27,6 +31,8 @@ struct access_arguments {
   std::string permissions;
   std::int64_t lifetime_ms = 0;
   bool audit_only = false;
+  std::string file;
+  bool dry_run = false, prune = false;
 
   [[nodiscard]] access_op request(action what) const {
     auto made = op;
@@ -92,21 +98,114 @@ bool grant_reaches(const std::string& path, const std::string& mount) {
   return prefix.starts_with(mount + '/') || (mount + '/').starts_with(prefix);
 }
 
-/// A mount can be added later, so a path outside all mounts is no error.
+std::vector<std::string> mount_paths(workplace& at) {
+  std::vector<std::string> mounts;
+  for (const auto& mount : at.with.mounts())
+    mounts.push_back(mount.path);
+  return mounts;
+}
+
+/// A mount can be added later, so a path outside all mounts is no error. Returns the start of a
+/// warning, or nothing.
+std::string missed_mounts(const std::string& path, const std::vector<std::string>& mounts) {
+  const auto is_reached = [&path](const std::string& mount) { return grant_reaches(path, mount); };
+  if (!path.starts_with("/troupe/") || std::ranges::any_of(mounts, is_reached)) return {};
+  return harmless("no recipe is mounted at " + path + " or above it; this server's mounts: " +
+                  (mounts.empty() ? "none" : config::all_of(mounts)));
+}
+
 int grant_to_role(const access_arguments& given, workplace& at) {
   const auto& path = given.op.path;
-  const bool is_for_recipe = path.starts_with("/troupe/");
-  std::vector<std::string> mounts;
-  if (is_for_recipe)
-    for (const auto& mount : at.with.mounts())
-      mounts.push_back(mount.path);
+  const auto warning = path.starts_with("/troupe/") ? missed_mounts(path, mount_paths(at)) : "";
   const int code = change_policy(at, given.request(action::grant));
-  const auto is_reached = [&path](const std::string& mount) { return grant_reaches(path, mount); };
-  if (code != exit_ok || !is_for_recipe || std::ranges::any_of(mounts, is_reached)) return code;
-  at.err << "troupe: warning: the grant is stored, but no recipe is mounted at " << harmless(path)
-         << " or above it; this server's mounts: "
-         << (mounts.empty() ? "none" : harmless(config::all_of(mounts)))
+  if (code != exit_ok || warning.empty()) return code;
+  at.err << "troupe: warning: the grant is stored, but " << warning
          << ". If the path is a mistake, remove the grant with `troupe role revoke`\n";
+  return code;
+}
+
+/// For the actions on documents. A leader of release 0.3.0 answers them with its status.
+int ask_about_document(workplace& at, access_op op, json& answer) {
+  const auto keep = [&answer](const std::string& text) {
+    answer = text.empty() ? json::object() : json::parse(text);
+  };
+  const int code = ask_leader(at, std::move(op), keep);
+  if (code != exit_ok || !answer.contains("mode")) return code;
+  at.err << "troupe: the leader is too old for this command, which needs release 0.4.0 or later "
+            "on all members; finish the upgrade first\n";
+  return exit_refused;
+}
+
+int export_policy(const access_arguments& given, workplace& at) {
+  json answer;
+  const int code = ask_about_document(at, given.request(action::export_document), answer);
+  if (code != exit_ok) return code;
+  const auto text = policy_file_text(answer.at("statements").get<std::vector<std::string>>());
+  at.show.record(backup::json_line({{"file", text}}), text);
+  return exit_ok;
+}
+
+policy_file load_policy_file(const std::string& path) {
+  std::ifstream input{path == "-" ? "/dev/stdin" : path, std::ios::binary};
+  // A byte order mark and one byte more than allowed show that the file is too large.
+  std::string text(max_policy_file_bytes + 4, '\0');
+  if (input) input.read(text.data(), std::ssize(text));
+  if (!input.is_open() || input.bad()) {
+    const std::string reason = std::strerror(errno);
+    policy_file file;
+    file.errors.add_source({path, {}});
+    file.add_problem(0, "cannot read the file: " + reason, "name a readable YAML file");
+    return file;
+  }
+  text.resize(static_cast<std::size_t>(input.gcount()));
+  return read_policy_file(path, std::move(text));
+}
+
+void print_plan(const json& plan, bool is_applied, workplace& at) {
+  const auto& changes = plan.at("changes");
+  const auto mounts = mount_paths(at);
+  auto warnings = plan.at("warnings").get<std::vector<std::string>>();
+  std::string text;
+  for (const auto& change : changes) {
+    const auto line = change.get<std::string>();
+    text += harmless(line.substr(0, 2) + statement_text(line.substr(2))) + '\n';
+    if (const auto path = line.find(" /"); line.starts_with('+') && path != line.npos)
+      warnings.push_back(missed_mounts(line.substr(path + 1), mounts));
+  }
+  text += changes.empty()
+              ? "no changes\n"
+              : std::to_string(changes.size()) + (changes.size() == 1 ? " change" : " changes") +
+                    (is_applied ? " applied\n" : "; --dry-run applied nothing\n");
+  at.show.record(backup::json_line({{"changes", changes}, {"applied", is_applied}}), text);
+  for (const auto& warning : warnings)
+    if (!warning.empty()) at.err << "troupe: warning: " << harmless(warning) << '\n';
+}
+
+/// The leader first plans the changes, and then makes exactly those in one transaction.
+int apply_policy(const access_arguments& given, workplace& at) {
+  auto file = load_policy_file(given.file);
+  auto op = given.request(action::plan);
+  for (const auto& statement : file.statements)
+    op.document += statement + '\n';
+  if (given.prune) op.document += "prune\n";
+  json plan, outcome;
+  if (file.errors.empty()) {
+    if (const int code = ask_about_document(at, op, plan); code != exit_ok) return code;
+    for (const auto& problem : plan.at("problems")) {
+      const auto& index = problem.at("at");
+      file.add_problem(index.is_null() ? file.places.size() : index.get<std::size_t>(),
+                       problem.at("message"), problem.at("hint"));
+    }
+  }
+  if (!file.errors.empty()) {
+    at.err << file.errors.text("nothing was changed");
+    return exit_usage;
+  }
+  const bool applies = !given.dry_run && !plan.at("changes").empty();
+  op.what = action::apply;
+  op.token = plan.at("id").get<std::string>();
+  const int code = applies ? ask_about_document(at, std::move(op), outcome) : exit_ok;
+  if (code == exit_ok) print_plan(plan, applies, at);
   return code;
 }
 
@@ -209,6 +308,16 @@ public:
     return *this;
   }
 
+  access_command& policy_file_and_flags() {
+    backup::add_file_name(command_, "FILE", given_->file,
+                          "A YAML file with teams, users, roles and quotas; - reads standard input")
+        ->required();
+    command_.add_flag("--dry-run", given_->dry_run, "Print the changes, and make none");
+    command_.add_flag("--prune", given_->prune,
+                      "Also remove all users, roles and quotas that the file does not list");
+    return *this;
+  }
+
 private:
   /// An empty name would select all users or roles.
   access_command& word(const char* name, std::string& into, const char* help,
@@ -308,6 +417,12 @@ void declare_role(const access_group& group) {
 
 void declare_auth(const access_group& group) {
   group
+      .add("apply", "Set up the teams, users, roles and quotas of a file, in one transaction",
+           "auth apply teams.yaml --dry-run", apply_policy)
+      .policy_file_and_flags();
+  group.add("export", "Print the users, roles and quotas as a file for `auth apply`", "auth export",
+            export_policy);
+  group
       .add("enable", "Enforce the roles' grants and the ACLs", "auth enable --audit-only",
            enable_access_control)
       .audit_only();
@@ -332,7 +447,8 @@ void declare_commands(command_spec& program, const take_job& take) {
   declare_group("user", "Add, list and remove users, and give them roles", declare_user);
   declare_group("token", "Create, list and revoke the users' tokens", declare_token);
   declare_group("role", "Grant permissions on subtrees to roles", declare_role);
-  declare_group("auth", "Switch access control on or off, or explain a decision", declare_auth);
+  declare_group("auth", "Set up teams from a file, switch access control, or explain it",
+                declare_auth);
 }
 
 }  // namespace troupe::cli::access_control

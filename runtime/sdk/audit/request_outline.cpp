@@ -8,6 +8,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk::audit {
@@ -41,6 +42,12 @@ std::string arguments_of(const access_op& op) {
   const auto* const id_name = op.what == access_op::action::apply ? "plan" : "token";
   if (find_token(op.token).empty()) add(id_name, token_id(op.token));
   if (op.what == access_op::action::set_mode) add("mode", to_string(op.mode));
+  if (op.what != access_op::action::apply) return text;
+  constexpr std::string_view digest = " identity digest";
+  for (const auto line : split(utf8_prefix(op.document, max_path_bytes), "\n")) {
+    const auto found = line.find(digest);
+    add("statement", found == line.npos ? line : line.substr(0, found + digest.size()));
+  }
   return text;
 }
 

@@ -145,11 +145,36 @@ class Commands(ClosedCase):
     def test_only_an_administrator_may_use_them(self):
         token = self.access.add_user("gil", "admin /gil")
         for caller in (token, ANONYMOUS):
-            for words in ("user list", "token create root", "role grant gil admin /",
-                          "auth disable", "auth explain root read /"):
+            for words in ("user show root", "token list root", "role show root", "user show nobody",
+                          "token create root", "token create gil", "role grant gil admin /",
+                          "auth disable", "auth status", "auth export",
+                          "auth explain root read /"):
                 with self.subTest(words, anonymous=not caller):
                     self.assertIn("is not an administrator",
                                   self.refusal(*words.split(), token=caller))
+
+    def test_a_user_sees_its_own_access_and_no_other(self):
+        token = self.access.add_user("lee", "read /lee")
+        self.access.add_user("max")
+        self.output("user", "grant", "max", "lee")
+        self.output("create", "/secret")
+        self.output("setacl", "/secret", "user:root:cdrwa")
+
+        def own(*words):
+            return json.loads(self.output("--json", *words, token=token))
+        grants = [{"path": "/lee", "permissions": ["read"]}]
+        self.assertEqual(own("user", "list"), {"users": [self.json("user", "show", "lee")]})
+        self.assertEqual(own("token", "list"), self.json("token", "list", "lee"))
+        self.assertEqual(own("role", "list")["roles"],
+                         [{"name": "lee", "users": ["lee"], "grants": grants}])
+        self.assertTrue(own("auth", "explain", "lee", "read", "/lee/x")["allowed"])
+        self.assertEqual(self.output("auth", "explain", "lee", "read", "/secret", token=token),
+                         "denied: no role of user lee grants read on /secret\n")
+        api = self.access.api(token)
+        self.assertEqual(api.get("/identity").json["grants"], grants)
+        self.assertEqual(api.get("/users/lee").json, own("user", "show", "lee"))
+        self.assertEqual(api.get("/users/max").outcome, (403, "no_auth"))
+        self.assertIn("is not an administrator", self.refusal("user", "list", token=ANONYMOUS))
 
     def test_mistakes_change_nothing(self):
         before = self.json("auth", "status")

@@ -24,19 +24,6 @@ write_result invalid_argument(std::string reason) {
   return policy_refusal(error_code::bad_arguments, std::move(reason));
 }
 
-write_result invalid_name(const std::string& kind) {
-  return invalid_argument("the name of a " + kind +
-                          " must have 1 to 64 ASCII letters, digits or the characters `_.@-`, and "
-                          "start with a letter or digit");
-}
-
-write_result over_limit(std::size_t limit, const std::string& things) {
-  return {error_code::limit_exceeded,
-          "the limit is " + std::to_string(limit) + ' ' + things + "; remove some first",
-          {},
-          static_cast<std::int64_t>(limit)};
-}
-
 /// Returns the identity as a gateway gives it to a connection, unless no connection can have it.
 std::optional<identity> login_identity(const identity& given) {
   const auto& [scheme, id] = given;
@@ -62,6 +49,10 @@ bool has_digest_hash(std::string_view id) {
   };
   return hash.size() >= sha1_digits && hash.size() % 4 == 0 &&
          std::ranges::all_of(digits, is_base64);
+}
+
+std::size_t logins_of(const access_user& user) {
+  return user.identities.size() + user.tokens.size();
 }
 
 class change_planner {
@@ -90,7 +81,7 @@ public:
     const auto logins_before = logins_of(user_);
     if (auto refusal = edit_user()) return *std::move(refusal);
     if (logins_of(user_) > logins_before &&
-        count_logins() + logins_of(user_) - logins_before > access_limits::logins)
+        count_logins(policy_) + logins_of(user_) - logins_before > access_limits::logins)
       return over_limit(access_limits::logins, "identities and tokens of all users together");
     change.data = to_record(user_);
     return change;
@@ -135,17 +126,8 @@ private:
 
   problem add_identities() {
     for (const auto& given : op_.subjects) {
-      const auto subject = login_identity(given);
-      if (!subject) {
-        return invalid_argument(
-            "an identity must be x509:SUBJECT (such as x509:CN=ann), sasl:NAME, digest:NAME:HASH, "
-            "ip:ADDRESS or world:anyone, with at most " +
-            std::to_string(access_limits::identity_bytes) + " bytes");
-      }
-      if (subject->scheme == "digest" && !has_digest_hash(subject->id)) {
-        return invalid_argument("digest:NAME:HASH takes a hash, not the password; `printf %s "
-                                "NAME:PASSWORD | openssl sha1 -binary | base64` prints it");
-      }
+      const auto subject = checked_identity(given);
+      if (!subject) return subject.error();
       if (const auto owner = policy_.owner_of(*subject); !owner.empty() && owner != user_name_) {
         return policy_refusal(error_code::node_exists, masked_text(*subject) + " belongs to user " +
                                                            std::string{owner} +
@@ -208,7 +190,7 @@ private:
   }
 
   problem edit_role() {
-    if (auto refusal = check_grant()) return refusal;
+    if (auto refusal = check_grant(op_.path, op_.permissions)) return refusal;
     const auto held = std::ranges::find(role_.grants, op_.path, &access_grant::path);
     const bool has_path = held != role_.grants.end();
     if (op_.what == access_op::action::revoke) {
@@ -224,28 +206,13 @@ private:
       held->permissions |= op_.permissions;
     } else if (role_.grants.size() >= access_limits::grants_per_role) {
       return over_limit(access_limits::grants_per_role, "grants for one role");
-    } else if (count_grants() >= access_limits::grants) {
+    } else if (count_grants(policy_) >= access_limits::grants) {
       return over_limit(access_limits::grants, "grants of all roles together");
     } else {
       role_.grants.push_back({op_.path, op_.permissions});
       sort_grants(role_);
     }
     return std::nullopt;
-  }
-
-  [[nodiscard]] problem check_grant() const {
-    const auto& path = op_.path;
-    if (parse_grant_permissions(grant_permissions_text(op_.permissions)) != op_.permissions)
-      return invalid_argument("a grant needs one or more of the permissions read, write and admin");
-    if (path.size() > access_limits::path_bytes || !is_valid_path(path) ||
-        path.find('*') < path.size() - 1) {
-      return invalid_argument("the path of a grant must be a valid znode path of at most " +
-                              std::to_string(access_limits::path_bytes) +
-                              " bytes; only its last character may be `*`");
-    }
-    if (!is_at_or_below(path, access_path)) return std::nullopt;
-    return invalid_argument("a grant cannot give access to " + std::string{access_path} +
-                            "; to make a user an administrator, grant admin on /");
   }
 
   [[nodiscard]] problem check_unused() const {
@@ -255,22 +222,6 @@ private:
                                                        "; revoke it from all users first");
     }
     return std::nullopt;
-  }
-
-  static std::size_t logins_of(const access_user& user) {
-    return user.identities.size() + user.tokens.size();
-  }
-  [[nodiscard]] std::size_t count_logins() const {
-    std::size_t count = 0;
-    for (const auto& [name, user] : policy_.users())
-      count += logins_of(*user);
-    return count;
-  }
-  [[nodiscard]] std::size_t count_grants() const {
-    std::size_t count = 0;
-    for (const auto& [name, role] : policy_.roles())
-      count += role->grants.size();
-    return count;
   }
 
   const access_policy& policy_;
@@ -317,6 +268,62 @@ result<record_change, write_result> plan_change(const access_policy& policy, con
                             "from the option admins of gateway.http");
   }
   return record_change{std::string{access_path}, to_record(op.mode)};
+}
+
+result<identity, write_result> checked_identity(const identity& given) {
+  const auto subject = login_identity(given);
+  if (!subject) {
+    return invalid_argument(
+        "an identity must be x509:SUBJECT (such as x509:CN=ann), sasl:NAME, digest:NAME:HASH, "
+        "ip:ADDRESS or world:anyone, with at most " +
+        std::to_string(access_limits::identity_bytes) + " bytes");
+  }
+  if (subject->scheme == "digest" && !has_digest_hash(subject->id)) {
+    return invalid_argument("digest:NAME:HASH takes a hash, not the password; `printf %s "
+                            "NAME:PASSWORD | openssl sha1 -binary | base64` prints it");
+  }
+  return *subject;
+}
+
+std::optional<write_result> check_grant(const std::string& path, std::int32_t permissions) {
+  if (parse_grant_permissions(grant_permissions_text(permissions)) != permissions)
+    return invalid_argument("a grant needs one or more of the permissions read, write and admin");
+  if (path.size() > access_limits::path_bytes || !is_valid_path(path) ||
+      path.find('*') < path.size() - 1) {
+    return invalid_argument("the path of a grant must be a valid znode path of at most " +
+                            std::to_string(access_limits::path_bytes) +
+                            " bytes; only its last character may be `*`");
+  }
+  if (!is_at_or_below(path, access_path)) return std::nullopt;
+  return invalid_argument("a grant cannot give access to " + std::string{access_path} +
+                          "; to make a user an administrator, grant admin on /");
+}
+
+write_result invalid_name(const std::string& kind) {
+  return invalid_argument("the name of a " + kind +
+                          " must have 1 to 64 ASCII letters, digits or the characters `_.@-`, and "
+                          "start with a letter or digit");
+}
+
+write_result over_limit(std::size_t limit, const std::string& things) {
+  return {error_code::limit_exceeded,
+          "the limit is " + std::to_string(limit) + ' ' + things + "; remove some first",
+          {},
+          static_cast<std::int64_t>(limit)};
+}
+
+std::size_t count_logins(const access_policy& policy) {
+  std::size_t count = 0;
+  for (const auto& [name, user] : policy.users())
+    count += logins_of(*user);
+  return count;
+}
+
+std::size_t count_grants(const access_policy& policy) {
+  std::size_t count = 0;
+  for (const auto& [name, role] : policy.roles())
+    count += role->grants.size();
+  return count;
 }
 
 bool is_withdrawal(const access_op& op) noexcept {

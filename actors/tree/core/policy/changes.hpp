@@ -31,6 +31,18 @@ struct record_change {
 result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
                                                 const identities& caller, wall_time now);
 
+/// Returns the identity as a gateway gives it to a connection, or the refusal.
+result<identity, write_result> checked_identity(const identity& given);
+/// Returns the refusal if no role can have this grant.
+std::optional<write_result> check_grant(const std::string& path, std::int32_t permissions);
+/// The refusal for a name that fails `is_user_name`. `kind` is a noun such as "user".
+write_result invalid_name(const std::string& kind);
+write_result over_limit(std::size_t limit, const std::string& things);
+
+/// These count what `access_limits::logins` and `access_limits::grants` bound.
+std::size_t count_logins(const access_policy& policy);
+std::size_t count_grants(const access_policy& policy);
+
 /// Whether the operation only takes access away, or ends access control.
 bool is_withdrawal(const access_op& op) noexcept;
 

@@ -74,21 +74,26 @@ policy_json user_json(const access_policy& policy, const std::string& name,
           {"tokens", std::move(tokens)}};
 }
 
-policy_json users_json(const access_policy& policy, const std::string& only) {
+/// The users that a caller may see: all of them, or its own.
+using visible_users = access_policy::by_name<access_user>;
+
+policy_json users_json(const access_policy& policy, const visible_users& visible,
+                       const std::string& only) {
   auto users = policy_json::array();
-  for (const auto& [name, user] : policy.users())
+  for (const auto& [name, user] : visible)
     if (only.empty() || name == only) users.push_back(user_json(policy, name, *user));
   return {{"users", std::move(users)}};
 }
 
-policy_json roles_json(const access_policy& policy, const std::string& only) {
+policy_json roles_json(const access_policy& policy, const visible_users& visible,
+                       const std::string& only, bool is_admin) {
   std::map<std::string_view, std::vector<std::string_view>> holders;
-  for (const auto& [name, user] : policy.users())
+  for (const auto& [name, user] : visible)
     for (const auto& role : user->roles)
       holders[role].push_back(name);
   auto roles = policy_json::array();
   for (const auto& [name, role] : policy.roles()) {
-    if (!only.empty() && name != only) continue;
+    if ((!only.empty() && name != only) || (!is_admin && !holders.contains(name))) continue;
     auto grants = policy_json::array();
     for (const auto& grant : role->grants)
       grants.push_back(grant_json(grant));
@@ -117,7 +122,8 @@ policy_json explain_acl(const overlay& tree, const access_op& op, const identiti
   return verdict;
 }
 
-policy_json explain_access(const overlay& tree, const access_op& op, const access_user& user) {
+policy_json explain_access(const overlay& tree, const access_op& op, const access_user& user,
+                           bool is_admin) {
   const auto& policy = tree.access().policy();
   const auto logins = all_logins(policy, op.user, user);
   const auto match = find_user_grant(policy, op.user, user, op.permissions, op.path);
@@ -125,7 +131,10 @@ policy_json explain_access(const overlay& tree, const access_op& op, const acces
       match.grant != nullptr || policy.would_grant(logins, op.permissions, op.path);
   const auto as_user =
       std::make_shared<const std::vector<identity>>(1, identity{std::string{user_scheme}, op.user});
-  const auto list = explain_acl(tree, op, logins->empty() ? as_user : logins);
+  // Without a grant, a user must not learn whether a znode exists.
+  const auto list = is_admin || is_granted
+                        ? explain_acl(tree, op, logins->empty() ? as_user : logins)
+                        : policy_json{{"path", op.path}, {"allowed", true}, {"entry", nullptr}};
   const bool passes_acl = list["allowed"];
   const auto permission = grant_permissions_text(op.permissions);
 
@@ -153,20 +162,19 @@ policy_json explain_access(const overlay& tree, const access_op& op, const acces
           {"acl", list}};
 }
 
-}  // namespace
-
-write_result answer_query(const overlay& tree, const access_op& op) {
+write_result answer_about(const overlay& tree, const access_op& op, const visible_users& visible,
+                          bool is_admin) {
   using enum access_op::action;
   const auto& policy = tree.access().policy();
   if (op.what == status) return query_answer(status_json(policy));
   if (op.what == list_roles) {
     if (!op.role.empty() && !policy.roles().contains(op.role)) return unknown_name("role", op.role);
-    return query_answer(roles_json(policy, op.role));
+    return query_answer(roles_json(policy, visible, op.role, is_admin));
   }
   const auto user = policy.users().find(op.user);
   if (user == policy.users().end() && (op.what == explain || !op.user.empty()))
     return unknown_name("user", op.user);
-  if (op.what == list_users) return query_answer(users_json(policy, op.user));
+  if (op.what == list_users) return query_answer(users_json(policy, visible, op.user));
   const bool is_one_permission = op.permissions == grant_read || op.permissions == grant_write ||
                                  op.permissions == grant_admin;
   constexpr std::size_t max_path_bytes = 4096;
@@ -176,7 +184,33 @@ write_result answer_query(const overlay& tree, const access_op& op) {
             "4096 bytes",
             {}};
   }
-  return query_answer(explain_access(tree, op, *user->second));
+  return query_answer(explain_access(tree, op, *user->second, is_admin));
+}
+
+}  // namespace
+
+write_result answer_query(const overlay& tree, const access_op& op) {
+  return answer_about(tree, op, tree.access().policy().users(), true);
+}
+
+std::optional<write_result> answer_own_query(const overlay& tree, const access_op& op,
+                                             const identities& caller) {
+  using enum access_op::action;
+  const auto& policy = tree.access().policy();
+  visible_users own;
+  bool has_role = false;
+  for (const auto& name : policy.users_of(caller)) {
+    // The user of `world:anyone` has no such identity.
+    if (!caller || std::ranges::count(*caller, identity{std::string{user_scheme}, name}) == 0)
+      continue;
+    const auto& user = own[name] = policy.users().at(name);
+    has_role = has_role || std::ranges::count(user->roles, op.role) != 0;
+  }
+  const bool is_own = (op.what == list_users && (op.user.empty() || own.contains(op.user))) ||
+                      (op.what == list_roles && (op.role.empty() || has_role)) ||
+                      (op.what == explain && own.contains(op.user));
+  if (own.empty() || !is_own) return std::nullopt;
+  return answer_about(tree, op, own, false);
 }
 
 }  // namespace troupe::tree

@@ -11,13 +11,6 @@
 namespace troupe::tree {
 namespace {
 
-/// Removes the text up to `separator`, and the separator, from `rest`. Returns that text.
-std::string_view take_field(std::string_view& rest, char separator = ' ') {
-  const auto field = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(rest.size(), field.size() + 1));
-  return field;
-}
-
 std::optional<wall_time> parse_record_time(std::string_view text) {
   wall_time time;
   const auto* const end = text.data() + text.size();
@@ -26,6 +19,12 @@ std::optional<wall_time> parse_record_time(std::string_view text) {
 }
 
 }  // namespace
+
+std::string_view take_field(std::string_view& rest, char separator) {
+  const auto field = rest.substr(0, rest.find(separator));
+  rest.remove_prefix(std::min(rest.size(), field.size() + 1));
+  return field;
+}
 
 std::string to_record(access_mode mode) { return "mode " + std::string{to_string(mode)} + '\n'; }
 

@@ -22,6 +22,8 @@ access_mode parse_mode_record(std::string_view text);
 access_user parse_user_record(std::string_view text);
 access_role parse_role_record(std::string_view text);
 
+/// Removes the text up to `separator`, and the separator, from `rest`. Returns that text.
+std::string_view take_field(std::string_view& rest, char separator = ' ');
 /// Whether `text` has the form that `token_hash` returns.
 bool is_token_hash(std::string_view text);
 /// Restores the order that `access_role` requires, and keeps the first grant of each path.

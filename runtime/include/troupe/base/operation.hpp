@@ -229,7 +229,7 @@ struct access_op {
     revoke,             ///< `role`, `permissions`, `path`
     remove_role,        ///< `role`
     set_mode,           ///< `mode`. `on` is refused unless the caller stays an administrator.
-    /// Answers a document of the users, roles and quotas (docs/internals/native-protocol.md).
+    /// Answers a document of the users, roles and quotas (actors/gateway/rpc/README.md).
     export_document,
     /// `document`. Answers `{"problems": [{"at", "message", "hint"}], "changes": [TEXT], "id",
     /// "warnings": [TEXT]}`, and changes nothing.

@@ -58,6 +58,8 @@ public:
 
   /// All errors for a terminal, each with its source line and carets; at most `max_printed`.
   std::string text() const;
+  /// The same with another `outcome` in the last line.
+  std::string text(std::string_view outcome) const;
 
   static constexpr std::size_t max_printed = 50;
 

@@ -92,7 +92,7 @@ NATIVE_OPEN = {"sync": f"sync {TOP}", "ephemerals": "ephemerals /", "identities"
 NATIVE_ADMIN = {
     "listSessions": ["sessions"],
     "closeSession": ["sessions", "close", "{session}"],
-    "access": ["user", "list"],
+    "access": ["user", "show", "root"],
     "top": ["top"],
     "backup": ["backup", "save", "{folder}/backup"],
     "history": ["changes", TOP],
