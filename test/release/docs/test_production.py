@@ -149,6 +149,11 @@ class Production(unittest.TestCase):
         self.run_script("scp -r site/db-1 db-1:\n")
         self.assertIn("nothing was changed", self.ssh(
             1, "echo '  x: { type: typo }' >> db-1/troupe.yaml", "sh db-1/install.sh", code=1))
+        self.run_script("scp -r site/db-1 db-1:\n")
+        self.ssh(1, "mv /etc/troupe/troupe.yaml .",
+                 "cp /usr/local/package/troupe.yaml /etc/troupe")  # As a package upgrade can.
+        self.assertIn("restore that file", self.ssh(1, "sh db-1/install.sh", code=1))
+        self.ssh(1, "mv troupe.yaml /etc/troupe")
         self.assertEqual(self.ssh(1, "cat /run/troupe.pid /etc/troupe/*"), before)
 
     def check_archive(self):
