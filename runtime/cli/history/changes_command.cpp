@@ -52,6 +52,8 @@ first change. A recipe may mark an object in one transaction, and delete it in a
   troupe backup restore earlier.backup --data-dir earlier
   troupe run --temporary --set log.type=storage.wal --set node.data_dir=earlier
 The last command prints the copy's "native" address. Pass it to the recipe's commands as --server.
+For encrypted data, give the last command --set log.encryption_key_file=ABSOLUTE_PATH. The copy has
+no TLS, so call it with TROUPE_TLS=false, and with a user's token if access control is on.
 )";
 
 /// Returns the cause if the transaction ends a session, and so deletes its ephemeral znodes.

@@ -68,6 +68,14 @@ class Members(NamesCase):
         history = json.loads(self.access.troupe("--json", "config", "history", "mode").stdout)
         self.assertEqual([one["author"] for one in history["revisions"]], ["user:ann", "user:bob"])
 
+    def test_the_changes_of_a_job_name_its_users(self):
+        job = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "job.yaml")
+        job.write_text("name: report\ntasks: [{ name: a, command: date }]\n")
+        self.access.troupe("tasks", "define", job, token=self.ann, member=self.follower)
+        run = self.access.troupe("tasks", "run", "report", token=self.bob).stdout.strip()
+        self.assertEqual(self.changes("/troupe/tasks/jobs/report")[0][1], "user:ann")
+        self.assertEqual(self.changes(f"/troupe/tasks/runs/report/{run}")[0][1], "user:bob")
+
     def test_a_session_keeps_its_user_without_its_client(self):
         reader = self.link(self.address, f"ann:{self.ann}", 2000)
         writer = self.link(self.address, f"bob:{self.bob}", 2000)
