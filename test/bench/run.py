@@ -64,6 +64,7 @@ def arguments():
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
                "`access-instructions` counts those that access control adds; "
+               "`quota-instructions` counts those that quotas add; "
                "`task-instructions` counts those of a scheduler's task; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "

@@ -79,10 +79,9 @@ class Quotas(BatchCase):
         self.troupe("quota-set", MOUNT, "-B", "1MiB")
         leased = self.queue.take_many(10, visibility=HOUR)
         self.assertGreater(self.used_bytes(), 200_000)
-        self.troupe("quota-set", MOUNT, "-B", str(self.used_bytes() + 20_000))
+        self.troupe("quota-set", MOUNT, "-B", "1")
         beyond_the_room = self.queue.take_many(10, visibility=HOUR)
         self.assertEqual(self.counts(), {"ready": 0, "in_flight": 20})
-        self.troupe("quota-set", MOUNT, "-B", "1")
         for message in leased + beyond_the_room:
             message.ack()
         self.assertLess(self.used_bytes(), 1000)

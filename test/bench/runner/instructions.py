@@ -7,6 +7,8 @@ import re
 import shutil
 import socket
 
+from support import wire
+
 from .http_api import KEYS, Connection, Figures, HttpTroupe
 from .paired import Timing
 from .servers import BenchError, Troupe
@@ -14,6 +16,8 @@ from .single import figure
 from .workloads import run_load
 
 MAX_PER_WRITE = 7000
+MAX_QUOTA_PERCENT = 3
+OTHER_TEAMS = 50
 PIPELINED = ("--connections", 64, "--outstanding", 16)
 HTTP_CONNECTIONS = 32
 HTTP_REQUESTS = {
@@ -42,6 +46,8 @@ def counted(profile: pathlib.Path) -> int:
 class CountedTroupe(Troupe):
     """A server under callgrind, which counts the user-space instructions of all its threads."""
 
+    defaults = {"tree.enforce_quota": "true"}
+
     def command(self) -> list[str]:
         return [*callgrind(self.folder / "profile"), *super().command()]
 
@@ -54,9 +60,26 @@ class CountedHttpTroupe(CountedTroupe, HttpTroupe):
     """A counted server with an HTTP port."""
 
 
-def count_http_run(folder: pathlib.Path, load: str, operations: int) -> tuple[int, int]:
+def set_quotas(server: Troupe) -> None:
+    """Gives the load's znodes and queue, and those of other teams, quotas that are never full."""
+    link = wire.Wire.open(server.address, 600_000)
+    for parent in ("", "/troupe/queues"):
+        for team in ("bench", *(f"team-{number}-" for number in range(OTHER_TEAMS))):
+            place = "/zookeeper/quota"
+            for name in f"{parent}/{team}*".split("/")[1:]:
+                place += f"/{name}"
+                link.call(wire.create(place))
+            link.ok(wire.create(f"{place}/zookeeper_limits",
+                                b"byteHardLimit=99999999999;troupe_pattern=1"))
+    link.close()
+
+
+def count_http_run(folder: pathlib.Path, load: str, operations: int,
+                   has_quotas: bool) -> tuple[int, int]:
     """As `count_run`, with one request in flight on each HTTP connection."""
     with CountedHttpTroupe(folder) as server, contextlib.ExitStack() as sockets:
+        if has_quotas:
+            set_quotas(server)
         links = [Connection(sockets.enter_context(socket.create_connection(
             ("127.0.0.1", server.http_port), timeout=120))) for _ in range(HTTP_CONNECTIONS)]
         links[0].send(*HTTP_REQUESTS["HTTP write"])
@@ -70,19 +93,23 @@ def count_http_run(folder: pathlib.Path, load: str, operations: int) -> tuple[in
     return total, rounds * len(links)
 
 
-def count_run(folder: pathlib.Path, load: str, operations: int) -> tuple[int, int]:
+def count_run(folder: pathlib.Path, load: str, operations: int,
+              has_quotas: bool) -> tuple[int, int]:
     """Returns the instructions of a server's whole life, and the operations that it answered."""
     with CountedTroupe(folder) as server:
+        if has_quotas:
+            set_quotas(server)
         reading = run_load(server, (load, *PIPELINED), deadline_s=600, warm_up=0, keep=True,
                            count=operations)
         return server.stop_and_count(), reading["operations"]
 
 
-def per_operation(folder: pathlib.Path, load: str, operations: int) -> float:
+def per_operation(folder: pathlib.Path, load: str, operations: int,
+                  has_quotas: bool = False) -> float:
     """Start, set-up and shutdown cost the same in a short and a long run, and cancel out."""
     run = count_http_run if load in HTTP_REQUESTS else count_run
-    short, few = run(folder, load, operations // 5)
-    long, many = run(folder, load, operations // 5 + operations)
+    short, few = run(folder, load, operations // 5, has_quotas)
+    long, many = run(folder, load, operations // 5 + operations, has_quotas)
     return (long - short) / (many - few)
 
 
@@ -97,4 +124,17 @@ def instructions(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
                      "instructions") for load in HTTP_REQUESTS)]
 
 
-INSTRUCTIONS = {"instructions": instructions}
+def quota_instructions(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
+                       operations: int = 50_000) -> Figures:
+    """What a hard quota adds to the instructions of a write, beside 101 other quotas."""
+    figures = []
+    for load, count in (("write", operations), ("create", operations),
+                        ("HTTP queue put", operations // 10)):
+        off, on = (per_operation(folder / "counted", load, count, has_quotas)
+                   for has_quotas in (False, True))
+        figures.append(figure(f"{load}, added by a quota", 100 * (on / off - 1), "%",
+                              MAX_QUOTA_PERCENT))
+    return figures
+
+
+INSTRUCTIONS = {"instructions": instructions, "quota-instructions": quota_instructions}

@@ -98,7 +98,9 @@ class Commands(ClosedCase):
     def test_a_denied_quota_names_the_grant_that_shows_it(self):
         self.output("create", "/limited")
         self.output("quota-set", "/limited", "--nodes", "5")
-        token = self.access.add_user("quinn", "read /limited")
+        own = self.output("quota", "/limited", token=self.access.add_user("pia", "read /limited"))
+        self.assertRegex(own, r"\n/limited +0 +- +1 +- +- +5\n")
+        token = self.access.add_user("quinn", "read /elsewhere")
         advice = re.search("`troupe (role grant .*)`",
                            self.refusal("quota", "/limited", token=token))[1]
         self.output(*advice.replace("ROLE", "quinn").split())

@@ -7,12 +7,14 @@ cases must exist. Each request also succeeds for its rightful caller, so none is
 
 import base64
 import contextlib
+import functools
 import hashlib
 import http.client
 import json
 import pathlib
 import re
 import subprocess
+import threading
 import unittest
 
 from two_teams import NAME, SECRET, SECRET_NUMBER, tree_cases
@@ -22,7 +24,7 @@ from two_teams.route_cases import ADMIN, ANYONE, OWNER, ROUTES, TRANSFER, WATCH,
 from support import keeper, servers, wire
 from support.access import ANONYMOUS, Access
 from support.api import DEADLINE_S, Response
-from support.case import main
+from support.case import Worker, main
 from support.ensemble import Ensemble
 from support.secure import environment
 from support.servers import wait_until
@@ -30,7 +32,8 @@ from support.servers import wait_until
 SUPER_LOGIN = b"super:test"
 SUPER_ID = "super:" + base64.b64encode(hashlib.sha1(SUPER_LOGIN).digest()).decode()
 FOUR_LETTER_WORDS = "conf cons dirs dump envi gtmk hash isro mntr srvr stat wchc wchp wchs".split()
-NOAUTH = -102
+NOAUTH, QUOTA_EXCEEDED = -102, -125
+QUOTA_BYTES, FLOOD_ROUNDS, WAITING_CALLS = 1 << 20, 3000, 800
 DENIAL = "lacks the permission"
 
 
@@ -121,7 +124,8 @@ class TwoTeams(unittest.TestCase):
             "sessions.timeout.max=10m", "tree.reap_interval=1h", "broadcast.reconfig=true",
             "locks.token_key_file=./lock.key", f"clients.super_digest={SUPER_ID}",
             f"native.super_digest={SUPER_ID}", "tree.extended_types=true",
-            "http.idle_timeout=10m", "clients.keeper_extensions=true"])
+            "tree.enforce_quota=true", "http.idle_timeout=10m",
+            "clients.keeper_extensions=true"])
         cleanup.callback(ensemble.remove)
         pathlib.Path(ensemble.folder, "lock.key").write_text("k" * 64)
         file = ensemble.files[1]
@@ -360,6 +364,81 @@ class TwoTeams(unittest.TestCase):
     def test_8_only_an_administrator_transfers_the_leadership(self):
         self.attempt(TRANSFER.method, TRANSFER.template, TRANSFER.body)
         self.expect_success(self.admin, TRANSFER.method, TRANSFER.template, TRANSFER.body)
+
+    def flood_as_team_b(self, stop, cleanup):
+        """Starts bounded floods on every port. Each returns the errors that it has got."""
+        token = self.team_b[0].token
+
+        def call(member, component, method, **parameters):
+            api, errors = self.access.api(token, member), set()
+            for _ in range(FLOOD_ROUNDS):
+                response = api.call(component, method, data="x" * 20_000, **parameters)
+                errors |= {response.outcome} if response.status >= 300 else set()
+                if stop.is_set() and errors:
+                    break
+            return errors
+
+        def pipeline(link):
+            errors = set()
+            for _ in range(FLOOD_ROUNDS):
+                tickets = [link.submit(wire.create("/beta/n-", bytes(2000), flags=2))
+                           for _ in range(200)]
+                errors |= {link.wait(ticket).err for ticket in tickets} - {0}
+                if stop.is_set() and errors:
+                    break
+            return errors
+
+        floods = []
+        for member in self.ensemble.members:
+            floods += [Worker(functools.partial(call, member, "queues", "put", queue="beta-q")),
+                       Worker(functools.partial(call, member, "topics", "publish", topic="beta-t"))]
+            floods += [Worker(pipeline, Client(self.ensemble, member, "beta", token,
+                                               cleanup).zookeeper) for _ in range(4)]
+            # These take more than all waiting slots of the member.
+            for _ in range(WAITING_CALLS if member == self.owner.member else 0):
+                waiting = self.access.api(token, member).start(
+                    "POST", "/recipes/queues/take", {"queue": "beta-idle", "wait_ms": 60_000})
+                cleanup.callback(waiting.close)
+        return floods
+
+    def test_9_team_a_gets_no_error_beside_a_team_that_fills_its_quotas_and_floods(self):
+        self.ensemble.wait()
+        patterns = ["/beta*", "/troupe/queues/beta*", "/troupe/topics/beta*"]
+        for pattern in patterns:
+            self.access.troupe("quota-set", pattern, "--hard-bytes", QUOTA_BYTES)
+
+        def usage(token=self.team_b[0].token):
+            rows = json.loads(self.access.troupe("--json", "quota", token=token).stdout)["quotas"]
+            return {row["name"]: row["bytes"] for row in rows}
+
+        self.assertEqual((list(usage()), usage(self.owner.token)), (patterns, {}))
+        stop, api = threading.Event(), self.access.api(self.owner.token, self.owner.member)
+        with contextlib.ExitStack() as cleanup:
+            cleanup.callback(stop.set)
+            floods = self.flood_as_team_b(stop, cleanup)
+            wait_until(lambda: min(usage().values()) > QUOTA_BYTES - 50_000, "full quotas")
+            session, queue = api.session(timeout_ms=60_000), f"{NAME}-calm"
+            for number in range(30):
+                waiting = api.start("POST", "/recipes/queues/take",
+                                    {"queue": queue, "wait_ms": 20_000})
+                api.call("queues", "put", queue=queue, data=SECRET).ok()
+                receipt = api.finish(waiting).ok().json["messages"][0]["receipt"]
+                api.call("queues", "ack", queue=queue, receipt=receipt).ok()
+                api.call("topics", "publish", topic=queue, data=SECRET).ok()
+                lock = f"/troupe/locks/{queue}"
+                session.call("locks", "release", path=lock, token=session.acquire(lock).token).ok()
+                self.owner.zookeeper.ok(wire.create(f"/{NAME}/calm-{number}", bytes(2000)))
+            stop.set()
+            self.assertEqual(set().union(*(flood.finish(60) for flood in floods)),
+                             {(507, "quota_exceeded"), QUOTA_EXCEEDED})
+        full = usage()
+        self.assertLessEqual(max(full[pattern] for pattern in patterns[1:]), QUOTA_BYTES)
+        # Each member derives the usage again, from its files.
+        self.ensemble.wait_until_durable()
+        for member in self.ensemble.running:
+            self.ensemble.end(member)
+        self.ensemble.start_all()
+        self.assertEqual(usage(), full)
 
 
 if __name__ == "__main__":

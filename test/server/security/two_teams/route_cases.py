@@ -53,6 +53,7 @@ ROUTES = [
         "/v1/identity", "/v1/openapi.json", "/v1/recipes", "/health", "/health/live",
         "/health/ready", "/metrics", "/metrics/zookeeper", "/ui/", "/v1/members",
         "/troupe/locks")),
+    Route("GET", "/v1/quotas", ANYONE),
     Route("POST", "/v1/sessions", ANYONE, body={}),
     Route("POST", "/v1/sessions/keepalive", ANYONE),
     Route("DELETE", "/v1/sessions", ANYONE),

@@ -1,0 +1,225 @@
+#!/usr/bin/python3
+"""A hard quota counts all data of a recipe's object, and refuses only new work."""
+
+import json
+import unittest
+
+from kazoo.client import KazooClient
+
+from support.access import closed_server
+from support.case import main
+from support.servers import wait_until
+
+SIZE = 3000
+DATA = "x" * SIZE
+
+
+class QuotaCase(unittest.TestCase):
+
+    def start(self, options):
+        self.server, self.access = self.enterContext(closed_server(options, enable=False))
+        self.api = self.access.api()
+
+    def call(self, component, method, /, **parameters):
+        return self.api.call(component, method, **parameters).ok().json
+
+    def quota(self, name):
+        return next(row for row in self.api.get("/quotas").ok().json["quotas"]
+                    if row["name"] == name)
+
+    def findings(self):
+        return self.api.page("/health").body.decode()
+
+
+class Recipes(QuotaCase):
+    """Each test stores data, and then sets a quota that is already exceeded."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server, cls.access = cls.enterClassContext(
+            closed_server({"queues.max_deliveries": "1"}, enable=False))
+
+    def setUp(self):
+        self.api = self.access.api().session(timeout_ms=40_000)
+
+    def exceed(self, parent, at_least=SIZE):
+        """Returns the pattern, which matches the names that begin with `full-`."""
+        pattern = f"/troupe/{parent}/full-*"
+        done = self.access.troupe("quota-set", pattern, "--hard-bytes", "0", "--hard-nodes", "0")
+        self.assertEqual(done.stderr, "")
+        self.assertGreaterEqual(self.quota(pattern)["bytes"], at_least)
+        return pattern
+
+    def assert_refused(self, component, method, /, **parameters):
+        refused = self.api.call(component, method, **parameters)
+        self.assertGreaterEqual(refused.status, 400, refused.body)
+        self.assertIn("quota", refused.json["detail"])
+        return refused
+
+    def assert_empties(self, pattern):
+        wait_until(lambda: self.quota(pattern)["bytes"] == 0, "the end of the usage")
+
+    def test_queues(self):
+        def queue(method, **parameters):
+            return self.call("queues", method, queue="full-q", **parameters)
+
+        def take(**parameters):
+            return queue("take", **parameters)["messages"][0]["receipt"]
+
+        queue("put", messages=[{"data": DATA}] * 4)
+        first = take()
+        pattern = self.exceed("queues", 4 * SIZE)
+        refused = self.assert_refused("queues", "put", queue="full-other", data="1")
+        self.assertEqual((refused.outcome, refused.json["path"]),
+                         ((507, "quota_exceeded"), pattern))
+        self.call("queues", "put", queue="free", data=DATA)
+        kazoo = KazooClient(self.server.hosts)
+        kazoo.start()
+        self.addCleanup(kazoo.stop)
+        shared = kazoo.LockingQueue("/troupe/queues/full-q")
+        self.assertEqual(shared.get(timeout=10), DATA.encode())
+        self.assertTrue(shared.consume())
+        second = take(acks=[first])
+        queue("extend", receipt=second, visibility_ms=600_000)
+        queue("nack", receipt=second, reason="y" * 200)
+        self.assertEqual(queue("stats")["dead"], 1)
+        queue("redrive")
+        queue("release", receipts=[take()])
+        queue("ack", receipt=take())
+        queue("delete")
+        self.assert_empties(pattern)
+
+    def test_remembered_keys_count(self):
+        self.access.troupe("quota-set", "/troupe/queues/keys-*", "--hard-nodes", "1000")
+        self.call("queues", "put", queue="keys-a", data="1")
+        before = self.quota("/troupe/queues/keys-*")["nodes"]
+        self.call("queues", "put", queue="keys-a", data="1", dedup_id="once")
+        self.assertEqual(self.quota("/troupe/queues/keys-*")["nodes"], before + 2)
+
+    def test_topics(self):
+        self.call("topics", "publish", topic="full-t", data=DATA)
+        pattern = self.exceed("topics")
+        self.assert_refused("topics", "publish", topic="full-t", data="1")
+        group = {"topic": "full-t", "group": "readers"}
+        group["token"] = self.call("topics", "join", **group, **{"from": "earliest"})["token"]
+        self.call("topics", "commit", **group, offset=1)
+        self.call("topics", "leave", **group)
+        self.call("topics", "delete", topic="full-t")
+        self.assert_empties(pattern)
+
+    def test_configuration(self):
+        for value in (DATA, "1"):
+            self.call("config", "set", key="full-c/nested", data=value)
+        self.exceed("config")
+        self.assert_refused("config", "set", key="full-c/nested", data="2")
+        self.call("config", "acknowledge", key="full-c/nested", subscriber="one", revision=2)
+        self.call("config", "delete", key="full-c/nested")
+
+    def test_groups(self):
+        self.call("groups", "configure", group="full-g", partitions=1, settle_ms=0)
+        members = [self.call("groups", "join", group="full-g", member=name, data=DATA)
+                   for name in "ab"]
+        self.exceed("groups", 2 * SIZE + 1)
+        self.assert_refused("groups", "join", group="full-g", member="c")
+        for name, joined in zip("ab", members):
+            self.call("groups", "leave", group="full-g", member=name,
+                      incarnation=joined["incarnation"])
+        self.call("groups", "delete", group="full-g")
+
+    def test_locks(self):
+        token = self.api.acquire("/troupe/locks/full-l", data=DATA).token
+        self.exceed("locks")
+        self.assert_refused("locks", "acquire", locks=[{"path": "/troupe/locks/full-m"}])
+        self.call("locks", "release", path="/troupe/locks/full-l", token=token)
+
+    def test_services(self):
+        instance = {"service": "full-s", "id": "one"}
+        self.call("services", "register", **instance, address="127.0.0.1", port=1, ttl_ms=600_000)
+        pattern = self.exceed("services", 100)
+        self.assert_refused("services", "register", service="full-s", address="127.0.0.1", port=2)
+        self.call("services", "heartbeat", **instance)
+        self.call("services", "drain", **instance, draining=True)
+        self.call("services", "deregister", **instance)
+        self.call("services", "delete", service="full-s")
+        self.assert_empties(pattern)
+
+    def test_rate_limits(self):
+        limit = {"rate": 1, "period_ms": 1000, "burst": 5}
+        self.call("sync", "set_rate_limit", name="full-r", **limit)
+        pattern = self.exceed("sync/rate-limits", 1)  # The public znode is empty.
+        self.assert_refused("sync", "set_rate_limit", name="full-s", **limit)
+        self.call("sync", "acquire", name="full-r", tokens=1)
+        self.call("sync", "delete_rate_limit", name="full-r")
+        self.assert_empties(pattern)
+
+    def test_triggers(self):
+        def rule(method, **parameters):
+            return self.call("triggers", method, name="full-r", **parameters)
+
+        rule("define", path="/input", queue="events")
+        rule("pause")
+        self.api.put("/tree/input", DATA).ok()
+        wait_until(lambda: rule("describe")["pending"] == 1, "the event")
+        self.exceed("triggers")
+        self.assert_refused("triggers", "define", name="full-s", path="/input", queue="events")
+        self.api.put("/tree/input", DATA).ok()
+        wait_until(lambda: rule("describe")["gaps"] == 1, "the gap")
+        rule("resume")
+        wait_until(lambda: rule("describe")["pending"] == 0, "the deliveries")
+        rule("delete")
+
+    def test_jobs(self):
+        self.call("tasks", "define_job", job={"name": "full-j", "tasks": [{"name": "t"}]})
+        run = self.call("tasks", "start_run", job="full-j", key="one", parameters=DATA)["run"]
+        self.exceed("tasks/jobs")
+        self.assert_refused("tasks", "start_run", job="full-j", key="two")
+        self.call("tasks", "register", worker="w", slots=1)
+        task = self.call("tasks", "poll", worker="w", wait_ms=20_000)["assignments"][0]
+        report = {name: task[name] for name in ("name", "attempt", "fence")}
+        self.call("tasks", "report", worker="w",
+                  reports=[report | {"state": "succeeded", "output": "done"}])
+        summary = self.call("tasks", "describe_run", job="full-j", run=run)["summary"]
+        self.assertEqual(summary["state"], "succeeded")
+        self.call("tasks", "control", job="full-j", action="delete_job")
+
+
+class Upgrades(QuotaCase):
+
+    def test_a_topic_from_a_lower_level_is_counted_after_the_upgrade(self):
+        self.start({"broadcast.max_level": "3"})
+        self.call("topics", "publish", topic="old", data=DATA)
+        refused = self.access.troupe("quota-set", "/troupe/topics/o*", "-B", "1", code=None)
+        self.assertIn("needs feature level 4", refused.stderr)
+        done = self.access.troupe("quota-set", "/troupe/topics/old", "-B", "1MiB")
+        self.assertIn("misses some data", done.stderr)
+        self.server.stop()
+        del self.server.options["broadcast.max_level"]
+        self.server.start()
+        wait_until(self.api.serves, "the API")
+        wait_until(lambda: self.quota("/troupe/topics/old")["bytes"] > SIZE, "the topic's usage")
+
+
+class Warnings(QuotaCase):
+
+    def test_a_quota_that_is_not_enforced_says_so(self):
+        self.start({"tree.enforce_quota": None})
+        self.api.put("/tree/app").ok()
+        self.assertIn("only soft limits", self.access.troupe("quota-set", "/app", "-n", "1").stderr)
+        for command in (("quota-set", "/app", "-N", "1"), ("quota", "/app"), ("quota",)):
+            self.assertIn("enforce_quota", self.access.troupe(*command).stderr)
+        wait_until(lambda: "quota_not_enforced" in self.findings(), "the finding")
+
+    def test_a_quota_that_hides_another_says_so(self):
+        self.start({})
+        for path in ("/app", "/app/inner"):
+            self.api.put(f"/tree{path}").ok()
+            done = self.access.troupe("quota-set", path, "-N", "2")
+        self.assertIn("no longer checked", done.stderr)
+        listed = json.loads(self.access.troupe("--json", "quota").stdout)["quotas"]
+        self.assertEqual([(row["name"], row["nodes"], row["hard_bytes"]) for row in listed],
+                         [("/app", 2, None), ("/app/inner", 1, None)])
+        wait_until(lambda: "quota_nearly_full" in self.findings(), "the finding")
+
+
+if __name__ == "__main__":
+    main()
