@@ -448,11 +448,21 @@ groups:
           summary: "A group in {{ $labels.component }} of {{ $labels.job }} excludes a member."
           description: Run `troupe group show`. Correct the member's name, or raise the limit.
 
+      - alert: TroupeQuota
+        expr: >-
+          max by (job, finding)
+          (troupe_health_finding{finding=~"quota_nearly_full|quota_not_enforced"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has the finding {{ $labels.finding }}."
+          description: Run `troupe quota`, which shows each quota's usage and warnings.
+
       # The findings of other plugins.
       - alert: TroupeRecipeFinding
         expr: >-
           max by (job, component, finding) (troupe_health_finding{component!="",
-          finding!~"(queue|topic|trigger|group|scheduler)_.*"}) == 1
+          finding!~"(queue|quota|topic|trigger|group|scheduler)_.*"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

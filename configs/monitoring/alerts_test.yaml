@@ -296,6 +296,10 @@ tests:
         values: 1x17 0 0 0
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="group_members_excluded"}'
         values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="tree", finding="quota_nearly_full"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="tree", finding="quota_nearly_full"}'
+        values: 0x17 1 1 1
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -309,6 +313,7 @@ tests:
           - { labels: '{alertname="TroupeRunsMissed"}', value: 1 }
           - { labels: '{alertname="TroupeJobQuarantined"}', value: 1 }
           - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
+          - { labels: '{alertname="TroupeQuota"}', value: 1 }
 
   - name: alerts name the jobs that fail, miss a fire time or have stopped succeeding
     interval: 1m

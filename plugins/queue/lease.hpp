@@ -56,7 +56,7 @@ public:
   void note_timer_fired() noexcept { is_changed_ = needs_timer_ = true; }
 
   /// Writes the changed terms, or deletes the lease after its last message. After only `end`, no
-  /// znode is added or grows, so a full quota refuses no acknowledgement.
+  /// znode is added or grows.
   void save(sdk::txn& txn, const std::string& queue);
 
 private:

@@ -20,7 +20,7 @@ constexpr std::string_view curator_prefix = "queue-";
 constexpr std::size_t max_id_bytes = 180;
 constexpr std::size_t frame_bytes = 10;
 constexpr std::size_t max_writes = 5000;
-/// The width is fixed, so that an acknowledgement needs no room in a quota.
+/// The width is fixed, so that an acknowledgement never makes the znode grow.
 constexpr std::size_t surplus_digits = 10;
 
 activity_log::moment moment_of(const sdk::txn& txn) { return {txn.id().epoch(), txn.elapsed().ms}; }

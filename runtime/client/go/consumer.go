@@ -234,7 +234,7 @@ func (c *consumer) take(request *takeRequest) {
 		c.change(func(h *holdings) { h.endTake(deliveries) })
 		return
 	}
-	// An older server, or one at a hard quota, still accepts the acks and the take apart.
+	// An older server still accepts the acks and the take apart.
 	var problem *Error
 	wereAcksRefused := len(request.acks) > 0 && errors.As(err, &problem) && problem.Status != 0
 	if !wereAcksRefused && c.ctx.Err() == nil {

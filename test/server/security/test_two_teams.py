@@ -438,7 +438,7 @@ class TwoTeams(unittest.TestCase):
         for member in self.ensemble.running:
             self.ensemble.end(member)
         self.ensemble.start_all()
-        self.assertEqual(usage(), full)
+        wait_until(lambda: usage() == full, "the same usage")
 
 
 if __name__ == "__main__":

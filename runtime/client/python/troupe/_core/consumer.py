@@ -224,7 +224,7 @@ class Consumer:
         try:
             deliveries = await self._runner.retry(attempt)
         except Error as error:
-            # An older server, or one at a hard quota, still accepts the acks and the take apart.
+            # An older server still accepts the acks and the take apart.
             were_acks_refused = bool(take.acks) and "status" in error.problem
             if not were_acks_refused:
                 self._fail(error)

@@ -296,7 +296,7 @@ public final class QueueConsumer extends Loop {
       change(() -> holdings.endTake(
           taken.messages().stream().map(each -> new Delivery(each, session, sent)).toList()));
     } catch (TroupeException error) {
-      // An older server, or one at a hard quota, still accepts the acks and the take apart.
+      // An older server still accepts the acks and the take apart.
       boolean wereAcksRefused = !take.acks().isEmpty() && error.status() != 0 && !error.isOutage();
       if (!wereAcksRefused && !error.isOutage()) fail(error);
       change(() -> holdings.failTake(wereAcksRefused));
