@@ -20,6 +20,7 @@ long_test_names=(
   recipes:{lifecycle,mixed_locks,quarantine}
   robustness:{disks,isolation,load_generator}
   server:{access_recovery,ensemble_configs,fanout,foreign_member,many_children,older_history}
+  server:quotas
   server:{secure_deployment,session_renewal,two_teams,user_names,zookeeper_package}
 )
 long_tests=$(printf '^%s$|' "${long_test_names[@]}")
