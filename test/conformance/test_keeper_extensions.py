@@ -186,6 +186,8 @@ class Operations(KeeperCase):
         self.commit(*(create(f"{self.top}/{number}") for number in range(300)))
         self.assertEqual(self.error(remove_recursive(self.top)), "NOTEMPTY")
         self.expect_failure([check_not_exists("/none")] * 201, 200, "QUOTAEXCEEDED")
+        self.assertEqual(self.error(wire.multi(*[check_not_exists("/none", 0)] * 100_001)),
+                         "MARSHALLINGERROR")
 
     def test_quotas(self):
         quota = f"/zookeeper/quota{self.top}"
@@ -223,12 +225,14 @@ class Operations(KeeperCase):
 
 class ReplicatedInsert(KeeperCase):
     """The three multis of an insert into a ReplicatedMergeTree, as ClickHouse's source has them in
-    allocateBlockNumber, createEphemeralLockInZooKeeper and ReplicatedMergeTreeSink::commitPart."""
+    allocateBlockNumber, createEphemeralLockInZooKeeper, ReplicatedMergeTreeSink::commitPart and
+    getCommitPartOps. A commit ends with the check of ZooKeeper::addCheckSessionOp."""
 
     def setUp(self):
         super().setUp()
         self.make("block_numbers", "blocks", "log", "quorum", "replica", "replica/host",
-                  "replica/is_active", "replica/parts")
+                  "replica/is_active", "replica/parts", "session")
+        self.session_version = 0
         self.commit(*self.partition_requests("all"))
 
     def partition_requests(self, partition):
@@ -250,7 +254,8 @@ class ReplicatedInsert(KeeperCase):
         return [create(f"{top}/log/log-", part.encode(), flags=SEQUENTIAL), delete(lock),
                 *(quorum_requests if quorum else ()),
                 *(create(f"{top}/blocks/{block}", part.encode()) for block in blocks),
-                create(f"{top}/replica/parts/{part}")]
+                create(f"{top}/replica/parts/{part}"),
+                check(f"{top}/session", self.session_version)]
 
     def insert(self, block, quorum=False):
         return self.commit(*self.commit_requests(self.lock(block), block, quorum=quorum))
@@ -259,7 +264,7 @@ class ReplicatedInsert(KeeperCase):
         for number, block in enumerate("ab"):
             self.assertEqual(self.insert(block), [
                 f"{self.top}/log/log-{number:010}", None, f"{self.top}/blocks/{block}",
-                f"{self.top}/replica/parts/all_{number}"])
+                f"{self.top}/replica/parts/all_{number}", None])
         self.assertEqual(self.children(f"{self.top}/block_numbers/all"), [])
 
     def test_another_replica_has_added_the_partition(self):
@@ -294,6 +299,25 @@ class ReplicatedInsert(KeeperCase):
         self.client.close()
         self.client = self.wire()
         self.expect_failure(self.commit_requests(lock, "a"), 1, "NONODE")
+
+    def test_a_new_session_fences_the_commit_of_the_old_one(self):
+        late = self.commit_requests(self.lock("a"), "a")
+        old, self.client = self.client, self.wire()
+        self.client.ok(keeper.FLAGS)
+        self.session_version = self.client.ok(set_data(f"{self.top}/session"))["stat"].version
+        self.assertEqual([code for _, code in old.ok(wire.multi(*late))],
+                         [0] * 4 + [CODES["BADVERSION"]])
+        self.assertEqual(self.insert("a")[-2], f"{self.top}/replica/parts/all_1")
+
+    def test_a_part_with_the_long_header(self):
+        """Without use_minimalistic_part_header_in_zookeeper, a part's znode has two children."""
+        *first, last = self.commit_requests(self.lock("a"), "a")
+        part = f"{self.top}/replica/parts/all_0"
+        requests = [*first, create(f"{part}/columns"), create(f"{part}/checksums"), last]
+        self.client.ok(create(part))
+        self.expect_failure(requests, 3, "NODEEXISTS")
+        self.client.ok(delete(part))
+        self.commit(*requests)
 
     def test_an_earlier_quorum_insert_is_unfinished(self):
         self.insert("a", quorum=True)

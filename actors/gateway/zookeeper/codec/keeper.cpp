@@ -6,6 +6,9 @@
 namespace troupe::zk {
 namespace {
 
+/// A choice is many times larger than its request, in memory and in the message to the leader.
+constexpr std::size_t max_keeper_choices = 100'000;
+
 get_children_op decode_filtered_list(jute_reader& in) {
   get_children_op list{in.string(), in.boolean()};
   const auto filter = in.byte();
@@ -53,6 +56,7 @@ public:
     } else {
       in.fail();
     }
+    if (choices_ > max_keeper_choices) in.fail();
   }
 
   std::optional<operation> finish(const jute_reader& in) {
@@ -87,6 +91,7 @@ private:
 
   /// Adds an operation that succeeds if `path` is missing, and otherwise runs `step`.
   void if_present(opcode type, const std::string& path, script_step step, std::uint8_t results) {
+    ++choices_;
     choose_op choice;
     choice.when.push_back({check_absent_op{path}});
     choice.otherwise.push_back(std::move(step));
@@ -96,6 +101,7 @@ private:
 
   script_op script_;
   script_layout layout_;
+  std::size_t choices_ = 0;
 };
 
 /// After NOTEMPTY, ClickHouse removes the subtree in smaller requests, which helps with any limit.
