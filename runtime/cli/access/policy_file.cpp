@@ -208,7 +208,7 @@ private:
     add("role " + name, where);
     add("user " + name, where);
     add("user " + name + " role " + name, where);
-    add("group " + name, where);
+    add("team " + name, where);
     read_user(team);
     const auto bytes = limit_in(team, "quota");
     const auto quota = "quota hard_bytes=" + std::to_string(bytes) +

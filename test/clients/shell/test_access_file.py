@@ -87,6 +87,8 @@ class Applying(FileCase):
         self.access.troupe("create", "/billing", token=billing)
         self.access.troupe("queue", "put", "billing-a", "x", token=billing, code=EXIT_REFUSED)
         self.access.troupe("whoami", token=search)
+        self.assertIn("removing user search revokes its tokens",
+                      self.apply(smaller + ROOT, "--prune", "--dry-run").stderr)
         self.assertIn("- user search\n", self.apply(smaller + ROOT, "--prune").stdout)
         self.access.troupe("whoami", token=search, code=EXIT_REFUSED)
 

@@ -152,6 +152,38 @@ TEST_CASE("policy file: a team owns its names in every recipe, within one quota"
   CHECK_FALSE(server.policy().grants(red, grant_write, "/red"));
 }
 
+TEST_CASE("policy file: a team gets nothing of another team, even of an earlier file", "[policy]") {
+  file_tree server;
+  const auto problem = [&server](const std::string& text, bool prunes = false) {
+    const auto problems = server.plan(text, prunes).at("problems");
+    return problems.empty() ? "" : problems.at(0).at("message").get<std::string>();
+  };
+  CHECK(problem("teams: { a: , b: { owns: /troupe/locks/a-x } }") ==
+        "team b cannot own /troupe/locks/a-x: team a owns /troupe/locks/a-*");
+  server.administer(server.applying("teams: { a-b: }"));
+  CHECK(problem("teams: { a: }") ==
+        "team a cannot own /troupe/locks/a-*: team a-b owns /troupe/locks/a-b");
+  CHECK(problem("teams: { a-b-c: }") ==
+        "team a-b-c cannot own /troupe/locks/a-b-c: team a-b owns /troupe/locks/a-b-*");
+  CHECK(problem("teams: { a: }", true).empty());
+  CHECK(problem("teams: { a: { owns: [ a, /a ] }, a-bc: }").empty());
+  CHECK(problem("{ teams: { a: }, roles: { a-b: { admin: a-b } } }").empty());
+}
+
+TEST_CASE("policy file: explain does not show which users exist", "[policy]") {
+  file_tree server;
+  server.allow(grant_read, "/");
+  const auto allowed = [&server](const std::string& user) {
+    const access_op op{.what = action::explain,
+                       .user = "ann",
+                       .path = "/zookeeper/access/users/" + user,
+                       .permissions = grant_read};
+    return nlohmann::json::parse(server.one(op, alice, server.root).path).at("allowed").get<bool>();
+  };
+  CHECK_FALSE(allowed("ann"));
+  CHECK_FALSE(allowed("nobody"));
+}
+
 TEST_CASE("policy file: an outdated plan, or one with a problem, is not applied", "[policy]") {
   file_tree server;
   const auto outdated = server.applying("teams: { red: }", true);

@@ -124,6 +124,7 @@ public:
       plan_quotas();
     }
     if (problems_.empty()) check_result(caller);
+    if (problems_.empty()) check_teams();
     return finish();
   }
 
@@ -149,7 +150,7 @@ private:
       prunes_ = true;
     } else if (kind == "quota") {
       read_quota(name, rest);
-    } else if (kind != "user" && kind != "role" && kind != "group") {
+    } else if (kind != "user" && kind != "role" && kind != "group" && kind != "team") {
       refuse(line_, "the leader does not know this statement", "upgrade all members");
     } else if (!is_user_name(name)) {
       refuse(line_, invalid_name(kind).path);
@@ -159,6 +160,7 @@ private:
       read_role(name, rest);
     } else {
       groups_.insert(name);
+      if (kind == "team") teams_.emplace(name, line_);
     }
   }
 
@@ -303,7 +305,7 @@ private:
     for (const auto& [name, user] : scope_.policy.users()) {
       const auto listed = users_.find(name);
       if (listed == users_.end()) {
-        if (prunes_ && differ<access_user>(name, user.get(), nullptr)) write_user(name, nullptr);
+        if (prunes_) prune_user(name, *user);
         continue;
       }
       auto rest = *user;
@@ -314,6 +316,14 @@ private:
     }
     for (const auto& [name, listed] : users_)
       plan_user(name, listed);
+  }
+
+  /// The file can bring back everything else, but not a token.
+  void prune_user(const std::string& name, const access_user& user) {
+    differ<access_user>(name, &user, nullptr);
+    write_user(name, nullptr);
+    if (user.tokens.empty()) return;
+    warnings_.push_back("removing user " + name + " revokes its tokens for good");
   }
 
   void plan_user(const std::string& name, const listed_user& listed) {
@@ -360,8 +370,48 @@ private:
            "export` prints them");
   }
 
+  /// A team of an earlier file is a user with a role of the same name.
+  [[nodiscard]] bool is_team(const std::string& name) const {
+    if (roles_.contains(name)) return teams_.contains(name);
+    const auto* const user = record_in(after_.users(), name);
+    return user != nullptr && std::ranges::count(user->roles, name) != 0;
+  }
+
+  /// The command cannot see an overlap with a team of another file, or of a name with a path.
+  void check_teams() {
+    if (teams_.empty() || added_.empty()) return;
+    std::multimap<std::string_view, std::pair<std::string_view, const access_grant*>> owned;
+    for (const auto& [name, role] : after_.roles())
+      for (const auto& grant : role->grants)
+        // No team owns all recipes, so such a role is an operator's.
+        if (grant.gives(grant_admin) && !grant.covers("/troupe") && is_team(name))
+          owned.emplace(grant.stem(), std::pair{std::string_view{name}, &grant});
+    const auto refuse_if_new = [&](const auto& claim, const auto& held) {
+      const std::string team{claim.first};
+      const auto listed = teams_.find(team);
+      if (listed == teams_.end() ||
+          !added_.contains({"role " + team + " admin", claim.second->path}))
+        return false;
+      refuse(listed->second,
+             "team " + team + " cannot own " + claim.second->path + ": team " +
+                 std::string{held.first} + " owns " + held.second->path,
+             "give one of them other names with `owns:`; if one is no team, list its role below "
+             "`roles:`");
+      return true;
+    };
+    // All stems that a grant can cover follow its own.
+    for (const auto& [stem, outer] : owned) {
+      for (auto inner = owned.lower_bound(stem);
+           inner != owned.end() && inner->first.starts_with(stem); ++inner) {
+        const auto& [team, grant] = inner->second;
+        if (team == outer.first || !outer.second->covers(grant->path)) continue;
+        if (refuse_if_new(inner->second, outer) || refuse_if_new(outer, inner->second)) return;
+      }
+    }
+  }
+
   document_plan finish() {
-    std::vector<std::string> changes, warnings;
+    std::vector<std::string> changes;
     if (problems_.empty()) {
       for (const auto& line : lines_of(removed_, parents_))
         changes.push_back("- " + line);
@@ -374,11 +424,11 @@ private:
       plan_ = {};
     }
     if (scope_.policy.mode() != access_mode::on)
-      warnings.emplace_back("grants are not enforced until you run `troupe auth enable`");
+      warnings_.emplace_back("grants are not enforced until you run `troupe auth enable`");
     if (!quotas_.empty() && !scope_.enforces_quotas)
-      warnings.emplace_back("quotas are not enforced; set `enforce_quota: true` on tree.znode");
+      warnings_.emplace_back("quotas are not enforced; set `enforce_quota: true` on tree.znode");
     plan_.answer = document_json(
-        {{"problems", problems_}, {"changes", changes}, {"id", plan_.id}, {"warnings", warnings}});
+        {{"problems", problems_}, {"changes", changes}, {"id", plan_.id}, {"warnings", warnings_}});
     return std::move(plan_);
   }
 
@@ -391,11 +441,13 @@ private:
   std::map<std::string, listed_user> users_;
   std::map<std::string, std::map<std::string, std::int32_t>> roles_;
   std::map<std::string, quota_limits> quotas_;
-  std::set<std::string> groups_;  ///< The document has all quotas of these.
+  std::set<std::string> groups_;              ///< The document has all quotas of these.
+  std::map<std::string, std::size_t> teams_;  ///< With their lines.
 
   access_policy after_;  ///< The policy with the records of `plan_`.
   statement_set removed_, added_;
   nlohmann::json problems_ = nlohmann::json::array();
+  std::vector<std::string> warnings_;
   document_plan plan_;
 };
 

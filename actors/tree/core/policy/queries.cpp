@@ -105,7 +105,8 @@ policy_json roles_json(const access_policy& policy, const visible_users& visible
 /// The ACL that decides is that of the znode. If the znode is missing, a write creates it, and so
 /// needs the permission create on the nearest ancestor.
 policy_json explain_acl(const overlay& tree, const access_op& op, const identities& caller) {
-  std::string_view path = op.path;
+  // The answer must not show which users and roles exist.
+  auto path = is_at_or_below(op.path, access_path) ? access_path : std::string_view{op.path};
   auto wanted = op.permissions & -op.permissions;
   while (op.permissions == grant_write && !tree.exists(path)) {
     path = parent_path(path);
