@@ -55,8 +55,8 @@ void copy_store::stop_logging(const char* reason) {
 }
 
 bool copy_store::has_epoch(zxid of) {
-  if (of.epoch() <= epoch_) return true;
-  epoch_ = of.epoch();
+  if (std::exchange(has_claimed_, true) && of.epoch() <= epoch_) return true;
+  epoch_ = std::max(epoch_, of.epoch());
   awaits_answer_ = true;
   storage_.send(role::storage::write_epochs{{epoch_, epoch_, true, true}});
   return false;

@@ -52,6 +52,7 @@ private:
   monotonic_time next_snapshot_at_;
 
   std::uint32_t epoch_ = 0;
+  bool has_claimed_ = false;  ///< Each start writes the epochs, which ends a quarantine.
   zxid durable_;
   bool has_space_ = true;
   bool has_gap_ = true;         ///< Transactions are dropped until the next snapshot.

@@ -4,8 +4,8 @@
 
 #include <troupe/base/membership.hpp>
 
-#include "actors/learner/data/buffered_input.hpp"
-#include "actors/learner/data/transaction.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
+#include "actors/learner/readers/transaction.hpp"
 
 namespace troupe::zk_learner {
 

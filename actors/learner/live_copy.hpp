@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "actors/learner/core/replica.hpp"
-#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/readers/data_tree.hpp"
 
 namespace troupe::zk_learner {
 

@@ -12,8 +12,8 @@
 #include <troupe/sdk/component_context.hpp>
 
 #include "actors/learner/copy_store.hpp"
-#include "actors/learner/data/converted_snapshot.hpp"
 #include "actors/learner/leader_socket.hpp"
+#include "actors/learner/readers/converted_snapshot.hpp"
 #include "actors/learner/trial_status.hpp"
 
 namespace troupe::zk_learner {

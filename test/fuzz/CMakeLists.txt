@@ -6,7 +6,8 @@ set(fuzz_targets access_file access_record
                  connection deployment election_notification frames http_api journal jute native
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage member_list tree_lines zoo_cfg
-                 zookeeper_files distinguished_name plugin_file http_framing http_parsers)
+                 zookeeper_files distinguished_name plugin_file http_framing http_parsers
+                 quorum_link)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp)
 
@@ -16,6 +17,10 @@ if(TROUPE_FUZZ)
     "${PROJECT_SOURCE_DIR}/runtime/base/*.cpp" "${PROJECT_SOURCE_DIR}/runtime/config/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/broadcast/codec/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/election/codec/*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/learner/codec/*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/learner/core/*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/learner/readers/*.cpp"
+    "${PROJECT_SOURCE_DIR}/actors/learner/live_copy.cpp"
     "${PROJECT_SOURCE_DIR}/actors/peer/codec/*.cpp" "${PROJECT_SOURCE_DIR}/actors/peer/link/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/storage/codec/*.cpp"
     "${PROJECT_SOURCE_DIR}/actors/storage/core/*.cpp"

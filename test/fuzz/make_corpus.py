@@ -465,6 +465,11 @@ def zookeeper_files():
                  "transactions": b"".join(map(wire.pack_buffer, log))}
         for kind, (name, data) in enumerate(kinds.items()):
             write("zookeeper_files", f"{name}-3.{version[1]}", bytes([kind]) + data)
+        write("quorum_link", f"transactions-3.{version[1]}", b"\x02" + kinds["transactions"])
+    for path in sorted((FROZEN / "quorum").glob("*.from_leader")):
+        recorded = path.read_bytes()
+        write("quorum_link", f"sasl-{path.stem}", b"\x01" + recorded)
+        write("quorum_link", f"plain-{path.stem}", b"\x1c" + recorded.split(b"rspauth=")[1][32:])
 
 
 def deployment():

@@ -22,6 +22,7 @@ std::span<const target> targets() noexcept {
       {"peer_greeting", peer_greeting},
       {"peer_link", peer_link},
       {"plugin_file", plugin_file},
+      {"quorum_link", quorum_link},
       {"recipe_message", recipe_message},
       {"sasl_config", sasl_config},
       {"server_files", server_files},

@@ -65,6 +65,9 @@ void peer_greeting(std::string_view input);
 void zab_message(std::string_view input);
 /// A member list in ZooKeeper's syntax, or a request about the members.
 void member_list(std::string_view input);
+/// What a ZooKeeper leader sends an observer, or a list of its transactions. The first byte chooses
+/// which, whether SASL comes first, and how the bytes are cut.
+void quorum_link(std::string_view input);
 /// A vote.
 void election_notification(std::string_view input);
 /// A call of a recipe on its way to the leader's server, or its answer.

@@ -7,8 +7,8 @@
 
 #include "actors/learner/codec/digest_md5.hpp"
 #include "actors/learner/core/observer.hpp"
-#include "actors/learner/data/snapshot_file.hpp"
 #include "actors/learner/live_copy.hpp"
+#include "actors/learner/readers/snapshot_file.hpp"
 
 namespace troupe::zk_learner {
 

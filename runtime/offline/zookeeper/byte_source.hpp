@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/learner/data/buffered_input.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
 
 namespace troupe::offline::zookeeper {
 

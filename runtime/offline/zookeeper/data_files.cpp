@@ -7,7 +7,7 @@
 #include <system_error>
 #include <tuple>
 
-#include "actors/learner/data/transaction.hpp"
+#include "actors/learner/readers/transaction.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/log_file.hpp"
 

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/learner/data/data_tree.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/data_tree.hpp"
+#include "actors/learner/readers/znodes.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {

@@ -12,8 +12,8 @@
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "actors/learner/data/buffered_input.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
+#include "actors/learner/readers/znodes.hpp"
 #include "runtime/offline/stored_tree.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"

@@ -8,7 +8,7 @@
 
 #include <troupe/sdk/log.hpp>
 
-#include "actors/learner/data/converted_snapshot.hpp"
+#include "actors/learner/readers/converted_snapshot.hpp"
 #include "actors/storage/files/key_file.hpp"
 #include "runtime/offline/import_notes.hpp"
 #include "runtime/offline/new_directory.hpp"

@@ -1,6 +1,6 @@
 #include "runtime/offline/zookeeper/log_file.hpp"
 
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/znodes.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "actors/learner/data/buffered_input.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {

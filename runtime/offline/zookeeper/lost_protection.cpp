@@ -11,7 +11,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/znodes.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 
 namespace troupe::offline::zookeeper {

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "actors/learner/data/snapshot_file.hpp"
-#include "actors/learner/data/transaction.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/snapshot_file.hpp"
+#include "actors/learner/readers/transaction.hpp"
+#include "actors/learner/readers/znodes.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/log_file.hpp"
 

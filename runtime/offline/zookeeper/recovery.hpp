@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/readers/data_tree.hpp"
 #include "runtime/offline/zookeeper/byte_source.hpp"
 #include "runtime/offline/zookeeper/data_files.hpp"
 #include "runtime/offline/zookeeper/reporter.hpp"

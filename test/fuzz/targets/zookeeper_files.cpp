@@ -1,8 +1,8 @@
 #include <troupe/base/check.hpp>
 
-#include "actors/learner/data/converted_snapshot.hpp"
-#include "actors/learner/data/snapshot_file.hpp"
-#include "actors/learner/data/transaction.hpp"
+#include "actors/learner/readers/converted_snapshot.hpp"
+#include "actors/learner/readers/snapshot_file.hpp"
+#include "actors/learner/readers/transaction.hpp"
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/core/snapshots/snapshot_loader.hpp"
 #include "runtime/offline/zookeeper/log_file.hpp"

@@ -20,7 +20,7 @@ LEARNER_MODULES = ("actors/tree/core/state/", "actors/tree/codec/",
                    "actors/gateway/zookeeper/codec/")
 # The offline tools work on stored data, so they also use storage and the learner's readers.
 OFFLINE_MODULES = ("actors/storage/", "actors/tree/", "actors/gateway/zookeeper/codec/",
-                   "actors/learner/data/")
+                   "actors/learner/readers/")
 # The one module that the gateways share.
 SESSION_CORE = "actors/gateway/sessions/"
 

@@ -3,8 +3,8 @@
 #include <fstream>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "actors/learner/data/buffered_input.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
+#include "actors/learner/readers/znodes.hpp"
 
 namespace troupe::test::accidents {
 namespace {

@@ -1,4 +1,4 @@
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/znodes.hpp"
 
 #define ZLIB_CONST
 #include <zlib.h>

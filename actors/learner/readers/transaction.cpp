@@ -1,4 +1,4 @@
-#include "actors/learner/data/transaction.hpp"
+#include "actors/learner/readers/transaction.hpp"
 
 #include <algorithm>
 #include <string>
@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
-#include "actors/learner/data/buffered_input.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
+#include "actors/learner/readers/znodes.hpp"
 
 namespace troupe::zk_data {
 namespace {

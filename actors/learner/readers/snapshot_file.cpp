@@ -1,10 +1,10 @@
-#include "actors/learner/data/snapshot_file.hpp"
+#include "actors/learner/readers/snapshot_file.hpp"
 
 #include <algorithm>
 #include <string_view>
 #include <utility>
 
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/znodes.hpp"
 
 namespace troupe::zk_data {
 namespace {

@@ -7,8 +7,8 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "actors/learner/data/data_tree.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/data_tree.hpp"
+#include "actors/learner/readers/znodes.hpp"
 
 namespace troupe::zk_data {
 

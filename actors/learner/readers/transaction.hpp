@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/readers/data_tree.hpp"
 
 namespace troupe::zk_data {
 

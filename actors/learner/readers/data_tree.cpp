@@ -1,4 +1,4 @@
-#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/readers/data_tree.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -6,8 +6,8 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "actors/learner/data/buffered_input.hpp"
-#include "actors/learner/data/znodes.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
+#include "actors/learner/readers/znodes.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/digest.hpp"
 #include "actors/tree/core/state/quota.hpp"

@@ -6,8 +6,8 @@
 #include <map>
 #include <optional>
 
-#include "actors/learner/data/buffered_input.hpp"
-#include "actors/learner/data/data_tree.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
+#include "actors/learner/readers/data_tree.hpp"
 
 namespace troupe::zk_data {
 

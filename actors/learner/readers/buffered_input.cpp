@@ -1,4 +1,4 @@
-#include "actors/learner/data/buffered_input.hpp"
+#include "actors/learner/readers/buffered_input.hpp"
 
 #include <algorithm>
 #include <cstring>

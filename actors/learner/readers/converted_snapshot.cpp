@@ -1,4 +1,4 @@
-#include "actors/learner/data/converted_snapshot.hpp"
+#include "actors/learner/readers/converted_snapshot.hpp"
 
 #include <utility>
 
