@@ -58,7 +58,7 @@ struct observer_rig {
     }
     if (codec) sent += std::exchange(codec->output(), {});
     for (auto& effect : served.take_effects()) {
-      if (auto* const outcome = std::get_if<tree::effect::write_outcome>(&effect))
+      if (auto* const outcome = std::get_if<troupe::tree::effect::write_outcome>(&effect))
         outcomes.push_back(std::move(*outcome));
     }
   }
@@ -77,9 +77,10 @@ struct observer_rig {
 
   void load_tree() {
     zk_data::converted_snapshot content{copy.data(), core.last()};
-    tree::snapshot_loader loader{served.committed(), core.last(), content.digest(),
-                                 &served.changes()};
-    tree::codec::snapshot_decoder decoder{[&](const auto& record) { return loader.add(record); }};
+    troupe::tree::snapshot_loader loader{served.committed(), core.last(), content.digest(),
+                                         &served.changes()};
+    troupe::tree::codec::snapshot_decoder decoder{
+        [&](const auto& record) { return loader.add(record); }};
     for (auto chunk = content.next_chunk(); !chunk.is_null(); chunk = content.next_chunk())
       TROUPE_CHECK(decoder.feed(chunk.view()).empty(), "a tree loads every verified copy");
   }
@@ -95,13 +96,13 @@ struct observer_rig {
                              .max_request_bytes = 4096},
                             copy};
   std::optional<zk_learner::link_codec> codec;
-  tree::tree served{tree::tree_options{}};
+  troupe::tree::tree served{troupe::tree::tree_options{}};
   monotonic_time now{std::chrono::seconds{1}};
   bool holds_thaw = false;  ///< The conversion of the replica takes long.
   std::uint64_t submitted = 0;
   std::string sent;  ///< Over the present connection.
   std::vector<std::string> dialed;
-  std::vector<tree::effect::write_outcome> outcomes;
+  std::vector<troupe::tree::effect::write_outcome> outcomes;
   std::vector<claim_answer> answers;
 };
 

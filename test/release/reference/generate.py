@@ -36,7 +36,8 @@ def generate() -> dict[str, str]:
     schema = json.loads(output("describe", "--json-schema", *flags))
     all_options = output("describe", "--all-options", *flags)
     code = sources.read(ROOT)
-    families = metrics.merge([metrics.scrape_single_server(all_options), metrics.scrape_leader()])
+    families = metrics.merge([metrics.scrape_single_server(all_options), metrics.scrape_leader(),
+                              metrics.scrape_follower()])
     examples = tuple(f"plugins/{name}/" for name in EXAMPLE_PLUGINS)
     metrics.check_complete(families, {path: text for path, text in code.items()
                                       if not path.startswith(examples)})

@@ -71,6 +71,24 @@ def scrape_leader() -> Any:
         ensemble.remove()
 
 
+def scrape_follower() -> Any:
+    """The component of a trial exports its metrics without a ZooKeeper, too."""
+    http_port = free_port()
+    server = servers.Deployment("follower.yaml")
+    try:
+        components = {
+            "log": {"type": "storage.memory"}, "tree": {"type": "tree.znode"},
+            "broadcast": {"type": "broadcast.zookeeper", "members": [f"127.0.0.1:{free_port()}"]},
+            "http": {"type": "gateway.http", "listen": f"127.0.0.1:{http_port}"}}
+        (server.folder / server.config).write_text(
+            yaml.safe_dump({"troupe": 1, "components": components}, sort_keys=False), "utf-8")
+        server.spawn()
+        servers.wait_until(lambda: " listening " in server.log(), "the HTTP port")
+        return Http(http_port).metrics()
+    finally:
+        server.remove()
+
+
 def merge(scrapes: Iterable[Any]) -> dict[str, Family]:
     families: dict[str, Family] = {}
     for scrape in scrapes:

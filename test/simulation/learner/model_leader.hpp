@@ -31,7 +31,7 @@ public:
   /// The caller ends the connection.
   void elect_again() { epoch_ += 1; }
 
-  [[nodiscard]] const tree::node_store& nodes() const { return tree_.nodes(); }
+  [[nodiscard]] const troupe::tree::node_store& nodes() const { return tree_.nodes(); }
   [[nodiscard]] const zk_data::data_tree& data() const { return tree_; }
   [[nodiscard]] zxid last() const { return last_; }
 

@@ -166,7 +166,7 @@ std::vector<std::string> follow_under_faults(std::uint64_t seed) {
     ++second;
   if (pair.run_for(1s) != observed::serving) return {"it waits for " + rig.core.waiting_for()};
   if (rig.core.counters().mismatches > 0) return {rig.core.counters().last_mismatch};
-  if (!std::ranges::is_sorted(rig.outcomes, {}, &tree::effect::write_outcome::sequence))
+  if (!std::ranges::is_sorted(rig.outcomes, {}, &troupe::tree::effect::write_outcome::sequence))
     return {"the outcomes are not in the order of the requests"};
   if (served.applied() != leader.last() || served.digest() != rig.copy.troupe_digest() ||
       rig.copy.sessions() != leader.data().sessions())
