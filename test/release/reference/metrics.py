@@ -80,8 +80,8 @@ def scrape_follower() -> Any:
             "log": {"type": "storage.memory"}, "tree": {"type": "tree.znode"},
             "broadcast": {"type": "broadcast.zookeeper", "members": [f"127.0.0.1:{free_port()}"]},
             "http": {"type": "gateway.http", "listen": f"127.0.0.1:{http_port}"}}
-        (server.folder / server.config).write_text(
-            yaml.safe_dump({"troupe": 1, "components": components}, sort_keys=False), "utf-8")
+        deployment = {"troupe": 1, "node": {"id": 1, "data_dir": "data"}, "components": components}
+        (server.folder / server.config).write_text(yaml.safe_dump(deployment), "utf-8")
         server.spawn()
         servers.wait_until(lambda: " listening " in server.log(), "the HTTP port")
         return Http(http_port).metrics()
