@@ -140,6 +140,7 @@ refusal busy(const mount_rules& rules, const std::vector<plan>& plans) {
 
 void carry_out(troupe::decision_tree& tree, const mount_rules& rules, const acquire_ask& ask,
                const wanted_lock& want, plan& next) {
+  tree.respect_quotas();
   const auto other_claims = ensure_path(tree, want.path, troupe::node_kind::container);
   TROUPE_CHECK(!next.free || want.kind == claim_kind::read || other_claims == 0,
                "an exclusive lock is granted beside another claim");
@@ -390,7 +391,6 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
   op.acl = open_to_all();
   op.kind = troupe::node_kind::ephemeral;
   op.sequential = sequential;
-  tree.respect_quotas();
   auto made = tree.create(std::move(op), owner);
   if (made.error != troupe::error_code::ok)
     throw troupe::decision_refused(

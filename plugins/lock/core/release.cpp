@@ -275,6 +275,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
       !done.replaced.empty() && is_shared(*tree.node(below(path, done.replaced)));
   if (!done.replaced.empty()) remove(tree, below(path, done.replaced));
   auto wanted = claim_prefix(rules.how, place.kind, id) + troupe::sequence_suffix(place.sequence);
+  tree.respect_quotas();
   make_claim(tree, below(path, wanted), false, ask.to.session, ask.data);
   if (was_shared) mark_shared(tree, below(path, wanted));
   done.given = {path, std::move(wanted), tree.next_zxid(), true, true, false, {}};
