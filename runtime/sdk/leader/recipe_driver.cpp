@@ -182,8 +182,12 @@ void recipe_driver::on(role::recipe::call& message) {
 
 void recipe_driver::start_waiting_calls(bool at_least_one) {
   while (!turns_.empty() && actor_.alive() &&
-         (std::exchange(at_least_one, false) || decisions_.size() < max_decisions_before_turns))
-    if (auto* const call = calls_.find(turns_.pop())) start_call(*call);
+         (at_least_one || decisions_.size() < max_decisions_before_turns)) {
+    auto* const call = calls_.find(turns_.pop());
+    if (call == nullptr) continue;  // A call that has ended uses up no turn.
+    at_least_one = false;
+    start_call(*call);
+  }
 }
 
 std::optional<role::recipe::answered> recipe_driver::screen(const role::recipe::call& message) {
