@@ -235,6 +235,19 @@ TEST_CASE("tree: usage depends only on the znodes and the mounts", "[tree][quota
   CHECK(counted > 200);
 }
 
+TEST_CASE("tree: a quota warns of a recipe that has not declared its parts", "[tree][quota]") {
+  quota_tree f;
+  f.tree_.preparing().level().observe({feature_level::v0_4});
+  const auto warns = [&] {
+    return f.one(access_op{.what = access_op::action::list_quotas}).path.find("may miss data") !=
+           std::string::npos;
+  };
+  add_quota(f, "/m/a", "byteHardLimit=9");
+  CHECK_FALSE(warns());
+  f.tree_.committed().set_mount("/m", {});
+  CHECK(warns());
+}
+
 TEST_CASE("tree: a user lists the quotas within its grants", "[tree][quota]") {
   policies::governed_tree server;
   server.allow(grant_read, "/billing-eu");

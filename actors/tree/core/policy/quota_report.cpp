@@ -35,16 +35,20 @@ const char* quota_warning(const check_context& in, const quota_table::entry& quo
                           feature_level level) {
   if (quota.limits.is_hard() && !in.options.enforce_quota)
     return "it is not enforced; set `enforce_quota: true` on tree.znode of all members, and reload";
-  if (level < feature_level::v0_4 &&
-      (!quota.limits.is_plain() || in.committed.mounts().find(quota.stem) != nullptr))
+  const auto* const mount = in.committed.mounts().find(quota.stem);
+  if (level < feature_level::v0_4 && (!quota.limits.is_plain() || mount != nullptr))
     return "it misses some data below feature level 4; finish the upgrade";
   for (const auto* outer = quota.outer; outer != nullptr && quota.limits.is_plain();
        outer = outer->outer) {
     if (outer->limits.is_plain() && outer->limits.is_hard() && outer->covers(quota.subject))
       return "its subtree is no longer checked against the quotas above it, except for patterns";
   }
-  if (quota.limits.is_hard()) return nullptr;
-  return "it has only soft limits, which refuse nothing; set --hard-bytes or --hard-nodes";
+  if (!quota.limits.is_hard())
+    return "it has only soft limits, which refuse nothing; set --hard-bytes or --hard-nodes";
+  if (mount != nullptr && !mount->limits.marks_new_work && !quota.covers(mount->path + "/"))
+    return "it may miss data, because the recipe does not declare where it keeps them "
+           "(support_quotas); also limit the whole mount, with a quota or max_mount_bytes";
+  return nullptr;
 }
 
 quota_json limit_json(std::int64_t limit) { return limit < 0 ? quota_json{} : quota_json(limit); }
