@@ -450,8 +450,8 @@ groups:
 
       - alert: TroupeQuota
         expr: >-
-          max by (job, finding)
-          (troupe_health_finding{finding=~"quota_nearly_full|quota_not_enforced"}) == 1
+          max by (job, finding) (troupe_health_finding{
+          finding=~"quota_nearly_full|quota_not_enforced|scheduler_quota_full"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/health.hpp>
+#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
 namespace scheduler {
@@ -51,6 +52,13 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
       continue;
     }
     if (entry.health.is_open != health.is_open) hide(entry);  // The labels change.
+    if (health.is_quota_full && !entry.health.is_quota_full) {
+      troupe::sdk::log::warning(
+          "scheduler_quota_full",
+          {{"job", health.job},
+           {"do", "the job starts no runs and its output is dropped; delete runs, or raise the "
+                  "quota that `troupe quota` shows"}});
+    }
     entry.health = health;
     // A time in the future comes from a clock that was wrong.
     const auto age = survey.now - health.last_missed;
@@ -115,10 +123,11 @@ void job_monitor::hide(job_entry& entry) {
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
-  std::vector<const job_health*> failing, missing;
+  std::vector<const job_health*> failing, missing, full;
   for (const auto& [job, entry] : jobs_) {
     if (entry.health.failing) failing.push_back(&entry.health);
     if (now < entry.missed_until) missing.push_back(&entry.health);
+    if (entry.health.is_quota_full) full.push_back(&entry.health);
   }
   add_job_finding(facts,
                   {"scheduler_runs_failed", "failing jobs",
@@ -128,6 +137,10 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                   {"scheduler_runs_missed", "jobs that have recently missed a fire time",
                    "run `troupe tasks explain JOB`, and backfill the runs that you need"},
                   missing);
+  add_job_finding(facts,
+                  {"scheduler_quota_full", "jobs that start no runs and drop output at a quota",
+                   "run `troupe quota`. Delete runs, or raise the quota"},
+                  full);
 }
 
 }  // namespace scheduler

@@ -35,6 +35,9 @@ sections:
     scheduler_overdue:
       meaning: A run or task missed its deadline.
       action: Run `troupe tasks explain`.
+    scheduler_quota_full:
+      meaning: A job's [quota](../operate/quotas.md) is full; its runs wait, and output is dropped.
+      action: Delete runs, or raise the quota.
     scheduler_report_refused:
       meaning: A worker's report is invalid.
       action: Fix the worker.

@@ -133,6 +133,9 @@ void print_log_end(const std::string& mount, const task_target& task, task_door&
            << '\n';
     return;
   }
+  if (text.empty() && page.offset > 0)
+    at.err << "the end of the log of " << harmless(task.task)
+           << " is not stored; `troupe quota` shows whether the job's quota is full\n";
   if (text.empty()) return;
   if (text.ends_with('\n')) text.pop_back();
   if (text.size() > log_end_bytes)

@@ -26,6 +26,7 @@ job_health health_of_job(book& with, const std::string& job) {
                    has_open_acl(with.paths().folder("jobs")) &&
                    has_open_acl(with.paths().job(job)) &&
                    has_open_acl(with.paths().definition(job, record->revision));
+  health.is_quota_full = with.tree().is_quota_full(with.paths().job(job));
   if (const auto* const dropped = with.dropped(job)) {
     for (const auto& range : dropped->ranges)
       if (was_missed(range)) health.last_missed = range.noticed;

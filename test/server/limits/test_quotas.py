@@ -2,6 +2,7 @@
 """A hard quota counts all data of a recipe's object, and refuses only new work."""
 
 import json
+import re
 import unittest
 
 from kazoo.client import KazooClient
@@ -132,6 +133,18 @@ class Recipes(QuotaCase):
         self.assert_refused("locks", "acquire", locks=[{"path": "/troupe/locks/full-m"}])
         self.call("locks", "release", path="/troupe/locks/full-l", token=token)
 
+    def test_a_waiting_call_gets_its_permits(self):
+        request = {"path": "/troupe/locks/pool", "count": 3, "permits": 3}
+        rival = self.access.api().session(timeout_ms=40_000)
+        token = self.api.call("locks", "acquire_permits", **request).token
+        waiting = rival.start("POST", "/recipes/locks/acquire_permits",
+                              request | {"wait_ms": 25_000})
+        wait_until(lambda: re.search(rb"(?m)^lock_calls_waiting\S* 1$",
+                                     self.api.page("/metrics").body), "the waiting call")
+        self.access.troupe("quota-set", request["path"], "--hard-nodes", "0")
+        self.call("locks", "release_permits", path=request["path"], token=token)
+        rival.finish(waiting).ok()
+
     def test_services(self):
         instance = {"service": "full-s", "id": "one"}
         self.call("services", "register", **instance, address="127.0.0.1", port=1, ttl_ms=600_000)
@@ -175,10 +188,17 @@ class Recipes(QuotaCase):
         self.call("tasks", "register", worker="w", slots=1)
         task = self.call("tasks", "poll", worker="w", wait_ms=20_000)["assignments"][0]
         report = {name: task[name] for name in ("name", "attempt", "fence")}
+        for offset in (0, 5):
+            self.call("tasks", "append_logs", worker="w",
+                      chunks=[report | {"offset": offset, "data": "lost\n"}])
         self.call("tasks", "report", worker="w",
                   reports=[report | {"state": "succeeded", "output": "done"}])
         summary = self.call("tasks", "describe_run", job="full-j", run=run)["summary"]
         self.assertEqual(summary["state"], "succeeded")
+        self.assertIn("10 bytes of this log are not stored",
+                      self.access.troupe("tasks", "logs", "full-j", run, "t").stderr)
+        wait_until(lambda: "scheduler_quota_full" in self.findings(), "the finding")
+        self.assertRegex(self.server.log(), "scheduler_quota_full .*job=full-j")
         self.call("tasks", "control", job="full-j", action="delete_job")
 
 

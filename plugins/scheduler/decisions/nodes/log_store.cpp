@@ -55,7 +55,23 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
   skip(data.size() - std::min(data.size(), max_log_tail_bytes));
   if (data.empty()) return 0;
 
-  if (tree_.is_quota_full(segment_path(log))) return data.size();
+  const auto trim = [&] {
+    for (std::size_t i = 0; i + segments_per_log < names.size(); ++i)
+      remove_segment(names[i]);
+    // The bound matters only after the option was lowered. It exceeds what one append adds.
+    const auto count = segment_count();
+    remove_oldest(std::min(count - std::min(count, max_segments_), 2 * segments_per_log));
+  };
+  if (max_segments_ != 0 && tree_.is_quota_full(segment_path(log))) {
+    // One empty segment at the new end shows the gap to readers.
+    if (!names.empty() && last.view().empty()) {
+      remove_segment(names.back());
+      names.pop_back();
+    }
+    add_segment(names.emplace_back(log + "." + with_leading_zeros(offset + data.size())), {});
+    trim();
+    return data.size();
+  }
   const auto needed = data.size() / log_segment_bytes + 1;
   if (max_segments_ == 0 ||
       !tree_.has_room(segments_, data.size() + needed * segment_overhead_bytes)) {
@@ -72,11 +88,7 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
   for (; !data.empty(); skip(log_segment_bytes))
     add_segment(names.emplace_back(log + "." + with_leading_zeros(offset)),
                 data.substr(0, log_segment_bytes));
-  for (std::size_t i = 0; i + segments_per_log < names.size(); ++i)
-    remove_segment(names[i]);
-  // The bound matters only after the option was lowered. It exceeds what one append adds.
-  const auto count = segment_count();
-  remove_oldest(std::min(count - std::min(count, max_segments_), 2 * segments_per_log));
+  trim();
   return 0;
 }
 
