@@ -37,7 +37,7 @@ groups:
             ensemble that you have removed, this alert ends after a day.
 
       - alert: TroupeNoLeader
-        expr: max by (job) (troupe_broadcast_leading) == 0
+        expr: max by (job) (troupe_broadcast_leading) == 0 unless on (job) troupe_follow_serving
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -45,7 +45,7 @@ groups:
           description: The event no_leader in a member's log names the missing members.
 
       - alert: TroupeMemberNotServing
-        expr: troupe_broadcast_serving == 0
+        expr: troupe_broadcast_serving == 0 or troupe_follow_serving == 0
         for: 1m
         labels: { severity: warning, finding: not_serving }
         annotations:
@@ -95,6 +95,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees a second ensemble, or a member with other data."
           description: GET /health says what to do. Change no data directory before you read it.
+
+      - alert: TroupeTrialMismatch
+        expr: troupe_health_finding{finding="trial_mismatch"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The tree of {{ $labels.instance }} has differed from ZooKeeper's digest."
+          description: Do not switch to Troupe yet. `troupe doctor` names the transaction.
+
+      - alert: TroupeTrialLagging
+        expr: troupe_health_finding{finding="trial_lagging"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is over 5 s behind ZooKeeper's leader."
+          description: Check the load of its machine, and its network.
 
       - alert: TroupeFrequentElections
         expr: changes(troupe_broadcast_epoch[15m]) > 5

@@ -368,6 +368,27 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: a trial has alerts of its own, and needs no leader
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x10
+      - series: 'troupe_broadcast_leading{job="troupe", instance="a"}'
+        values: 0x10
+      - series: 'troupe_follow_serving{job="troupe", instance="a"}'
+        values: 0x10
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="trial_mismatch"}'
+        values: 1x10
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="trial_lagging"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="TroupeMemberNotServing"}', value: 1 }
+          - { labels: '{alertname="TroupeTrialMismatch"}', value: 1 }
+          - { labels: '{alertname="TroupeTrialLagging"}', value: 1 }
+
   - name: each finding raises one alert, also if several members have it
     interval: 1m
     input_series:

@@ -70,6 +70,7 @@ def arguments():
                "`embedded` counts them for an actor's calls with and without a socket; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
                "`neighbours`: a quiet client beside each heavy load in turn; "
+               "`follow` measures a trial beside ZooKeeper; "
                "`envelope` measures ten million znodes; `manual`: all that "
                "docs/operate/performance.md shows, which it then rewrites.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")

@@ -41,6 +41,7 @@ endif()
 
 troupe_process_test(conformance:back_to_back back_to_back.py 300
                     ARGUMENTS --left zookeeper --right troupe)
+troupe_process_test(conformance:follow test_follow.py 600)
 troupe_process_test(conformance:four_letter_words test_four_letter_words.py 120)
 troupe_process_test(conformance:http_commands test_http_commands.py 180)
 troupe_process_test(conformance:java_shell test_java_shell.py 180)

@@ -17,87 +17,8 @@ from support.case import Worker, main
 from support.curator import CuratorLock, curator_installed
 from support.java_shell import Shell
 from support.kazoo_case import Writer
-from support.ports import free_port
-from support.servers import SUPER_DIGEST, SUPER_LOGIN, wait_until
-from support.zookeeper_files import read_tree
-
-DEADLINE_S = 90
-CREDENTIALS = b"alice:secret"
-COMPRESSION = {1: "", 2: "gz", 3: "snappy"}
-JAVA = [servers.JAVA, *servers.JVM_FLAGS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
-
-
-class PingingWire(wire.Wire):
-    """Pings while it waits for a reply, as real clients do.
-
-    The CommitProcessor of a ZooKeeper 3.8.0 ensemble checks its queues before it takes its lock. It
-    can therefore miss a wake-up, and then holds a request until the next one arrives.
-    """
-
-    def wait(self, xid, timeout_s=None):
-        for _ in range(timeout_s or DEADLINE_S):
-            try:
-                return super().wait(xid, 1)
-            except TimeoutError:
-                self.submit(wire.ping())
-        raise TimeoutError(f"{self.address} did not answer request {xid}")
-
-
-class Member(servers.Server):
-    """One zoo.cfg with its ports and directories, which ZooKeeper or Troupe runs."""
-
-    def __init__(self, folder, number):
-        super().__init__(folder / str(number))
-        self.number = number
-        self.log_dir, self.config = self.folder / "logs", self.folder / "zoo.cfg"
-        self.line = (f"server.{number}=127.0.0.1:{free_port()}:{free_port()}:participant;"
-                     f"127.0.0.1:{self.address[1]}")
-        self._program = []
-        self.data_dir.mkdir(parents=True)
-        (self.data_dir / "myid").write_text(f"{number}\n")
-
-    def configure(self, members):
-        self.config.write_text("\n".join([
-            f"dataDir={self.data_dir}", f"dataLogDir={self.log_dir}", "tickTime=1000",
-            "initLimit=30", "syncLimit=30", "maxSessionTimeout=60000", "snapCount=100",
-            "preAllocSize=1024", "admin.enableServer=false", "4lw.commands.whitelist=*",
-            "extendedTypesEnabled=true", "reconfigEnabled=true",
-            f"DigestAuthenticationProvider.superDigest={SUPER_DIGEST}",
-            *(member.line for member in members), ""]))
-
-    def command(self):
-        return [*self._program, self.config]
-
-    def start_zookeeper(self):
-        method = COMPRESSION.get(self.number, "")
-        self._program = [*JAVA, f"-Dzookeeper.snapshot.compression.method={method}",
-                         "-cp", f"{servers.ZOOKEEPER_CLASSPATH}:/usr/share/java/snappy-java.jar",
-                         "org.apache.zookeeper.server.quorum.QuorumPeerMain"]
-        self.spawn()
-
-    def start_troupe(self):
-        self._program = [servers.troupe_program(), "run"]
-        self.spawn()
-
-    def mode(self):
-        self.check_alive()
-        return super().mode()
-
-    def client(self):
-        connection = PingingWire if self.process.args[0] == servers.JAVA else wire.Wire
-        client = connection.open(self.address, timeout_ms=60_000)
-        client.call(wire.auth("digest", CREDENTIALS))
-        return client
-
-    def tree(self):
-        client = self.client()
-        client.call(wire.sync("/"))
-        tree = read_tree(client)
-        client.close()
-        return tree
-
-    def zookeeper_files(self):
-        return {path: path.read_bytes() for path in self.folder.glob("*/version-2/*")}
+from support.servers import SUPER_LOGIN, wait_until
+from support.zookeeper_ensemble import DEADLINE_S, Member, wait_for_leader
 
 
 @unittest.skipUnless(servers.ZooKeeper.installed() and curator_installed(),
@@ -127,18 +48,13 @@ class Migration(unittest.TestCase):
     def next_item(self):
         return self.holder.create("/queue/item-", sequence=True)
 
-    def wait_for_leader(self):
-        wait_until(lambda: all(member.mode() for member in self.members), "all members to serve",
-                   DEADLINE_S, poll_s=0.1)
-        return next(member for member in self.members if member.mode() == "leader")
-
     def start_zookeeper(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.members = [self.new_member(number) for number in (1, 2, 3)]
         for member in self.members:
             member.configure(self.members)
             member.start_zookeeper()
-        self.wait_for_leader()
+        wait_for_leader(self.members)
 
     def kazoo(self, hosts):
         client = KazooClient(hosts, timeout=60,
@@ -196,7 +112,7 @@ class Migration(unittest.TestCase):
         files = [member.zookeeper_files() for member in self.members]
         for member in self.members:
             member.start_troupe()
-        self.wait_for_leader()
+        wait_for_leader(self.members)
         self.assertEqual([member.zookeeper_files() for member in self.members], files)
         for member, suffix in zip(self.members, ("", r"\.gz", r"\.snappy")):
             self.assertRegex(member.log(), rf'reading \S+/snapshot\.\w+{suffix}"')
@@ -239,7 +155,7 @@ class Migration(unittest.TestCase):
             member.start_troupe()
         printed = shell.run("reconfig -add " + ",".join(member.line for member in joiners))
         self.assertEqual(printed[1:-1], [member.line for member in self.members])
-        self.wait_for_leader()
+        wait_for_leader(self.members)
         writer.advance()
 
         leaving, self.members = self.members[:2], self.members[2:]
@@ -260,7 +176,7 @@ class Migration(unittest.TestCase):
         self.assertEqual(self.curator.ask("status"), self.sessions[2])
 
     def replace_troupe_with_zookeeper(self):
-        leader = self.wait_for_leader()
+        leader = wait_for_leader(self.members)
         self.tree = leader.tree()
         for member in sorted(self.members, key=lambda member: member is leader):
             member.stop()
@@ -277,7 +193,7 @@ class Migration(unittest.TestCase):
             shutil.copytree(exported / "version-2", member.data_dir / "version-2")
             member.configure(self.members)
             member.start_zookeeper()
-        self.wait_for_leader()
+        wait_for_leader(self.members)
 
 
 if __name__ == "__main__":

@@ -8,14 +8,21 @@ import org.apache.curator.retry.RetryForever;
 
 /**
  * Holds a Curator lock. Its arguments are HOSTS and PATH. It answers each of the lines {@code
- * acquire}, {@code release} and {@code status} with its session id, and "kept" or "lost".
+ * acquire}, {@code release} and {@code status} with its session id, and "kept" or "lost". With a
+ * third argument, it stays with HOSTS, whatever /zookeeper/config says.
  */
 public final class CuratorLock {
   private static volatile boolean lost;
 
   public static void main(String[] arguments) throws Exception {
     CuratorFramework client =
-        CuratorFrameworkFactory.newClient(arguments[0], 60_000, 60_000, new RetryForever(100));
+        CuratorFrameworkFactory.builder()
+            .connectString(arguments[0])
+            .sessionTimeoutMs(60_000)
+            .connectionTimeoutMs(60_000)
+            .retryPolicy(new RetryForever(100))
+            .ensembleTracker(arguments.length == 2)
+            .build();
     client
         .getConnectionStateListenable()
         .addListener((source, state) -> lost |= state == ConnectionState.LOST);

@@ -28,11 +28,12 @@ def compile_java(source, folder, classpath=CURATOR):
 class CuratorLock:
     """A Java process with Curator's mutex at `path`. Its classes go into `folder`."""
 
-    def __init__(self, hosts, path, folder):
+    def __init__(self, hosts, path, folder, pinned=False):
         compile_java(pathlib.Path(__file__).with_name("CuratorLock.java"), folder)
         self._process = subprocess.Popen(
             [servers.JAVA, *servers.JVM_FLAGS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
-             "-cp", f"{CURATOR}:{folder}", "CuratorLock", hosts, path],
+             "-cp", f"{CURATOR}:{folder}", "CuratorLock", hosts, path,
+             *(["pinned"] if pinned else [])],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def ask(self, command):

@@ -12,7 +12,7 @@ long_test_names=(
   'bench:.*' 'machines:.*' 'simulation:.*planted in ensembles.*'
   cmake:subproject compat:installed_api embedded:installed lint:finds_violations package:install
   clients:{access_commands,access_file,generator,libraries,python_install}
-  conformance:{migrate_command,migration}
+  conformance:{follow,migrate_command,migration}
   console:{access_page,demo,job_repairs,recipe_pages,server_pages}
   docs:production
   install:{component_guide,cpp_client,example,faulty_plugin,guide,headers}

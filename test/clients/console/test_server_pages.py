@@ -17,6 +17,7 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.ports import free_port
 from support.servers import wait_until
+from support.zookeeper_ensemble import Trial
 
 ADMIN_TOKEN = "0123456789abcdef0123"
 UNSTABLE_PLUGIN = os.environ.get("UNSTABLE_PLUGIN") or pathlib.Path(
@@ -45,6 +46,19 @@ class SingleServerCase(BrowserCase):
 
     def open(self, view):
         self.browser.open(self.port, view)
+
+
+class TrialPage(BrowserCase):
+
+    def test_the_overview_shows_the_evidence_without_a_leader(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        trial = Trial(folder, f"127.0.0.1:{free_port()}")
+        trial.spawn()
+        self.addCleanup(trial.stop)
+        trial.health()
+        self.browser.open(trial.http_port, "overview")
+        self.browser.see("No verified copy", "Trial beside ZooKeeper", "no copy")
+        self.browser.see_no("No quorum")
 
 
 class Pages(SingleServerCase):

@@ -17,6 +17,7 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.http import Http
 from support.ports import free_port
+from support.zookeeper_ensemble import Trial
 
 FOLDER = servers.ROOT / "configs/monitoring"
 (GROUP,) = yaml.safe_load((FOLDER / "alerts.yaml").read_text())["groups"]
@@ -77,7 +78,7 @@ class Promtool(unittest.TestCase):
 
 class RealMetrics(unittest.TestCase):
     def exported_series(self):
-        """Those of an ensemble's leader with TLS, and of a single server with an audit log."""
+        """Those of an ensemble's leader with TLS, a single server with an audit log, and a trial."""
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         authority = pki.Authority(home, "ca")
         member = authority.issue("member")
@@ -86,6 +87,10 @@ class RealMetrics(unittest.TestCase):
                                       f"peers.tls_ca={authority.pem}"])
         self.addCleanup(ensemble.remove)
         leader = ensemble.start_all()
+        trial = Trial(home / "trial", f"127.0.0.1:{free_port()}")
+        trial.spawn()
+        self.addCleanup(trial.stop)
+        trial.health()
         config, port = home / "audited.yaml", free_port()
         config.write_text(pathlib.Path(servers.troupe_config("single.yaml")).read_text()
                           + "  audit: { type: audit.file }\n")
@@ -96,7 +101,8 @@ class RealMetrics(unittest.TestCase):
             Api(port).call("tasks", "define_job", job=job).ok()
             servers.wait_until(lambda: "scheduler_job_failing" in Http(port).metrics(),
                                "the job's series")
-            return {**scrape(Http(port)), **scrape(ensemble.http(leader))}
+            return {**scrape(Http(trial.http_port)), **scrape(Http(port)),
+                    **scrape(ensemble.http(leader))}
 
     def test_the_rules_and_the_dashboard_fit_the_metrics(self):
         exported = self.exported_series()

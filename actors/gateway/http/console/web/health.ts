@@ -11,10 +11,22 @@ export interface Finding {
   advice: string;
 }
 
+/** The evidence of a server that follows a ZooKeeper ensemble. */
+export interface Trial {
+  serving: boolean;
+  members: string;
+  leader: string;
+  following_ms: number;
+  lag_ms: number;
+  verified: number;
+  mismatches: number;
+}
+
 export interface Health {
   status: string;
   reason: string | null;
   mode?: string;
+  trial?: Trial;
   findings: Finding[];
 }
 
@@ -35,6 +47,7 @@ function explain(health: Health | null): Child {
   case "serving":
     return null;
   case "starting":
+    if (health.trial) return say("bad", "No verified copy:", health.reason);
     return say("bad", "No quorum.", "This server has no leader, or is still starting. " +
       "The page resumes when a majority of the members is connected.");
   case "read_only":

@@ -1,7 +1,7 @@
 // The members of the ensemble, and the health and load of this server.
 import type { Child, Tone } from "troupe/console";
 import { json } from "../api";
-import { Finding, Health, loadHealth } from "../health";
+import { Finding, Health, Trial, loadHealth } from "../health";
 import { Identity } from "../identity";
 import { ui } from "../toolkit/index";
 import { mono, muted } from "../toolkit/widgets";
@@ -43,14 +43,27 @@ function findingNotice({ name, severity, message, advice }: Finding): Child {
       : muted(`To do: ${advice}.`));
 }
 
+function trialCard(trial: Trial): Child {
+  return ui.card("Trial beside ZooKeeper", [
+    ui.stats([
+      ["Lag", trial.serving ? format.duration(trial.lag_ms) : "–"],
+      ["Verified transactions", format.count(trial.verified)],
+      ["Mismatches", format.count(trial.mismatches), trial.mismatches > 0 ? "bad" : "good"],
+    ]),
+    ui.properties([["Leader", mono(trial.leader)], ["Members", mono(trial.members || "unknown")]]),
+    muted("ZooKeeper decides every write, so this console can only read."),
+  ]);
+}
+
 function summary(health: Health): Child {
   const count = (name: string): string => format.count(current(name) ?? 0);
   const serving = health.status === "serving";
+  const starting = health.trial ? "no copy" : "no quorum";
   const started = 1000 * (current("process_start_time_seconds") ?? 0);
   return [
     health.findings.map(findingNotice),
     ui.stats([
-      ["Health", health.status === "starting" ? "no quorum" : health.status.replace("_", "-"),
+      ["Health", health.status === "starting" ? starting : health.status.replace("_", "-"),
         serving ? "good" : "bad"],
       ["Role", health.mode === "starting" ? "–" : health.mode ?? "–"],
       ["Znodes", count("troupe_tree_znodes")],
@@ -58,6 +71,7 @@ function summary(health: Health): Child {
       ["Watches", count("troupe_tree_watches")],
       ["Uptime", format.duration(Math.max(1, Math.round((Date.now() - started) / 1000)) * 1000)],
     ]),
+    health.trial && trialCard(health.trial),
   ];
 }
 
@@ -112,7 +126,7 @@ function transferTo({ id }: Member): Promise<boolean> {
 }
 
 function membersTable(members: Member[], identity: Identity): Child {
-  const tones: Record<string, Tone> = { synced: "good", unreachable: "bad" };
+  const tones: Record<string, Tone> = { synced: "good", unreachable: "bad", unknown: "neutral" };
   const canLead = (member: Member): boolean =>
     identity.admin && member.role === "follower" && member.state === "synced";
   return ui.table<Member>([

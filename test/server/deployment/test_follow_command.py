@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+"""What `troupe follow` refuses, and what it shows while it reaches no ZooKeeper."""
+
+import socket
+
+from support.case import Worker, main
+from support.ports import free_port
+from support.zoo_cfg import AUTH, ZooCfgCase, troupe
+from support.zookeeper_ensemble import Trial
+
+SASL = "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\n"
+
+
+class FollowCommand(ZooCfgCase):
+    def setUp(self):
+        super().setUp()
+        self.port = free_port()
+        self.ensemble = f"clientPort={self.port}\ninitLimit=10\nsyncLimit=5\n" + "".join(
+            f"server.{number}=127.0.0.1:{free_port()}:{free_port()}\n" for number in (1, 2, 127))
+
+    def assert_not_followed(self, ensemble, expected, *settings):
+        words = [word for setting in (f"node.data_dir={self.home}/trial", *settings)
+                 for word in ("--set", setting)]
+        done = troupe("follow", ensemble, *words)
+        self.assertEqual(done.returncode, 2, done.stderr)
+        self.assertIn(expected, done.stderr)
+        self.assertFalse((self.home / "trial").exists())
+
+    def start(self, trial):
+        trial.spawn()
+        self.addCleanup(trial.stop)
+        return trial.health()
+
+    def test_ensembles_that_it_cannot_follow(self):
+        self.assert_not_followed("zk-1:2888,zk-2", '"zk-2" is not HOST:PORT')
+        self.assert_not_followed(self.home / "none.cfg", "name ZooKeeper's zoo.cfg")
+        self.assert_not_followed(self.write(f"clientPort={self.port}\n"), "standalone")
+        for lines, expected in (("digest.enabled=false\n", "needs ZooKeeper's digests"),
+                                ("oraclePath=/a\n", "oracle"), (SASL, "QuorumLearner"),
+                                ("authProvider.1=com.example.Ldap\n", "authentication provider")):
+            with self.subTest(lines):
+                self.assert_not_followed(self.write(self.ensemble + lines, 1), expected)
+        jaas = f"java.security.auth.login.config={self.home}/conf/jaas.conf\n"
+        self.assert_not_followed(
+            self.write(self.ensemble + SASL + jaas, 1,
+                       jaas_conf=f"QuorumLearner {{ {AUTH}Krb5LoginModule required; }};"),
+            "members that use Kerberos")
+
+    def test_an_untested_version(self):
+        with socket.create_server(("127.0.0.1", self.port)) as listener:
+            def answer():
+                with listener.accept()[0] as link:
+                    link.recv(4)
+                    link.sendall(b"Zookeeper version: 3.6.4--d65253d\nZxid: 0x1\nMode: leader\n")
+
+            server = Worker(answer)
+            self.assert_not_followed(self.write(self.ensemble, 1), "runs ZooKeeper 3.6.4, but")
+            server.finish()
+
+    def test_it_takes_nothing_of_zookeeper(self):
+        file = self.write(self.ensemble + "observerMasterPort=2182\n", 1)
+        self.assert_not_followed(file, "is a port of ZooKeeper",
+                                 f"clients.listen=127.0.0.1:{self.port}")
+        self.assert_not_followed(file, "is inside ZooKeeper's",
+                                 f"node.data_dir={file.parent}/data/troupe")
+        trial = Trial(self.home / "cwd", file)
+        del trial.settings[0]
+        self.start(trial)
+        self.assertRegex(trial.log(), r"as observer 126;.*\n  clients 127.0.0.1:(?!2182)")
+        self.assertEqual([path.name for path in (file.parent / "data").iterdir()], ["myid"])
+
+    def test_status_answers_without_a_leader(self):
+        trial = Trial(self.home, f"127.0.0.1:{free_port()}")
+        health = self.start(trial)
+        self.assertEqual((health["status"], health["trial"]["serving"]), ("starting", False))
+        status = trial.status("--timeout", "2s", code=4)
+        self.assertEqual((status["mode"], status["verified"], status["mismatches"]),
+                         ("starting", "0", "0"))
+        self.assertIn("waiting_for", status)
+        self.assertRegex(trial.request("/metrics")[1], r"\ntroupe_follow_serving\S* 0\n")
+        self.assertIsNone(trial.mode())
+        self.assertIn("the trial does not serve", trial.health()["reason"])
+
+
+if __name__ == "__main__":
+    main()
