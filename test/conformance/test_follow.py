@@ -219,7 +219,7 @@ class Plain(EnsembleCase):
             client.close()
 
     def start_contests(self):
-        """Each lock has a contender that stays with the trial, and one that stays with ZooKeeper."""
+        """Each lock has one contender that stays with the trial, and one with ZooKeeper."""
         self.contests = [Contest("/kazoo"), Contest("/curator")]
         for contest in self.contests:
             self.direct.create(contest.counter, b"0")

@@ -78,7 +78,7 @@ class Promtool(unittest.TestCase):
 
 class RealMetrics(unittest.TestCase):
     def exported_series(self):
-        """Those of an ensemble's leader with TLS, a single server with an audit log, and a trial."""
+        """Those of a leader with TLS, a single server with an audit log, and a trial."""
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         authority = pki.Authority(home, "ca")
         member = authority.issue("member")
