@@ -121,7 +121,8 @@ void observer::mismatch(zxid where, const std::string& problem) {
   counters_.last_mismatch = "transaction " + to_string(where) + problem;
   out_.events.emplace_back(observer_event::mismatch, counters_.last_mismatch);
   if (state_ >= state::connecting) close_link({}, true);
-  obstacle_ = counters_.last_mismatch;
+  // Clients read this text without a login, so it names no znode.
+  obstacle_ = "the last copy differed at transaction " + to_string(where);
   discard_copy();
 }
 

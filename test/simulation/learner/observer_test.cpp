@@ -194,7 +194,8 @@ TEST_CASE("observer: a wrong transaction never reaches the tree, and snapshots b
     pair.leader.create({0x0100'0000'0000'0001}, 1, path, "");
     CHECK(pair.run_for(pause - 1s) == observed::backing_off);
     CHECK(pair.rig.served.committed().find(path) == nullptr);
-    CHECK_THAT(pair.rig.core.waiting_for(),
+    CHECK_THAT(pair.rig.core.waiting_for(), Catch::EndsWith(to_string(pair.leader.last())));
+    CHECK_THAT(pair.rig.core.counters().last_mismatch,
                Catch::Contains(to_string(pair.leader.last()) + " (path " + path + ")"));
     CHECK(pair.run_for(2s) == observed::serving);
     CHECK(pair.leader.snapshots == snapshots + 1);
