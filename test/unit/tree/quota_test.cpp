@@ -146,6 +146,32 @@ TEST_CASE("tree: hard limits hold for decisions, too", "[tree][quota]") {
   fixture f{enforcing()};
   f.one(create("/app"));
   add_quota(f, "/app", "byteHardLimit=5;countHardLimit=2");
+  std::vector<code> errors;
+  make(f, [&](decision_tree& tree) {
+    errors = {tree.create(create("/app/a", "123456"), {}).error,
+              tree.create(create("/app/a", "12345"), {}).error};
+    return text("done");
+  });
+  CHECK(errors == std::vector<code>{code::quota_exceeded, code::ok});
+  make(f, [&](decision_tree& tree) {
+    errors = {tree.create(create("/app/b"), {}).error};
+    return text("done");
+  });
+  CHECK(errors == std::vector<code>{code::quota_exceeded});
+  // The decision's earlier writes count, and it commits although one write was refused.
+  make(f, [&](decision_tree& tree) {
+    errors = {tree.remove("/app/a", any_version), tree.create(create("/app/b", "12"), {}).error,
+              tree.create(create("/app/c"), {}).error};
+    return text("done");
+  });
+  CHECK(errors == std::vector<code>{code::ok, code::ok, code::quota_exceeded});
+  CHECK(f.data_of("/app/b") == "12");
+}
+
+TEST_CASE("tree: the quota of a group judges a decision as a whole", "[tree][quota]") {
+  fixture f{enforcing()};
+  f.one(create("/app"));
+  add_quota(f, "/app", "byteHardLimit=5;countHardLimit=2;troupe_group:team=1");
   CHECK(f.error(moving("", "/app/a", 6, false)) == code::quota_exceeded);
   CHECK(f.error(moving("", "/app/a", 5, false)) == code::ok);
   CHECK(f.error(moving("", "/app/b", 0, false)) == code::quota_exceeded);
@@ -202,7 +228,13 @@ TEST_CASE("tree: usage depends only on the znodes and the mounts", "[tree][quota
                                        "/m/p/any/a",   "/m/p/any/a/x",   "/m/p/any/a|b",
                                        "/m/p/named/1", "/m/p/named/1/x", "/m/p/named/2"},
       subjects{"/m", "/m*", "/m/*", "/m/a", "/m/a*", "/m/a/b", "/m/ab", "/m/p", "/m/p/named/1/x"},
-      texts{"", "a", "t\na/b", "ab", "p/named/1/x", "troupe_pattern=1", "troupe_group:g=1",
+      texts{"",
+            "a",
+            "t\na/b",
+            "ab",
+            "p/named/1/x",
+            "troupe_pattern=1",
+            "troupe_group:g=1",
             "troupe_pattern=1;troupe_group:g=1"};
   prng random{1};
   quota_tree f;

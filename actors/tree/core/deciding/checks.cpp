@@ -127,11 +127,37 @@ bool finishes_work(const check_context& in, std::string_view path, bool is_claim
   return (part && part.kind->finish_work) || (is_claim && part.in && part.in->limits.bulk);
 }
 
+bool is_in_marking_mount(const check_context& in, std::string_view path) noexcept {
+  const auto* const mount = in.committed.mounts().find(path);
+  return mount != nullptr && mount->limits.marks_new_work;
+}
+
+/// A recipe that does not mark its new work gets the error of a plain quota from the write itself,
+/// as in release 0.3.0, and may go on. Parts, patterns and groups judge only the whole decision.
+bool fits_plain_quota(const check_context& in, std::string_view path, std::string_view data,
+                      quota_usage more) {
+  bool fits = true;
+  in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
+    if (!is_checked || !quota.limits.is_plain() || !quota.covers(path)) return;
+    quota_usage drafted;
+    for (const auto& sum : in.pending.growth().by_quota)
+      if (sum.quota->shared == quota.shared) drafted = sum.more;
+    // The write passes if it adds nothing, or no more than the decision has freed.
+    const quota_usage free{std::max<std::int64_t>(drafted.count, 0),
+                           std::max<std::int64_t>(drafted.bytes, 0)};
+    drafted += more;
+    fits = fits && !find_quota_excess(quota, drafted, free);
+  });
+  return fits;
+}
+
 /// Hard limits refuse; soft ones only inform. The writes of clients count once they are applied, so
 /// a burst in flight can overshoot, as in ZooKeeper.
 bool fits_quota(const check_context& in, std::string_view path, std::string_view data,
                 quota_usage more, node_kind kind = node_kind::persistent) {
-  if (!enforces_quotas(in) || in.is_decision || (more.count <= 0 && more.bytes <= 0)) return true;
+  if (!enforces_quotas(in) || (more.count <= 0 && more.bytes <= 0)) return true;
+  if (in.is_decision)
+    return is_in_marking_mount(in, path) || fits_plain_quota(in, path, data, more);
   bool fits = true;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
     fits = fits && !(is_checked && find_quota_excess(quota, more));
@@ -144,8 +170,7 @@ bool fits_quota(const check_context& in, std::string_view path, std::string_view
 void charge_decision(const check_context& in, std::string_view path, std::string_view data,
                      quota_usage more) {
   if (more == quota_usage{}) return;
-  const auto* const mount = in.committed.mounts().find(path);
-  const bool is_marked = mount != nullptr && mount->limits.marks_new_work;
+  const bool is_marked = is_in_marking_mount(in, path);
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
     in.pending.growth().add(quota, is_checked, is_marked, more);
   });
