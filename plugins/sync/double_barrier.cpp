@@ -172,6 +172,9 @@ void double_barrier::join(const sdk::znode& member, std::uint32_t parties) {
   // The last member was a ZooKeeper client, which is about to create `ready`.
   if (member_count() >= parties) return;
   if (!stored_) require_room_in(txn_, options_, txn_.private_data() / double_barriers_znode);
+  // A full quota admits only the member that starts a generation. A full tree or mount admits all.
+  if (member_count() + 1 < parties && !txn_.has_room(root_, 1) && txn_.has_room(1))
+    txn_.require_room();
   txn_.ensure(root_);
   txn_.create_ephemeral(member);
   if (!stored_ || parties != parties_) {

@@ -203,7 +203,9 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
     if (auto wrong = cannot_set(tree, rules, ask.path, ask.rights)) return *std::move(wrong);
     set_permits(tree, ask.path, ask.permits);
   }
-  if (own == nullptr) tree.respect_quotas();  // A call that already waits is no new work.
+  // A call that already waits is no new work, unless its one znode would become many.
+  constexpr std::int32_t max_permits_above_quota = 8;
+  if (own == nullptr || (free && ask.count > max_permits_above_quota)) tree.respect_quotas();
   if (free) {
     if (own != nullptr) remove(tree, below(line_path, own->name));
     return take(tree, rules, ask, permits.value());

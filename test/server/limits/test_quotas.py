@@ -133,8 +133,9 @@ class Recipes(QuotaCase):
         self.assert_refused("locks", "acquire", locks=[{"path": "/troupe/locks/full-m"}])
         self.call("locks", "release", path="/troupe/locks/full-l", token=token)
 
-    def test_a_waiting_call_gets_its_permits(self):
-        request = {"path": "/troupe/locks/pool", "count": 3, "permits": 3}
+    def wait_at_a_full_quota(self, permits):
+        """Returns the answer to a call for all permits, which another session holds at first."""
+        request = {"path": f"/troupe/locks/pool-{permits}", "count": permits, "permits": permits}
         rival = self.access.api().session(timeout_ms=40_000)
         token = self.api.call("locks", "acquire_permits", **request).token
         waiting = rival.start("POST", "/recipes/locks/acquire_permits",
@@ -143,7 +144,20 @@ class Recipes(QuotaCase):
                                      self.api.page("/metrics").body), "the waiting call")
         self.access.troupe("quota-set", request["path"], "--hard-nodes", "0")
         self.call("locks", "release_permits", path=request["path"], token=token)
-        rival.finish(waiting).ok()
+        return rival.finish(waiting)
+
+    def test_a_waiting_call_gets_only_a_few_permits(self):
+        self.wait_at_a_full_quota(8).ok()
+        self.assertIn("quota", self.wait_at_a_full_quota(9).json["detail"])
+
+    def test_double_barriers(self):
+        for name, parties in (("full-two", 2), ("full-three", 3)):
+            self.call("sync", "enter", name=name, parties=parties, member="a")
+        self.exceed("sync/double-barriers", 1)
+        self.assert_refused("sync", "enter", name="full-three", parties=3, member="b")
+        last = self.call("sync", "enter", name="full-two", parties=2, member="b")
+        self.assertTrue(last["entered"])
+        self.call("sync", "withdraw", name="full-three", member="a")
 
     def test_services(self):
         instance = {"service": "full-s", "id": "one"}

@@ -204,6 +204,21 @@ TEST_CASE("tree: a full quota refuses only a recipe's new work", "[tree][quota]"
   CHECK(f.error(create("/m/p/inbox/a", "report")) == code::ok);
 }
 
+TEST_CASE("tree: far above a quota, only a message can be claimed", "[tree][quota]") {
+  quota_tree f;
+  for (const char* path : {"/m/a", "/m/a/entries", "/m/a/taken"})
+    f.one(create(path));
+  f.one(create("/m/a/entries/1", std::string(9'998, 'x')));
+  add_quota(f, "/m/a", "byteHardLimit=0");
+  const auto claim = [&](const char* path) {
+    return f.error(create(path, "id", node_kind::ephemeral));
+  };
+  CHECK(claim("/m/a/first") == code::ok);
+  CHECK(claim("/m/a/second") == code::quota_exceeded);
+  CHECK(claim("/m/a/taken/2") == code::no_node);
+  CHECK(claim("/m/a/taken/1") == code::ok);
+}
+
 TEST_CASE("tree: the matches of a pattern, and a group, share one limit", "[tree][quota]") {
   quota_tree f;
   f.one(create("/m/b-1", "123"));

@@ -120,11 +120,21 @@ bool enforces_quotas(const check_context& in) noexcept {
   return in.options.enforce_quota && !in.committed.quotas().empty();
 }
 
-/// ZooKeeper clients take a message with a small ephemeral znode, and report the end of a task with
-/// a znode in their inbox.
-bool finishes_work(const check_context& in, std::string_view path, bool is_claim) {
+/// Judges a client's write that takes a quota `overshoot` znodes or bytes above its limit. Clients
+/// report the end of a task in their inbox, and take a message with a small ephemeral znode.
+error_code check_finishes_work(const check_context& in, std::string_view path, bool is_claim,
+                               std::int64_t overshoot) {
   const auto part = in.committed.mounts().part_of(path);
-  return (part && part.kind->finish_work) || (is_claim && part.in && part.in->limits.bulk);
+  if (part && part.kind->finish_work) return error_code::ok;
+  if (!is_claim || !part.in || !part.in->limits.bulk) return error_code::quota_exceeded;
+  // Curator's claims can be anywhere, so only their sum can be bounded.
+  constexpr std::int64_t max_claim_overshoot = 10'000;
+  if (overshoot <= max_claim_overshoot) return error_code::ok;
+  // kazoo claims QUEUE/entries/ID with QUEUE/taken/ID, and tries the next message after NONODE.
+  const auto claims = parent_path(path);
+  if (base_name(claims) != "taken") return error_code::quota_exceeded;
+  const auto message = std::string{parent_path(claims)}.append("/entries/").append(base_name(path));
+  return in.pending.exists(message) ? error_code::ok : error_code::no_node;
 }
 
 bool is_in_marking_mount(const check_context& in, std::string_view path) noexcept {
@@ -153,18 +163,23 @@ bool fits_plain_quota(const check_context& in, std::string_view path, std::strin
 
 /// Hard limits refuse; soft ones only inform. The writes of clients count once they are applied, so
 /// a burst in flight can overshoot, as in ZooKeeper.
-bool fits_quota(const check_context& in, std::string_view path, std::string_view data,
-                quota_usage more, node_kind kind = node_kind::persistent) {
-  if (!enforces_quotas(in) || (more.count <= 0 && more.bytes <= 0)) return true;
-  if (in.is_decision)
-    return is_in_marking_mount(in, path) || fits_plain_quota(in, path, data, more);
-  bool fits = true;
+error_code check_quotas(const check_context& in, std::string_view path, std::string_view data,
+                        quota_usage more, node_kind kind = node_kind::persistent) {
+  if (!enforces_quotas(in) || (more.count <= 0 && more.bytes <= 0)) return error_code::ok;
+  if (in.is_decision) {
+    const bool fits = is_in_marking_mount(in, path) || fits_plain_quota(in, path, data, more);
+    return fits ? error_code::ok : error_code::quota_exceeded;
+  }
+  std::int64_t overshoot = 0;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
-    fits = fits && !(is_checked && find_quota_excess(quota, more));
+    if (!is_checked) return;
+    if (const auto over = find_quota_excess(quota, more))
+      overshoot = std::max(overshoot, over->size - over->limit);
   });
+  if (overshoot == 0) return error_code::ok;
   constexpr std::int64_t max_claim_bytes = 64;
-  return fits ||
-         finishes_work(in, path, kind == node_kind::ephemeral && more.bytes <= max_claim_bytes);
+  const bool is_claim = kind == node_kind::ephemeral && more.bytes <= max_claim_bytes;
+  return check_finishes_work(in, path, is_claim, overshoot);
 }
 
 void charge_decision(const check_context& in, std::string_view path, std::string_view data,
@@ -273,8 +288,9 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (in.pending.exists(path)) return error_code::node_exists;
   if (parent.kind == node_kind::ephemeral) return error_code::no_children_for_ephemerals;
   const auto length = static_cast<std::int64_t>(op.data.size());
-  if (!fits_quota(in, path, op.data.view(), {1, length}, op.kind))
-    return error_code::quota_exceeded;
+  if (const auto error = check_quotas(in, path, op.data.view(), {1, length}, op.kind);
+      error != error_code::ok)
+    return error;
   if (!may_be_counted(in, path)) return error_code::throttled;
   if (!fits_transaction(in, path.size() + op.data.size() + bytes_of(*fixed)) ||
       (op.kind == node_kind::ephemeral && !fits_end_of_session(in, path)))
@@ -352,7 +368,8 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
     return error_code::bad_arguments;
   const auto length = static_cast<std::int64_t>(op.data.size());
   const quota_usage more{0, length - node.data_length};
-  if (!fits_quota(in, op.path, op.data.view(), more)) return error_code::quota_exceeded;
+  if (const auto error = check_quotas(in, op.path, op.data.view(), more); error != error_code::ok)
+    return error;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
   if (const auto error =
