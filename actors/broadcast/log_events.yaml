@@ -8,10 +8,10 @@ sections:
       action: Fix the disk.
     downgrade_impossible:
       meaning: The server has `max_level` or `allow_downgrade`, but its data has already reached a higher feature level.
-      action: Restart without the option. An older release needs a [backup from before the upgrade](../operate/operations.md#downgrade).
+      action: Restart without the option. An older release needs a [backup from before the upgrade](../operate/upgrade.md#downgrade).
     downgrade_requested:
       meaning: The server has started with `allow_downgrade`.
-      action: Finish the [downgrade](../operate/operations.md#downgrade), or restart without the option.
+      action: Finish the [downgrade](../operate/upgrade.md#downgrade), or restart without the option.
     leaving_ensemble:
       meaning: A member's directory runs alone because `--supersede` or `leave_ensemble` is set.
       action: Finish [the recovery](../operate/ensembles.md#recover-from-the-loss-of-a-majority).

@@ -11,7 +11,7 @@ sections:
       meaning: The server has sent the last of the `bytes` of a backup at `zxid`.
     downgrade_allowed:
       meaning: Older releases can open the data directory again.
-      action: Go on with the [downgrade](../operate/operations.md#downgrade).
+      action: Go on with the [downgrade](../operate/upgrade.md#downgrade).
     downgrade_blocked:
       meaning: >-
         Older releases refuse the data directory from now on: the feature level has risen, or access control or new

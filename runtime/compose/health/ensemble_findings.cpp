@@ -106,7 +106,7 @@ void check_members(judgement& judged) {
         .add("level_blocked", severity::warning,
              "is absent, and keeps the feature level at " + text_in(judged.tree, "feature_level"),
              "start it with the release of the other members, or remove it from the ensemble. See "
-             "docs/operate/operations.md#feature-level")
+             "docs/operate/upgrade.md#feature-level")
         .member = {static_cast<std::uint32_t>(*absent)};
   }
 }
