@@ -309,6 +309,9 @@ void switchboard::on(const role::broadcast::serving_changed& message) {
   if (read_only() && message.history_in_doubt)
     close_read_only("another member may have newer data");
   read_only_.set_history_in_doubt(message.history_in_doubt);
+  // No connection outlives a trial's link, so waiting would only use up the sessions' time.
+  if (!message.serving && message.trial)
+    turn_away("this server has no verified link to ZooKeeper; try another member", true);
   if (!message.serving) return;
   turning_away_.clear();
   if (read_only()) close_read_only("this server has a leader again");

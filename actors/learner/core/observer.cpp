@@ -44,7 +44,16 @@ void observer::start(std::uint32_t number, zxid stored) {
 void observer::at(monotonic_time now) {
   now_ = now;
   if (state_ == state::serving && now_ > serves_until())
-    link_lost("the leader has answered no probe within sync_limit, or this process was paused");
+    link_lost("the leader has answered no probe within sync_limit or a third of a client's "
+              "session timeout, or this process was paused");
+}
+
+/// ZooKeeper expires sessions while this server is cut off. A client pings after a third of its
+/// timeout, and needs another third to reach a member.
+monotonic_time observer::serves_until() const {
+  if (!min_timeout_) return confirmed_at_ + settings_.sync_limit;
+  return confirmed_at_ +
+         std::clamp<nanoseconds>(*min_timeout_ / 3, 4 * probe_interval(), settings_.sync_limit);
 }
 
 void observer::tick(bool may_connect) {
@@ -100,6 +109,7 @@ void observer::close_link(const std::string& reason, bool was_accepted) {
   held_.clear();
   held_bytes_ = 0;
   is_probing_ = false;
+  min_timeout_.reset();
 }
 
 void observer::detach_tree(copy_state next) {
@@ -300,10 +310,13 @@ void observer::tree_digested(zxid applied, std::uint64_t digest) {
 
 // ------------------------------------------------------------- verification
 
+nanoseconds observer::probe_interval() const {
+  return std::min<nanoseconds>(settings_.sync_limit / 8, milliseconds{500});
+}
+
 void observer::probe_if_due() {
-  const auto interval = std::min<nanoseconds>(settings_.sync_limit / 8, milliseconds{500});
   if (state_ < state::flushing || is_probing_) return;
-  if (state_ != state::flushing && now_ < probe_at_ + interval) return;
+  if (state_ != state::flushing && now_ < probe_at_ + probe_interval()) return;
   is_probing_ = true;
   probe_at_ = now_;
   out_.link.emplace_back(requests_.add(request_queue::own_sync{}));
@@ -420,8 +433,14 @@ void observer::touch(const std::vector<session_id>& sessions) {
   if (state_ < state::flushing) return;
   to_leader::ping heartbeats;
   for (const auto session : sessions) {
-    if (const auto known = replica_.sessions().find(session); known != replica_.sessions().end())
-      heartbeats.sessions.emplace_back(session, milliseconds{known->second});
+    const auto known = replica_.sessions().find(session);
+    if (known == replica_.sessions().end()) continue;
+    const milliseconds timeout{known->second};
+    heartbeats.sessions.emplace_back(session, timeout);
+    if (min_timeout_ && timeout > *min_timeout_ && now_ <= min_timeout_heard_at_ + *min_timeout_)
+      continue;
+    min_timeout_ = timeout;
+    min_timeout_heard_at_ = now_;
   }
   if (!heartbeats.sessions.empty()) out_.link.emplace_back(std::move(heartbeats));
 }

@@ -97,9 +97,9 @@ public:
   [[nodiscard]] state current() const noexcept { return state_; }
   [[nodiscard]] bool is_frozen() const noexcept { return is_frozen_; }
   [[nodiscard]] bool is_verified() const noexcept { return copy_ >= copy_state::settled; }
-  /// The leader has answered a probe that was sent `sync_limit` before this time. Old packets that
-  /// arrive after a pause of this process cannot extend it.
-  [[nodiscard]] monotonic_time serves_until() const { return confirmed_at_ + settings_.sync_limit; }
+  /// Counts from the sending of the newest answered probe, so old packets that arrive after a pause
+  /// of this process cannot extend it.
+  [[nodiscard]] monotonic_time serves_until() const;
   /// Completes "the server waits for". Empty while it serves.
   [[nodiscard]] std::string waiting_for() const;
   [[nodiscard]] const std::string& obstacle() const noexcept { return obstacle_; }
@@ -143,6 +143,7 @@ private:
   void on_sync();
   void verify();
   [[nodiscard]] bool has_foreign_session();
+  [[nodiscard]] nanoseconds probe_interval() const;
   void probe_if_due();
   [[nodiscard]] std::string member_report() const;
 
@@ -175,6 +176,9 @@ private:
   bool is_probing_ = false;
   monotonic_time probe_at_, confirmed_at_;
   nanoseconds probe_time_{0};
+  /// The shortest timeout among the sessions of this link's clients, and its last heartbeat.
+  std::optional<milliseconds> min_timeout_;
+  monotonic_time min_timeout_heard_at_;
   std::deque<session_claim> claims_;  ///< Each awaits its REVALIDATE.
   std::uint32_t own_sessions_ = 0;
 };

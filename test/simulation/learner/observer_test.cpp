@@ -295,6 +295,17 @@ TEST_CASE("observer: sessions, and writes across a pause", "[learner]") {
   CHECK(pair.leader.nodes().find("/behind") == nullptr);
 }
 
+TEST_CASE("observer: a silent link ends before the clients' sessions do", "[learner]") {
+  observed_model pair;
+  pair.leader.open_session(client_session);  // Its timeout is 6 s.
+  REQUIRE(pair.run_for(1s) == observed::serving);
+  const bool has_client = GENERATE(false, true);
+  if (has_client) pair.rig.core.touch({client_session});
+  REQUIRE(pair.run_for(5s) == observed::serving);
+  pair.rig.wait(2100ms);
+  CHECK((pair.rig.core.current() == observed::serving) != has_client);
+}
+
 TEST_CASE("observer: it looks for the leader among the members that it has learned", "[learner]") {
   observed_model pair;
   pair.leader.configuration = "server.1=0.0.0.0:2888:3888:participant\nserver.2=[::1]:2:3\n"
