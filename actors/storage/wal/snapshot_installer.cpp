@@ -21,8 +21,10 @@ void snapshot_installer::begin(const messages::install_begin& message) {
                                             message.tree_digest, received_snapshot(message.zxid),
                                             directory_.format);
   const auto now = static_cast<std::uint64_t>(std::max<std::int64_t>(ports.clock.wall().ms, 1));
-  old_history_ = {directory_.log.durable() != zxid{}, message.differs ? now : 0};
   is_outdated_copy_ = message.is_outdated_copy && !message.differs;
+  // A kept copy of ZooKeeper's data would lack the mark that stops it from starting alone.
+  old_history_ = {directory_.log.durable() != zxid{} && !is_outdated_copy_,
+                  message.differs ? now : 0};
   context_.jobs.run(
       lane::files,
       [&disk = ports.disk, file = file_, plan = old_history_] {

@@ -202,6 +202,7 @@ std::vector<std::string> run_trial(std::uint64_t seed) {
         read->stat.num_children != model.nodes().num_children(*node))
       return {"the trees differ at " + std::string{walk.path()}};
   }
+  if (trial.server.disk().exists("replaced/identity")) return {"an old copy is kept unmarked"};
   if (trial.refusal_of(*trial.alone).find("`troupe follow` has made") == std::string::npos)
     return {"the copy starts as a history of its own: " + trial.server.failure()};
   return {};
