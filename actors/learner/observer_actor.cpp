@@ -1,17 +1,28 @@
 #include "actors/learner/observer_actor.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <chrono>
+#include <span>
+#include <sstream>
 #include <utility>
 
 #include <caf/system_messages.hpp>
 
 #include <troupe/base/history_verdict.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
+#include <troupe/sdk/replace_file.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
 
 namespace troupe::zk_learner {
+namespace {
+
+/// Holds the Unix time of the newest snapshot and the pause after it, both in milliseconds.
+constexpr const char* backoff_file = "trial_backoff";
+
+}  // namespace
 
 observer_actor::observer_actor(caf::actor_config& config, sdk::reactor_unit& home,
                                sdk::component_context& context, const observer_settings& settings)
@@ -114,6 +125,7 @@ void observer_actor::recovered(const role::storage::recovered& message) {
   if (auto error = claim_directory(*end); !error.empty()) return fail(std::move(error));
   start_ = end->start_number;
   core_.start(*start_, end->last);
+  load_backoff();
   store_.recovered(*end);
   tree_.send(role::tree::load_finished{server_, *start_});
   for (const auto& listener : listeners_)
@@ -134,6 +146,39 @@ std::string observer_actor::claim_directory(const role::storage::recovery::end& 
   // With storage.memory the data directory may be missing or read-only.
   if (!bad || bad->code == ENOENT || bad->code == EROFS || bad->code == EACCES) return {};
   return "the data directory cannot be marked as a copy of ZooKeeper: " + bad->message;
+}
+
+/// Every start takes a snapshot, so a server that fails again and again would burden the leader.
+void observer_actor::load_backoff() {
+  const auto file = ports_.disk.open(backoff_file, sdk::disk::mode::read);
+  if (!file) return;
+  std::array<char, 64> text{};
+  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
+  if (!size) return;
+  std::istringstream fields{std::string{text.data(), *size}};
+  std::int64_t began_ms = 0;
+  std::uint32_t wait_ms = 0;
+  if (!(fields >> began_ms >> wait_ms) || began_ms < 0) return;
+  const auto age = std::clamp<milliseconds>(milliseconds{ports_.clock.wall().ms - began_ms},
+                                            milliseconds{0}, std::chrono::weeks{1});
+  core_.at(ports_.clock.now());
+  core_.continue_backoff(age, milliseconds{wait_ms});
+}
+
+/// A worker writes the file, because the link must not wait for the disk.
+void observer_actor::store_backoff() {
+  const auto snapshots = core_.counters().snapshots;
+  if (std::exchange(stored_snapshots_, snapshots) == snapshots) return;
+  if (!file_lane_) file_lane_ = ports_.workers.new_lane("trial_backoff", sdk::priority::normal);
+  const auto text = std::to_string(ports_.clock.wall().ms) + " " +
+                    std::to_string(core_.snapshot_wait() / milliseconds{1}) + "\n";
+  // Without the file, the next start only does not wait.
+  ports_.workers.run(
+      *file_lane_,
+      [&disk = ports_.disk, text] {
+        static_cast<void>(sdk::replace_file(disk, backoff_file, text));
+      },
+      [] {});
 }
 
 // -------------------------------------------------------------------- steps
@@ -179,6 +224,7 @@ void observer_actor::carry_out_effects() {
     if (tree_backlog_ > max_buffer_bytes_ && core_.current() >= observer::state::flushing)
       core_.link_lost("more than max_buffer_bytes wait for this server's tree");
   }
+  store_backoff();
   if (core_.current() == observer::state::refused) return fail(core_.obstacle());
   const auto link = core_.counters().connections;
   const auto is_asking = [link](const tree_load& sent) { return sent.link == link; };

@@ -44,6 +44,8 @@ private:
   void recovered(const role::storage::recovered& message);
   /// Returns the reason why this data directory must not hold the copy, or an empty text.
   [[nodiscard]] std::string claim_directory(const role::storage::recovery::end& end);
+  void load_backoff();
+  void store_backoff();
   template <class Event>
   void step(const Event& event);
   void carry_out_effects();
@@ -76,6 +78,8 @@ private:
   trial_status status_;
 
   std::optional<std::uint32_t> start_;  ///< Set once storage has recovered.
+  std::uint64_t stored_snapshots_ = 0;  ///< Those that `store_backoff` has seen.
+  std::optional<std::uint32_t> file_lane_;
   sdk::timer tick_timer_, work_timer_;
   bool is_awake_ = false;  ///< A wakeup is in the mailbox.
 

@@ -1,6 +1,7 @@
 #include "actors/learner/core/observer.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/membership.hpp>
@@ -37,6 +38,16 @@ observer::observer(observer_settings settings, replica& copy)
 void observer::start(std::uint32_t number, zxid stored) {
   start_ = number;
   delivered_ = stored;
+}
+
+void observer::continue_backoff(nanoseconds age, nanoseconds wait) {
+  snapshot_wait_ = std::clamp(wait, settings_.snapshot_backoff, 64 * settings_.snapshot_backoff);
+  snapshot_at_ = now_ - age;
+  retry_at_ = snapshot_at_ + snapshot_wait_;
+  if (retry_at_ <= now_) return;
+  obstacle_ =
+      "an earlier start has just taken a snapshot, so snapshot_backoff delays this one by " +
+      std::to_string(std::chrono::ceil<std::chrono::seconds>(retry_at_ - now_).count()) + " s";
 }
 
 // ----------------------------------------------------------------- the link
@@ -184,7 +195,7 @@ void observer::begin_sync(const packet& from_leader) {
   } else if (from_leader.type == packet_type::snap) {
     TROUPE_CHECK(!is_frozen_, "no link opens while the replica is frozen");
     const auto longest = 64 * settings_.snapshot_backoff;
-    const bool is_recent = counters_.snapshots > 0 && now_ - snapshot_at_ < 2 * longest;
+    const bool is_recent = snapshot_wait_ > nanoseconds{0} && now_ - snapshot_at_ < 2 * longest;
     snapshot_wait_ = is_recent ? std::min(2 * snapshot_wait_, longest) : settings_.snapshot_backoff;
     snapshot_at_ = now_;
     snapshot_was_unasked_ = copy_ != copy_state::none;

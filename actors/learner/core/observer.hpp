@@ -68,6 +68,9 @@ public:
   /// `number` is that of this start, which is part of its session ids. An earlier start has stored
   /// a copy up to `stored`. Call it before the first `tick`.
   void start(std::uint32_t number, zxid stored);
+  /// An earlier start began a snapshot `age` ago, and set `wait` as its `snapshot_wait`. Call it
+  /// before the first `tick`.
+  void continue_backoff(nanoseconds age, nanoseconds wait);
   void at(monotonic_time now);
   /// While `may_connect` is false, the tree is too slow for further transactions.
   void tick(bool may_connect = true);
@@ -111,6 +114,8 @@ public:
   /// How long the newest probe has taken; without a link, the age of the last answered one.
   [[nodiscard]] nanoseconds lag_time() const;
   [[nodiscard]] nanoseconds silence() const { return now_ - heard_at_; }
+  /// The pause between the newest snapshot and a further one.
+  [[nodiscard]] nanoseconds snapshot_wait() const noexcept { return snapshot_wait_; }
   [[nodiscard]] std::size_t unresolved() const noexcept { return requests_.size(); }
   [[nodiscard]] const observer_counters& counters() const noexcept { return counters_; }
 

@@ -122,11 +122,11 @@ struct trial_world {
   networked_leader zookeeper{world};
   testing::sim_client client{[this](const std::function<bool()>& done) { return run(done); }};
 
-  void write_files() {
+  void write_files(const std::string& backoff = "20ms") {
     const auto add = [this](sdk::catalog& types) { types.add(client.type()); };
     following.emplace(file_with("type: broadcast.zookeeper, members: [\"zk:2888\"], sync_limit: "
-                                "1s, init_limit: 2s, snapshot_backoff: 20ms, max_buffer_bytes: "
-                                "8KiB"),
+                                "1s, init_limit: 2s, max_buffer_bytes: 8KiB, snapshot_backoff: " +
+                                backoff),
                       add);
     alone.emplace(file_with("type: broadcast.local, leave_ensemble: true"), add);
   }
@@ -212,6 +212,17 @@ TEST_CASE("simulation: a server follows ZooKeeper through faults", "[learner]") 
   if (!only_seed()) sdk::log::set_level(sdk::log::level::none);
   for_each_seed(20, run_trial);
   sdk::log::set_level(sdk::log::level::info);
+}
+
+TEST_CASE("simulation: the snapshots of a crashing trial back off", "[learner]") {
+  trial_world trial{1};
+  trial.write_files("5s");
+  for (int start = 0; start < 20; ++start) {
+    trial.server.start(trial.following->plan());
+    trial.world.run_for(1s);
+    trial.server.crash();
+  }
+  CHECK(trial.zookeeper.model.snapshots == 3);  // After about 0, 5 and 15 s.
 }
 
 TEST_CASE("simulation: a trial does not replace a server's own history", "[learner]") {
