@@ -4,6 +4,8 @@
 #include <charconv>
 #include <optional>
 
+#include <troupe/base/membership.hpp>
+
 namespace troupe::zk_learner {
 namespace {
 
@@ -44,6 +46,17 @@ void leader_search::learn(std::string_view configuration) {
       addresses_.push_back(member->address);
   }
   next_ = std::min(next_, addresses_.size() - 1);
+}
+
+std::string leader_search::member_report() const {
+  std::string text{member_request::report_header};
+  for (const auto& member : members_) {
+    const auto* role = member.is_observer ? " observer unknown - " : " follower unknown - ";
+    if (member.address == address_) role = " leader synced 0 ";
+    text += "\n" + std::to_string(member.id) + role + member.address + " " +
+            (member.client_address.empty() ? "-" : member.client_address);
+  }
+  return text;
 }
 
 nanoseconds leader_search::connect_limit() const {

@@ -30,6 +30,8 @@ public:
   /// form of address, because Troupe does not have to run these members.
   void learn(std::string_view configuration);
   [[nodiscard]] const std::vector<zookeeper_member>& members() const noexcept { return members_; }
+  /// The answer to the member request `list`, while `address` is the leader's.
+  [[nodiscard]] std::string member_report() const;
 
   /// The address of the present or next attempt.
   [[nodiscard]] const std::string& address() const { return address_; }

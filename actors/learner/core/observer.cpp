@@ -433,7 +433,7 @@ void observer::submit(write_request request) {
   const auto* const set = std::get_if<set_data_op>(&request.op);
   if (const auto asked = set ? to_member_request(*set) : std::nullopt;
       asked && asked->what == member_request::kind::list)
-    return requests_.answer(request, error_code::ok, member_report(), out_.deliveries);
+    return requests_.answer(request, error_code::ok, search_.member_report(), out_.deliveries);
   if (auto forwarded = requests_.add(std::move(request), out_.deliveries)) {
     ++counters_.forwarded;
     out_.link.emplace_back(*std::move(forwarded));
@@ -473,17 +473,6 @@ void observer::claim(const session_claim& asked) {
 }
 
 // ------------------------------------------------------------------- status
-
-std::string observer::member_report() const {
-  std::string text{member_request::report_header};
-  for (const auto& member : search_.members()) {
-    const auto* role = member.is_observer ? " observer unknown - " : " follower unknown - ";
-    if (member.address == search_.address()) role = " leader synced 0 ";
-    text += "\n" + std::to_string(member.id) + role + member.address + " " +
-            (member.client_address.empty() ? "-" : member.client_address);
-  }
-  return text;
-}
 
 std::string observer::waiting_for() const {
   if (state_ == state::serving) return {};

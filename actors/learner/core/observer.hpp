@@ -150,7 +150,6 @@ private:
   [[nodiscard]] bool has_foreign_session();
   [[nodiscard]] nanoseconds probe_interval() const;
   void probe_if_due();
-  [[nodiscard]] std::string member_report() const;
 
   const observer_settings settings_;
   replica& replica_;
