@@ -372,5 +372,16 @@ TEST_CASE_METHOD(fixture, "a stop that waited long enough gives up what was not 
   CHECK(leaves.state() == phase::closed);
 }
 
+TEST_CASE("switchboard: only a trial closes its clients as soon as it stops serving") {
+  fixture gateway;
+  gateway.serve();
+  const auto& client = gateway.established(7);
+  role::broadcast::serving_changed lost;
+  const bool is_trial = GENERATE(false, true);
+  if (is_trial) lost.trial = std::make_shared<role::broadcast::trial_progress>();
+  gateway.board.on(lost);
+  CHECK((client.state() >= phase::closing) == is_trial);
+}
+
 }  // namespace
 }  // namespace troupe::zk::test::board
