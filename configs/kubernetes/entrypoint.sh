@@ -2,6 +2,7 @@
 # usage: entrypoint.sh DEPLOYMENT_FILE [OPTION...]
 # Runs a member of a StatefulSet. The host name NAME-0 gives the id 1, NAME-1 the id 2, and so on.
 # If TROUPE_AUTH is the super user's login, the deployment file can use ${TROUPE_SUPER_DIGEST}.
+# If the pod has an IPv6 address, ${TROUPE_LISTEN_HOST} is [::], which also accepts IPv4.
 set -eu
 
 case ${TROUPE_AUTH:-} in
@@ -11,6 +12,11 @@ case ${TROUPE_AUTH:-} in
     export TROUPE_SUPER_DIGEST
     ;;
 esac
+
+# The fourth column is the scope, and 00 excludes loopback and link-local addresses.
+if grep -qsE '^(\w+ +){3}00 ' /proc/net/if_inet6; then
+  export TROUPE_LISTEN_HOST="${TROUPE_LISTEN_HOST:-[::]}"
+fi
 
 host=$(uname -n)
 host=${host%%.*}

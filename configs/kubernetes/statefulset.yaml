@@ -41,13 +41,21 @@ data:
       election:  { type: election.fast }
       broadcast: { type: broadcast.zab, reconfig: true }
       sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
-      clients:   { type: gateway.zookeeper, listen: "0.0.0.0:2181" }
+      clients:   { type: gateway.zookeeper, listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2181" }
       native:
         type: gateway.rpc
-        listen: "0.0.0.0:2190"
+        listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2190"
         # The entry point derives it from TROUPE_AUTH. No password matches the default.
         super_digest: "${TROUPE_SUPER_DIGEST:-super:AAAAAAAAAAAAAAAAAAAAAAAAAAA=}"
-      http:      { type: gateway.http, listen: "0.0.0.0:2180", api: true }
+      http:
+        type: gateway.http
+        listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2180"
+        api: true
+        allowed_hosts:
+          - "${POD:-troupe-0}.troupe-peers"
+          - "${POD:-troupe-0}.troupe-peers.${NAMESPACE:-default}"
+          - "${POD:-troupe-0}.troupe-peers.${NAMESPACE:-default}.svc"
+          - "${POD:-troupe-0}.troupe-peers.${NAMESPACE:-default}.svc.cluster.local"
 
       # The recipes. They use only /troupe.
       local:     { type: gateway.local }
@@ -60,6 +68,60 @@ data:
       groups:    { type: recipe.group, mount: /troupe/groups }
       config:    { type: recipe.config, mount: /troupe/config }
       services:  { type: recipe.discovery, mount: /troupe/services }
+  keep-quorum.sh: |
+    #!/bin/sh
+    # A voter's preStop hook. It waits while the other voters would have no quorum without this one,
+    # because a rolling update, unlike an eviction, ignores the PodDisruptionBudget.
+    # READY_VOTERS resolves to the addresses of the voters that are ready and not being deleted.
+    set -u
+
+    host=$(uname -n)
+    host=${host%%.*}
+    self=$((${host##*-} + 1))
+
+    addresses() { getent ahosts "$1" | awk '$2 == "STREAM" { print $1 }'; }
+
+    # Succeeds if the ensemble needs this voter. $1 is the output of `troupe member list`.
+    is_needed() {
+      ready=$(addresses "$READY_VOTERS")
+      voters=0 staying=0 continues=false
+      for row in $(echo "$1" | awk 'NR > 1 && $2 != "observer" { print $1 "," $3 "," $5 }'); do
+        id=${row%%,*} name=${row##*,} state=${row#*,}
+        state=${state%,*} voters=$((voters + 1))
+        if [ "$id" = "$self" ]; then
+          [ "$state" = synced ] || return 1
+          continue
+        fi
+        address=$(addresses "${name%:*}")
+        if [ -z "$address" ]; then
+          continue
+        elif [ "$state" != synced ]; then
+          continues=true
+        elif echo "$ready" | grep -qxF "$address"; then
+          continues=true staying=$((staying + 1))
+        elif [ "$id" -gt "$self" ]; then
+          staying=$((staying + 1)) # Of two voters that are being deleted, the lower id stops first.
+        fi
+      done
+      # If all pods are being deleted or gone, the whole ensemble is meant to stop.
+      $continues && [ "$staying" -le $((voters / 2)) ]
+    }
+
+    # One failure can be an election. After three, this voter is not part of a quorum.
+    failures=0 rounds=0
+    while [ "$failures" -lt 3 ]; do
+      if members=$(timeout 8 troupe member list); then
+        is_needed "$members" || break
+        [ $((rounds % 60)) != 0 ] ||
+          echo "troupe: $host keeps running, because the other voters have no quorum without it." \
+            "Repair the voter that is not ready, or delete its pod; see" \
+            "docs/operate/kubernetes.md#upgrade-while-a-voter-is-down" >>/proc/1/fd/2
+        failures=0 rounds=$((rounds + 1))
+      else
+        failures=$((failures + 1))
+      fi
+      sleep 1
+    done
 ---
 # Gives each pod the DNS name POD.troupe-peers.
 apiVersion: v1
@@ -74,6 +136,17 @@ spec:
   ports:
     - { name: peers, port: 2888, targetPort: peers }
     - { name: http, port: 2180, targetPort: http }
+---
+# Lists the voters that are ready and not being deleted, for keep-quorum.sh.
+apiVersion: v1
+kind: Service
+metadata:
+  name: troupe-voters
+spec:
+  clusterIP: None
+  selector: { app.kubernetes.io/name: troupe }
+  ports:
+    - { name: peers, port: 2888, targetPort: peers }
 ---
 # Sends clients to the members that serve.
 apiVersion: v1
@@ -104,7 +177,8 @@ spec:
   replicas: 3
   # No member is ready without a quorum, so the pods cannot start one after another.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
+  # Without `partition`, a pod that is deleted during a rollout would return in its old version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   selector:
     matchLabels: { app.kubernetes.io/name: troupe }
   template:
@@ -113,7 +187,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # The preStop hook can wait this long for another voter's repair.
+      terminationGracePeriodSeconds: 86400
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -131,7 +206,17 @@ spec:
         - name: troupe
           image: registry.example.com/troupe:latest   # Replace it with your image.
           args: [ /etc/troupe/troupe.yaml ]
+          lifecycle:
+            preStop:
+              exec: { command: [ sh, /etc/troupe/keep-quorum.sh ] }
           env:
+            - name: POD
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
+            - { name: READY_VOTERS, value: troupe-voters }
             - name: TROUPE_SECRET
               valueFrom:
                 secretKeyRef: { name: troupe-peers, key: secret }
@@ -155,11 +240,13 @@ spec:
             httpGet: { path: /health/live, port: http }
             periodSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 60
           livenessProbe:
             httpGet: { path: /health/live, port: http }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 2

@@ -20,13 +20,13 @@ components:
   election:  { type: election.fast }
   broadcast: { type: broadcast.zab, reconfig: true }
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
-  clients:   { type: gateway.zookeeper, listen: "0.0.0.0:2181" }
+  clients:   { type: gateway.zookeeper, listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2181" }
   native:
     type: gateway.rpc
-    listen: "0.0.0.0:2190"
+    listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2190"
     # The entry point derives it from TROUPE_AUTH. No password matches the default.
     super_digest: "${TROUPE_SUPER_DIGEST:-super:AAAAAAAAAAAAAAAAAAAAAAAAAAA=}"
-  http:      { type: gateway.http, listen: "0.0.0.0:2180", api: true }
+  http:      { type: gateway.http, listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2180", api: true }
 
   # The recipes. They use only /troupe.
   local:     { type: gateway.local }

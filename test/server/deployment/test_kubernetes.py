@@ -63,7 +63,12 @@ class Manifest(unittest.TestCase):
     def test_the_chart_has_the_same_deployment_file(self):
         deployment = yaml.safe_load(OBJECTS["ConfigMap", "troupe"]["data"]["troupe.yaml"])
         del deployment["components"]["peers"]["members"]
+        del deployment["components"]["http"]["allowed_hosts"]
         self.assertEqual(yaml.safe_load((FOLDER / "chart/troupe.yaml").read_text()), deployment)
+
+    def test_the_chart_has_the_same_pre_stop_hook(self):
+        self.assertEqual((FOLDER / "chart/scripts/keep-quorum.sh").read_text(),
+                         OBJECTS["ConfigMap", "troupe"]["data"]["keep-quorum.sh"])
 
     def test_the_chart_has_this_release_and_a_schema_for_each_value(self):
         chart = yaml.safe_load((FOLDER / "chart/Chart.yaml").read_text())
@@ -130,7 +135,7 @@ class Pods(unittest.TestCase):
 
     def stop(self, ordinal):
         self.processes[ordinal].terminate()
-        self.assertEqual(self.processes[ordinal].wait(POD["terminationGracePeriodSeconds"]), 0)
+        self.assertEqual(self.processes[ordinal].wait(60), 0)
 
     def host(self, ordinal):
         return self.network.host(self.places[ordinal])

@@ -1,6 +1,8 @@
 #!/bin/sh
-# usage: backups.sh save KEEP | verify SOURCE | salvage ID | restore SOURCE | set-aside
-# The jobs on the backup volume and on the volumes of stopped voters. None deletes a voter's data.
+# usage: backups.sh save KEEP | verify SOURCE | send SOURCE | keep-salvaged (on the backup volume)
+#        backups.sh verify-voter | salvage ID | restore (on a voter's volume)
+#        backups.sh await-stop DOMAIN POD...
+# The jobs that save and restore; see templates/restore.yaml. None changes a voter's data directory.
 # SOURCE is `latest` or a file's name. KEY_FILE is the members' encryption_key_file, if any.
 set -eu
 
@@ -45,52 +47,110 @@ save() {
   sync "$backups"
 }
 
-# Runs a command with the data directory's lock, which a terminating server may still hold.
-locked() {
-  flock --timeout 120 "$data" "$@" ||
-    fail "$1 failed on the voter's data; make sure that its pod is gone, and repeat the upgrade"
+await_relay() {
+  until troupe status >/dev/null; do
+    echo "troupe: waiting for the pod $RELEASE-relay-0; check its log and the network policies" >&2
+    sleep 1
+  done
 }
 
-set_aside() {
-  [ ! -d "$data" ] || locked mv -vT "$data" "$data-before-$now"
-  sync /var/lib/troupe
+# Stores a file in the relay, as chunks below /$TRANSFER that only the administrator can read. Each
+# chunk begins with three bytes 0xff, //// in Base64, so that an export never takes it for text.
+upload() {
+  await_relay
+  acl='"acl":[{"scheme":"auth","id":"","permissions":"cdrwa"}]'
+  {
+    echo "{\"path\":\"/$TRANSFER\",$acl}"
+    base64 -w 262144 "$1" | nl -n rz -w 9 -s "\",$acl,\"data_base64\":\"////" |
+      sed "s|^|{\"path\":\"/$TRANSFER/|; s|\$|\"}|"
+  } | troupe tree-import - 2>"$TMPDIR/errors" || fail "cannot upload $1: $(cat "$TMPDIR/errors")"
+}
+
+# A failure here leaves an incomplete file, which the backup's own checks then refuse.
+download() {
+  await_relay
+  troupe tree-export "/$TRANSFER" | grep -F '"data_base64":"////' | cut -d '"' -f 8 | cut -c 5- |
+    base64 -d >"$1"
+}
+
+# Each restore starts far above the epoch of the one before, so that no fencing token repeats.
+choose_epoch() {
+  record=$backups/restored-epoch
+  previous=0
+  [ ! -e "$record" ] || previous=$(cat "$record")
+  report=$(backup restore "$1" --data-dir "$TMPDIR/trial" --min-epoch $((previous + 10000)))
+  echo "$report" | awk '$1 == "epoch" { print $2 }' >"$record.new"
+  sync "$record.new"
+  mv "$record.new" "$record"
+  sync "$backups"
+  troupe set "/$TRANSFER" "$(cat "$record")"
+}
+
+verify_voter() {
+  [ -e "$data/ensemble" ] || fail "this voter has no data; set the value restore to another source"
 }
 
 # Saves a backup from a single server that runs on a copy of the voter's data.
-salvage() {
-  [ -e "$data/ensemble" ] || fail "this voter has no data; set the value restore to another source"
-  locked cp -R "$data" "$TMPDIR/data"
+salvage() (
+  verify_voter
+  # A terminating server may still hold the directory's lock.
+  flock --timeout 120 "$data" cp -R "$data" "$TMPDIR/data" ||
+    fail "cannot copy the voter's data; make sure that its pod is gone, and repeat the upgrade"
   hash=$(printf %s super:salvage | sha1sum | cut -c 1-40 | tr a-f A-F | basenc --base16 -d | base64)
   troupe run /usr/share/troupe/configs/single.yaml --set "node.id=$1" \
     --set "node.data_dir=$TMPDIR/data" --set broadcast.leave_ensemble=true \
     --set clients.listen=127.0.0.1:0 --set "native.super_digest=super:$hash" \
     --set "http.admins=digest:super:$hash" ${KEY_FILE:+--set "log.encryption_key_file=$KEY_FILE"} &
   server=$!
+  unset TROUPE_SERVER TROUPE_TLS_CA
   export TROUPE_AUTH=digest:super:salvage # The server listens only on this pod's loopback.
   until troupe status; do
     kill -0 "$server" || fail "the voter's data does not open; set restore to another source"
     sleep 1
   done
-  save
+  troupe backup save "$2"
   kill "$server"
   wait "$server"
+)
+
+# The survivor may lack writes that the last backup has, so that backup is kept for good.
+keep_salvaged() {
+  last=$(own_backups | tail -n 1)
+  draft=$backups/$RELEASE-$now.draft
+  trap 'rm -f "$draft"' EXIT
+  download "$draft"
+  choose_epoch "$draft"
+  sync "$draft"
+  [ -z "$last" ] || mv -v "$backups/$last" "$backups/${last%.backup}-kept.backup"
+  mv -v "$draft" "$backups/$RELEASE-$now.backup"
+  sync "$backups"
 }
 
-# Each restore starts far above the epoch of the one before, so that no fencing token repeats.
+# Prepares the directory that member.sh takes once this restore is committed. The directories of
+# restores that were never committed go.
 restore() {
-  file=$(source_file "$1")
-  record=$backups/restored-epoch
-  previous=0
-  [ ! -e "$record" ] || previous=$(cat "$record")
-  rm -rf "$data.new"
-  report=$(backup restore "$file" --data-dir "$data.new" --id 1 --min-epoch $((previous + 10000)))
-  echo "$report"
-  echo "$report" | awk '$1 == "epoch" { print $2 }' >"$record.new"
-  sync "$record.new"
-  mv "$record.new" "$record"
-  set_aside
-  mv -T "$data.new" "$data"
-  sync "$backups" /var/lib/troupe
+  find /var/lib/troupe -maxdepth 1 -name 'restore-*' ! -name "restore-${RESTORED:-}" \
+    -exec rm -r {} +
+  download "$TMPDIR/backup"
+  epoch=$(troupe get "/$TRANSFER")
+  prepared=/var/lib/troupe/restore-$TRANSFER
+  backup restore "$TMPDIR/backup" --data-dir "$prepared" --id 1 --min-epoch "$epoch" || {
+    rm -rf "$prepared" # It may have filled the volume of a running voter.
+    fail "cannot restore on the volume of $RELEASE-0; its data is unchanged"
+  }
+  sync /var/lib/troupe
+}
+
+# A pod has a DNS name until it is gone.
+await_stop() {
+  domain=$1
+  shift
+  for pod; do
+    while getent ahosts "$pod.$domain" >/dev/null; do
+      echo "troupe: waiting for the pod $pod to stop. If its node is lost, delete the node" >&2
+      sleep 2
+    done
+  done
 }
 
 case $1 in
@@ -102,8 +162,18 @@ case $1 in
     file=$(source_file "$2")
     backup verify "$file"
     ;;
-  salvage) salvage "$2" ;;
-  restore) restore "$2" ;;
-  set-aside) set_aside ;;
+  send)
+    file=$(source_file "$2")
+    upload "$file"
+    choose_epoch "$file"
+    ;;
+  verify-voter) verify_voter ;;
+  salvage)
+    salvage "$2" "$TMPDIR/backup"
+    upload "$TMPDIR/backup"
+    ;;
+  keep-salvaged) keep_salvaged ;;
+  restore) restore ;;
+  await-stop) shift && await_stop "$@" ;;
   *) fail "there is no job $1" ;;
 esac

@@ -11,7 +11,23 @@ case $TROUPE_AUTH in
     ;;
 esac
 
+# Moves data from before the last restore aside, once. The first voter then takes the restored data,
+# and the others copy it. Each step can be repeated after a crash.
+apply_restore() (
+  cd /var/lib/troupe
+  if [ "$(cat restored 2>/dev/null)" != "$RESTORED" ]; then
+    [ ! -d data ] || mv -vT data "data-before-$(date -u +%Y%m%dT%H%M%SZ)"
+    echo "$RESTORED" >restored.new
+    sync restored.new .
+    mv restored.new restored
+    sync .
+  fi
+  [ ! -d "restore-$RESTORED" ] || mv -vT "restore-$RESTORED" data
+  sync .
+)
+
 if [ "$1" = voter ]; then
+  [ -z "${RESTORED:-}" ] || apply_restore
   if [ "${TROUPE_FOUNDED:-}" = true ] && [ ! -e /var/lib/troupe/data/identity ]; then
     echo "troupe: $POD waits for a leader to synchronise it. If most voters have lost their" \
       "volumes, see docs/operate/kubernetes.md#restore" >&2

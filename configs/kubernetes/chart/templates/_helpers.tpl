@@ -58,6 +58,32 @@ tolerations: {{ toJson . }}
 {{- end }}
 {{- end }}
 
+{{/* Takes (list $ ROLE), and gives the affinity to nodes that have no pod of that role. */}}
+{{- define "troupe.apartFrom" -}}
+podAntiAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+    - topologyKey: kubernetes.io/hostname
+      labelSelector:
+        matchLabels: {{- include "troupe.labels" . | nindent 10 }}
+{{- end }}
+
+{{/* Takes (list $ ROLE), and spreads the pods of that role over the zones. */}}
+{{- define "troupe.spread" -}}
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{- include "troupe.labels" . | nindent 8 }}
+{{- end }}
+
+{{/* The members' limits with small requests, so that the pod fits on a node beside a member. */}}
+{{- define "troupe.guestResources" -}}
+resources:
+  requests: { cpu: 50m, memory: 64Mi }
+  limits: {{ .Values.resources.limits | default dict | toJson }}
+{{- end }}
+
 {{- define "troupe.containerSecurity" -}}
 securityContext:
   allowPrivilegeEscalation: false
@@ -79,6 +105,13 @@ command:
 - name: TROUPE_AUTH
   valueFrom:
     secretKeyRef: { name: {{ quote .Values.secret }}, key: admin }
+{{- end }}
+
+{{/* The id of the last restore that has succeeded, if any. */}}
+{{- define "troupe.restoredEnv" -}}
+- name: RESTORED
+  valueFrom:
+    configMapKeyRef: { name: {{ .Release.Name }}-restored, key: id, optional: true }
 {{- end }}
 
 {{- define "troupe.tlsEnv" -}}
@@ -103,6 +136,19 @@ command:
 {{- end }}
 {{- end }}
 
+{{/* A server's deployment file, from its pod's annotation, and its TLS files. */}}
+{{- define "troupe.serverVolumes" -}}
+- name: config
+  downwardAPI:
+    items:
+      - path: troupe.yaml
+        fieldRef: { fieldPath: "metadata.annotations['troupe/deployment-file']" }
+{{- with .Values.tls.secret }}
+- name: tls
+  secret: { secretName: {{ quote . }}, defaultMode: 288 }   # 0440
+{{- end }}
+{{- end }}
+
 {{/* The members' deployment file. It lists no observer, so that scaling restarts no member. */}}
 {{- define "troupe.deploymentFile" -}}
 {{- $file := .Files.Get "troupe.yaml" | fromYaml }}
@@ -115,8 +161,11 @@ command:
 {{- $_ := set $parts.peers "members" $members }}
 {{- $_ := set $parts.http "api" .Values.console.enabled }}
 {{- if .Values.console.enabled }}
-  {{- $service := printf "%s.%s" .Release.Name .Release.Namespace }}
-  {{- $hosts := list .Release.Name $service (print $service ".svc") (print $service ".svc.cluster.local") }}
+  {{- $hosts := list }}
+  {{- range $name := list .Release.Name (print .Release.Name "-peers") (printf "${POD}.%s-peers" .Release.Name) }}
+    {{- $long := printf "%s.%s" $name $.Release.Namespace }}
+    {{- $hosts = concat $hosts (list $name $long (print $long ".svc") (print $long ".svc.cluster.local")) }}
+  {{- end }}
   {{- $_ := set $parts.http "allowed_hosts" (concat $hosts .Values.console.hosts) }}
 {{- end }}
 {{- if .Values.tls.secret }}

@@ -1,8 +1,10 @@
 {{/*
 The pod of a job. Takes a dict with `root`, `script` and `args`, and optionally:
-  online   The job is an administrator's client of the ensemble.
-  backups  The job mounts the backup volume, and needs memory for the whole tree.
-  claim    The job mounts this voter's volume.
+  online    The job is an administrator's client of the ensemble.
+  transfer  The job is a client of the relay, for the restore with this id.
+  backups   The job mounts the backup volume, and needs memory for the whole tree.
+  voter     The job mounts this voter's volume, and needs memory for the whole tree.
+  affinity  The pod's affinity, as YAML.
 */}}
 {{- define "troupe.jobPod" -}}
 {{- $job := . }}
@@ -12,6 +14,9 @@ metadata:
 spec:
   {{- include "troupe.pod" . | nindent 2 }}
   restartPolicy: Never
+  {{- with $job.affinity }}
+  affinity: {{- nindent 4 . }}
+  {{- end }}
   containers:
     - name: job
       image: {{ include "troupe.image" . | quote }}
@@ -25,11 +30,19 @@ spec:
         {{- end }}
         {{- if $job.online }}
         - { name: TROUPE_SERVER, value: {{ include "troupe.voters" . | quote }} }
+        {{- else if $job.transfer }}
+        - { name: TROUPE_SERVER, value: "{{ .Release.Name }}-relay-0.{{ include "troupe.domain" . }}:2190" }
+        - { name: TRANSFER, value: {{ quote $job.transfer }} }
+        {{- include "troupe.restoredEnv" . | nindent 8 }}
+        {{- end }}
+        {{- if or $job.online $job.transfer }}
         {{- include "troupe.adminEnv" . | nindent 8 }}
         {{- include "troupe.tlsEnv" . | nindent 8 }}
         {{- end }}
       {{- if $job.backups }}
       resources: {{ toJson .Values.resources }}
+      {{- else if $job.voter }}
+      {{- include "troupe.guestResources" . | nindent 6 }}
       {{- else }}
       resources: { requests: { cpu: 50m, memory: 128Mi }, limits: { memory: 128Mi } }
       {{- end }}
@@ -41,7 +54,7 @@ spec:
         {{- if $job.backups }}
         - { name: backups, mountPath: /var/lib/backups }
         {{- end }}
-        {{- if $job.claim }}
+        {{- if $job.voter }}
         - { name: data, mountPath: /var/lib/troupe }
         {{- end }}
   volumes:
@@ -52,8 +65,8 @@ spec:
     {{- if $job.backups }}
     - { name: backups, persistentVolumeClaim: { claimName: {{ quote .Values.backup.claim }} } }
     {{- end }}
-    {{- with $job.claim }}
-    - { name: data, persistentVolumeClaim: { claimName: {{ . }} } }
+    {{- with $job.voter }}
+    - { name: data, persistentVolumeClaim: { claimName: data-{{ . }} } }
     {{- end }}
 {{- end }}
 {{- end }}
@@ -76,5 +89,9 @@ spec:
   backoffLimit: {{ .retries | default 0 }}
   # A job that Helm has stopped waiting for must not act much later.
   activeDeadlineSeconds: 1800
+  {{- if .voter }}
+  # Even a failed pod keeps its claim from being deleted, and so the voter from being replaced.
+  ttlSecondsAfterFinished: 3600
+  {{- end }}
   template: {{- include "troupe.jobPod" . | nindent 4 }}
 {{- end }}

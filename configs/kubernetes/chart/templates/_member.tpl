@@ -7,7 +7,8 @@
 serviceName: {{ .Release.Name }}-peers
 # No member is ready without a quorum, so the pods cannot start one after another.
 podManagementPolicy: Parallel
-updateStrategy: { type: RollingUpdate }
+# Without `partition`, a pod that is deleted during a rollout would return in its old version.
+updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
 selector:
   matchLabels: {{- $labels | nindent 4 }}
 template:
@@ -23,32 +24,29 @@ template:
         {{- include "troupe.deploymentFile" . | nindent 8 }}
   spec:
     {{- include "troupe.pod" . | nindent 4 }}
-    terminationGracePeriodSeconds: 60
+    # A voter's preStop hook can wait this long for another voter's repair.
+    terminationGracePeriodSeconds: {{ eq $role "voter" | ternary 86400 60 }}
     {{- if and .Values.antiAffinity (eq $role "voter") }}
-    affinity:
-      podAntiAffinity:
-        requiredDuringSchedulingIgnoredDuringExecution:
-          - topologyKey: kubernetes.io/hostname
-            labelSelector:
-              matchLabels: {{- $labels | nindent 16 }}
+    affinity: {{- include "troupe.apartFrom" (list . $role) | nindent 6 }}
     {{- end }}
-    topologySpreadConstraints:
-      - topologyKey: topology.kubernetes.io/zone
-        maxSkew: 1
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels: {{- $labels | nindent 12 }}
+    {{- include "troupe.spread" (list . $role) | nindent 4 }}
     containers:
       - name: troupe
         image: {{ include "troupe.image" . | quote }}
         {{- include "troupe.script" (list . "member.sh") | nindent 8 }}
         args: [ {{ $role }} ]
+        {{- if eq $role "voter" }}
+        lifecycle:
+          preStop:
+            exec: {{- include "troupe.script" (list . "keep-quorum.sh") | nindent 14 }}
+        {{- end }}
         env:
           - name: POD
             valueFrom:
               fieldRef: { fieldPath: metadata.name }
           - { name: PEER_DOMAIN, value: {{ include "troupe.domain" . | quote }} }
           - { name: VOTERS, value: {{ include "troupe.voters" . | quote }} }
+          - { name: READY_VOTERS, value: {{ .Release.Name }}-voters.{{ .Release.Namespace }}.svc }
           - { name: TROUPE_SERVER, value: "$(POD).$(PEER_DOMAIN):2190" }
           - name: TROUPE_SECRET
             valueFrom:
@@ -56,6 +54,7 @@ template:
           - name: TROUPE_FOUNDED
             valueFrom:
               configMapKeyRef: { name: {{ .Release.Name }}-founded, key: founded, optional: true }
+          {{- include "troupe.restoredEnv" . | nindent 10 }}
           {{- include "troupe.adminEnv" . | nindent 10 }}
           {{- include "troupe.tlsEnv" . | nindent 10 }}
           - { name: TMPDIR, value: /var/lib/scratch }
@@ -70,11 +69,13 @@ template:
           httpGet: { path: /health/live, port: http, scheme: {{ $scheme }} }
           periodSeconds: 2
           failureThreshold: 300
+          terminationGracePeriodSeconds: 60
         livenessProbe:
           httpGet: { path: /health/live, port: http, scheme: {{ $scheme }} }
           periodSeconds: 10
           timeoutSeconds: 5
           failureThreshold: 6
+          terminationGracePeriodSeconds: 60
         readinessProbe:
           httpGet: { path: /health/ready, port: http, scheme: {{ $scheme }} }
           periodSeconds: 2
@@ -89,20 +90,12 @@ template:
           - { name: scratch, mountPath: /var/lib/scratch }
           {{- include "troupe.tlsMount" . | nindent 10 }}
     volumes:
-      - name: config
-        downwardAPI:
-          items:
-            - path: troupe.yaml
-              fieldRef: { fieldPath: "metadata.annotations['troupe/deployment-file']" }
+      {{- include "troupe.serverVolumes" . | nindent 6 }}
       - name: secret
         secret: { secretName: {{ quote .Values.secret }}, defaultMode: 288 }   # 0440
       - { name: scratch, emptyDir: {} }
       {{- if eq $role "observer" }}
       - { name: data, emptyDir: {} }
-      {{- end }}
-      {{- with .Values.tls.secret }}
-      - name: tls
-        secret: { secretName: {{ quote . }}, defaultMode: 288 }
       {{- end }}
 {{- end }}
 {{- end }}

@@ -1,44 +1,98 @@
 {{/*
-While `restore` is set, no member runs. Helm runs these jobs in turn, and stops at a failure:
-1. `verify` checks the backup before anything is stopped, or `salvage` makes one from a survivor.
-2. `restore` puts it on the first voter's volume.
-3. `set-aside` moves each other voter's data away, so that the voter copies the restored tree.
+While `restore` is set, no member runs. Helm runs these hooks in turn, and stops at a failure:
+1. `verify` checks the source.
+2. `send` uploads the backup to the relay. For a surviving voter, `salvage` makes one first.
+3. `restore` turns it into a data directory on the first voter's volume, beside the old one.
+4. `stop` waits until the old members are gone.
+5. The ConfigMap NAME-restored commits the restore. Each voter applies it when its pod next starts.
+No pod mounts two claims, because the volumes can be in different zones or on different nodes.
 */}}
 {{- if .Values.restore }}
 {{- $name := .Release.Name }}
-{{- $source := .Values.restore }}
-{{- $job := dict "root" . "script" "backups.sh" "hook" "post-install,post-upgrade" }}
+{{- $namespace := .Release.Namespace }}
+{{- $id := printf "%s-%s" (dateInZone "20060102T150405Z" now "UTC") (randAlphaNum 4) }}
+{{- $before := "pre-install,pre-upgrade" }}
+{{- $after := "post-install,post-upgrade" }}
 
+{{- $pods := dict }}
+{{- $claims := dict }}
+{{- $unbound := list }}
+{{- $takenNodes := list }}
 {{- range $ordinal := until (int .Values.voters) }}
-  {{- $claim := printf "data-%s-%d" $name $ordinal }}
-  {{- if eq $.Values.restore (printf "%s-%d" $name $ordinal) }}
-    {{- $source = "latest" }}
-    {{- include "troupe.hookJob" (merge (dict "name" "salvage" "weight" 1 "backups" true
-      "claim" $claim "args" (list "salvage" (add1 $ordinal))) $job) }}
-  {{- end }}
-  {{- if $ordinal }}
-    {{- include "troupe.hookJob" (merge (dict "name" (print "set-aside-" $ordinal) "weight" 3
-      "claim" $claim "args" (list "set-aside")) $job) }}
-  {{- end }}
-  {{- if not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim) }}
----
-# A StatefulSet without pods creates no claim. This one must stay when `restore` is cleared.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: {{ $claim }}
-  labels: {{- include "troupe.claimLabels" $ | nindent 4 }}
-  annotations:
-    helm.sh/resource-policy: keep
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-spec: {{- include "troupe.claimSpec" $ | nindent 2 }}
+  {{- $voter := printf "%s-%d" $name $ordinal }}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace (print "data-" $voter) }}
+  {{- $_ := set $claims $voter $claim }}
+  {{- $_ := set $pods $voter (lookup "v1" "Pod" $namespace $voter) }}
+  {{- if not (dig "spec" "volumeName" "" $claim) }}
+    {{- $unbound = append $unbound $voter }}
+  {{- else }}
+    {{- $takenNodes = append $takenNodes (dig "metadata" "annotations" "volume.kubernetes.io/selected-node" "" $claim) }}
   {{- end }}
 {{- end }}
 
-{{- if eq $source .Values.restore }}
-  {{- include "troupe.hookJob" (merge (dict "name" "verify" "hook" "pre-install,pre-upgrade"
-    "weight" 1 "keep" true "backups" true "args" (list "verify" $source)) $job) }}
+{{- $first := print $name "-0" }}
+{{- $survivor := hasKey $claims .Values.restore | ternary .Values.restore "" }}
+{{- if and (has $survivor $unbound) (lookup "v1" "PersistentVolumeClaim" $namespace .Values.backup.claim) }}
+  {{- fail (printf "the voter %s has no volume; set the value restore to another source" $survivor) }}
 {{- end }}
-{{- include "troupe.hookJob" (merge (dict "name" "restore" "weight" 2 "backups" true
-  "claim" (printf "data-%s-0" $name) "args" (list "restore" $source)) $job) }}
+
+{{/* Steps 2 and 3 run beside the old members, so that a failure stops none. A survivor stops first. */}}
+{{- $early := and (not $survivor) (get $pods $first) (get $claims $first) (lookup "v1" "Service" $namespace (print $name "-peers")) }}
+{{- $hook := empty $early | ternary $after $before }}
+{{- if $early }}
+  {{- $unbound = without $unbound $first }}
+{{- end }}
+
+{{/* A ReadWriteOnce volume attaches to one node, so a job joins the pod that has mounted it. */}}
+{{- $affinities := dict }}
+{{- range $unbound }}
+  {{- $_ := set $affinities . (include "troupe.besidePod" (dict "troupe/placeholder-of" .)) }}
+  {{- include "troupe.placeholder" (dict "root" $ "voter" . "takenNodes" (compact $takenNodes)
+    "hasClaim" (get $claims .)) }}
+{{- end }}
+{{- if and $early (dig $first "spec" "nodeName" "" $pods) }}
+  {{- $_ := set $affinities $first (include "troupe.besidePod" (dict "statefulset.kubernetes.io/pod-name" $first)) }}
+{{- else if and $early .Values.antiAffinity }}
+  {{- $_ := set $affinities $first (include "troupe.apartFrom" (list . "voter")) }}
+{{- end }}
+
+{{- $job := dict "root" . "script" "backups.sh" "hook" $hook "transfer" $id }}
+{{- if not $survivor }}
+  {{- include "troupe.hookJob" (dict "root" . "script" "backups.sh" "name" "verify" "hook" $before
+    "weight" 1 "keep" true "backups" true "args" (list "verify" .Values.restore)) }}
+  {{- include "troupe.hookJob" (merge (dict "name" "send" "weight" 5 "backups" true
+    "args" (list "send" .Values.restore)) $job) }}
+{{- else }}
+  {{- if dig $survivor "spec" "nodeName" "" $pods }}
+    {{- include "troupe.hookJob" (dict "root" . "script" "backups.sh" "name" "verify" "hook" $before
+      "weight" 1 "voter" $survivor "args" (list "verify-voter")
+      "affinity" (include "troupe.besidePod" (dict "statefulset.kubernetes.io/pod-name" $survivor))) }}
+  {{- end }}
+  {{- include "troupe.hookJob" (merge (dict "name" "salvage" "weight" 4 "voter" $survivor
+    "affinity" (get $affinities $survivor)
+    "args" (list "salvage" (trimPrefix (print $name "-") $survivor | add1))) $job) }}
+  {{- include "troupe.hookJob" (merge (dict "name" "send" "weight" 5 "backups" true
+    "args" (list "keep-salvaged")) $job) }}
+{{- end }}
+{{- include "troupe.relay" (dict "root" . "hook" $hook "weight" 3) }}
+{{- include "troupe.hookJob" (merge (dict "name" "restore" "weight" 6 "voter" $first
+  "affinity" (get $affinities $first) "args" (list "restore")) $job) }}
+
+{{- $members := keys $claims | sortAlpha }}
+{{- range until (int .Values.observers) }}
+  {{- $members = append $members (printf "%s-observer-%d" $name .) }}
+{{- end }}
+{{- include "troupe.hookJob" (dict "root" . "script" "backups.sh" "name" "stop" "hook" $after
+  "weight" 2 "args" (concat (list "await-stop" (include "troupe.domain" .)) $members)) }}
+---
+# As a hook, it outlives the value `restore`, and a rollback does not change it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-restored
+  annotations:
+    helm.sh/hook: {{ $after }}
+    helm.sh/hook-weight: "7"
+data:
+  id: {{ quote $id }}
 {{- end }}

@@ -13,6 +13,18 @@ spec:
     - { name: peers, port: 2888, targetPort: peers }
     - { name: http, port: 2180, targetPort: http }
 ---
+# Lists the voters that are ready and not being deleted, for their preStop hook.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-voters
+  labels: {{- include "troupe.labels" (list . "voter") | nindent 4 }}
+spec:
+  clusterIP: None
+  selector: {{- include "troupe.labels" (list . "voter") | nindent 4 }}
+  ports:
+    - { name: peers, port: 2888, targetPort: peers }
+---
 # Sends clients to the members that serve.
 apiVersion: v1
 kind: Service
