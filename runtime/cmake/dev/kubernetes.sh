@@ -7,7 +7,7 @@ provide_kubernetes() {
   local prefix=$root/build/kubernetes program missing=()
   PATH=$PATH:$prefix/bin
   install_missing iproute2 openssl python3-kazoo python3-yaml
-  for program in helm kubectl kube-apiserver kube-controller-manager etcd; do
+  for program in helm kubectl kube-apiserver kube-controller-manager kube-scheduler etcd; do
     command -v "$program" >/dev/null || missing+=("$program")
   done
   ((${#missing[@]} > 0)) || return 0

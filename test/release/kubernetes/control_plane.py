@@ -1,4 +1,4 @@
-"""A real Kubernetes control plane on loopback: etcd, the API server and the workload controllers.
+"""A real Kubernetes control plane on loopback: etcd, the API server, the scheduler and controllers.
 
 The process must be in a private network namespace. Helm and kubectl get only this cluster's
 configuration, so they never reach a cluster of the user.
@@ -22,7 +22,7 @@ CHART = FOLDER / "chart"
 NAMESPACE = "test"
 PORT = 6443
 CONTROLLERS = ("statefulset,deployment,replicaset,job,garbagecollector,pvc-protection,"
-               "serviceaccount")
+               "serviceaccount,persistentvolume-binder,endpointslice")
 
 
 def settings(values):
@@ -32,8 +32,9 @@ def settings(values):
 
 
 class ControlPlane(contextlib.ExitStack):
-    def __init__(self):
+    def __init__(self, ipv6=False):
         super().__init__()
+        self.ipv6 = ipv6
         self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
         self._token = secrets.token_hex()
         self._variables = {"PATH": os.environ["PATH"], "HOME": str(self.home),
@@ -54,17 +55,21 @@ class ControlPlane(contextlib.ExitStack):
             "users": [{"name": "test", "user": {"token": self._token}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test",
                                                       "namespace": NAMESPACE}}]}))
+        services = "fd00:96::/112" if self.ipv6 else "10.96.0.0/24"
         self._spawn("etcd", "--data-dir=etcd", "--unsafe-no-fsync")
         self._spawn("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
                     "--bind-address=127.0.0.1", f"--secure-port={PORT}",
                     "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
                     "--tls-cert-file=api.crt", "--tls-private-key-file=api.key",
-                    "--token-auth-file=tokens", "--service-cluster-ip-range=10.96.0.0/24",
+                    "--token-auth-file=tokens", f"--service-cluster-ip-range={services}",
+                    "--disable-admission-plugins=TaintNodesByCondition",
                     "--service-account-issuer=test", "--service-account-key-file=api.key",
                     "--service-account-signing-key-file=api.key")
         wait_until(self._is_ready, "the API server", timeout_s=300, poll_s=0.5)
         self._spawn("kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false",
                     "--secure-port=0", f"--controllers={CONTROLLERS}")
+        self._spawn("kube-scheduler", "--kubeconfig=kubeconfig", "--leader-elect=false",
+                    "--secure-port=0")
         self.kubectl("create", "namespace", NAMESPACE)
         self.kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/warn=restricted",
                      "pod-security.kubernetes.io/enforce=restricted")
@@ -95,8 +100,10 @@ class ControlPlane(contextlib.ExitStack):
             return response.status, response.read()
 
     def call(self, method, path, body=None, group="api/v1"):
-        """Returns the reply, or None if the object is gone or has been replaced."""
-        status, text = self._request(method, f"/{group}/namespaces/{NAMESPACE}/{path}", body)
+        """Returns the reply, or None if the object is gone or has been replaced. A path that begins
+        with a slash is outside the namespace."""
+        scope = "" if path.startswith("/") else f"/namespaces/{NAMESPACE}/"
+        status, text = self._request(method, f"/{group}{scope}{path}", body)
         if status in (404, 409):
             return None
         assert status < 300, text

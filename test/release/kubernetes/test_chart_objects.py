@@ -81,10 +81,10 @@ class Objects(unittest.TestCase):
         pods = {item["metadata"]["name"]: item["spec"]["template"]["metadata"]["labels"]
                 for item in objects if "template" in item.get("spec", {})}
         for service in (item for item in objects if item["kind"] == "Service"):
-            owner = service["metadata"]["name"].removesuffix("-peers")
+            owner, _, kind = service["metadata"]["name"].partition("-")
             self.assertEqual({name for name, labels in pods.items()
                               if service["spec"]["selector"].items() <= labels.items()},
-                             {owner, f"{owner}-observer"} & pods.keys())
+                             {owner, "" if kind == "voters" else f"{owner}-observer"} & pods.keys())
 
     def test_scaling_restarts_no_member(self):
         def pods(**values):
@@ -133,6 +133,24 @@ class Objects(unittest.TestCase):
         self.deploy("plain", tls__secret="tls", tls__mode="optional")
         # The rolling update cannot finish, because no pod runs.
         self.assertIn("rollout status", self.deploy("plain", tls__secret="tls", fails=True))
+
+    def test_pods_without_the_pre_stop_hook_need_a_spare_voter(self):
+        """As the pods of chart 0.3.0."""
+        (voters,) = (item for item in yaml.safe_load_all(self.render("old"))
+                     if item and item["kind"] == "StatefulSet" and item["spec"]["replicas"])
+        pod = voters["spec"]["template"]["spec"]
+        del pod["containers"][0]["lifecycle"]
+        pod["volumes"].append({"name": "data", "emptyDir": {}})
+        for ordinal in range(3):
+            self.cluster.call("POST", "pods", {"metadata": {"name": f"old-{ordinal}"}, "spec": pod})
+        for down in (0, 1, 2, None):
+            for ordinal in range(3):
+                self.cluster.call("PATCH", f"pods/old-{ordinal}/status", {"status": {
+                    "conditions": [{"type": "Ready", "status": str(ordinal != down)}]}})
+            is_refused = down in (0, 1)  # The rollout would first replace old-2.
+            output = self.cluster.helm("install", "old", "--dry-run=server", secret="keys",
+                                       fails=is_refused)
+            self.assertEqual("only 2 of 3 voters are ready" in output, is_refused)
 
     def test_an_ensemble_without_its_volumes_does_not_begin_again(self):
         self.cluster.kubectl("create", "configmap", "lost-founded")
