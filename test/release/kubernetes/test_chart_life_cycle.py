@@ -224,6 +224,13 @@ class LifeCycle(unittest.TestCase):
         # The last step restored the same backup, and fencing tokens must still grow.
         self.assertGreater(self.epoch(), epoch + 1000)
 
+    def install_five_voters(self, source):
+        self.cluster.helm(
+            "install", "five", "--wait", secret="keys", voters=5, backup__claim="backups",
+            restore=source,
+            config__components__log__encryption_key_file="/etc/troupe-secret/disk.key")
+        self.cluster.helm("upgrade", "five", "--reuse-values", "--wait", restore="")
+
     def move_to_five_voters(self):
         *kept, file = self.back_up("last")
         # The last backup of the earlier ensemble stays, beyond backup.keep.
@@ -231,12 +238,7 @@ class LifeCycle(unittest.TestCase):
         self.cluster.run("helm", "uninstall", "troupe")
         for name in ("a2", "b2"):
             self.node.add(name, zone=name[0])
-        self.cluster.helm(
-            "install", "five", "--wait", secret="keys", voters=5, backup__claim="backups",
-            restore=file,
-            config__components__log__encryption_key_file="/etc/troupe-secret/disk.key")
-        self.cluster.helm("upgrade", "five", "--reuse-values", restore="")
-        self.cluster.kubectl("rollout", "status", "statefulset/five", "--timeout=5m")
+        self.install_five_voters(file)
         self.assertEqual(self.znodes("five-4"), {"first", "saved", "unsaved"})
 
     def restore_from_another_zone(self):
@@ -258,11 +260,11 @@ class LifeCycle(unittest.TestCase):
     def restore_without_pods_and_two_volumes(self):
         """The new volumes must leave the survivor's node to the survivor."""
         self.troupe("five-1", "create", "/data/last")
-        self.cluster.kubectl("scale", "statefulset/five", "--replicas=0")
-        self.wait(lambda: not self.node.named("five-"), "the end of all voters")
+        self.cluster.run("helm", "uninstall", "five")
+        self.wait(lambda: not any(self.node.named(f"five-{ordinal}") for ordinal in range(5)),
+                  "the end of all voters")
         self.cluster.kubectl("delete", "pvc/data-five-0", "pvc/data-five-3")
-        for source in ("five-1", ""):
-            self.cluster.helm("upgrade", "five", "--reuse-values", "--wait", restore=source)
+        self.install_five_voters("five-1")
         self.assertIn("last", self.znodes("five-3"))
 
     def assert_waits(self, pod):
