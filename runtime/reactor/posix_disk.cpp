@@ -166,7 +166,7 @@ public:
   }
 
   io_result<std::uint64_t> size() override {
-    struct stat facts {};
+    struct ::stat facts {};
     if (::fstat(fd_.get(), &facts) != 0) return error("stat", path_);
     if (keeps_path_) {
       if (auto bad = check_path(facts)) return *bad;
@@ -176,8 +176,8 @@ public:
 
 private:
   /// Fails if the path no longer leads to the open file.
-  io_status check_path(const struct stat& opened) const {
-    struct stat named {};
+  io_status check_path(const struct ::stat& opened) const {
+    struct ::stat named {};
     if (::stat(path_.c_str(), &named) != 0) return error("stat", path_);
     if (named.st_dev == opened.st_dev && named.st_ino == opened.st_ino) return {};
     return io_error{ESTALE, path_ + " was replaced by another file; "
@@ -285,7 +285,7 @@ io_status posix_disk::make_directory(const std::string& path) {
     }
     if (slash == std::string::npos) break;
   }
-  struct stat facts {};
+  struct ::stat facts {};
   if (::stat(full.c_str(), &facts) != 0) return error("stat", full);
   if (!S_ISDIR(facts.st_mode)) return error("create directory", full, ENOTDIR);
   return {};
