@@ -21,7 +21,7 @@ using config::located_text;
 using config::located_value;
 using value_shape = located_value::shape;
 
-/// A limit in bytes counts only data. A team also gets one znode for about the memory of one.
+/// A team also gets one znode for about the memory of one.
 constexpr std::int64_t team_bytes_per_node = 256;
 
 /// Whether a path or name, which may end in `*`, covers all that another one does.

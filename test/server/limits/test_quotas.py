@@ -13,6 +13,7 @@ from support.servers import wait_until
 
 SIZE = 3000
 DATA = "x" * SIZE
+ZNODE_BYTES = 160
 
 
 class QuotaCase(unittest.TestCase):
@@ -48,7 +49,8 @@ class Recipes(QuotaCase):
         pattern = f"/troupe/{parent}/full-*"
         done = self.access.troupe("quota-set", pattern, "--hard-bytes", "0", "--hard-nodes", "0")
         self.assertEqual(done.stderr, "")
-        self.assertGreaterEqual(self.quota(pattern)["bytes"], at_least)
+        usage = self.quota(pattern)
+        self.assertGreaterEqual(usage["bytes"] - ZNODE_BYTES * usage["nodes"], at_least)
         return pattern
 
     def assert_refused(self, component, method, /, **parameters):

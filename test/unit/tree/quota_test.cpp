@@ -171,7 +171,8 @@ TEST_CASE("tree: hard limits hold for decisions, too", "[tree][quota]") {
 TEST_CASE("tree: the quota of a group judges a decision as a whole", "[tree][quota]") {
   fixture f{enforcing()};
   f.one(create("/app"));
-  add_quota(f, "/app", "byteHardLimit=5;countHardLimit=2;troupe_group:team=1");
+  // Two znodes with their paths, and 5 bytes of data.
+  add_quota(f, "/app", "byteHardLimit=335;countHardLimit=2;troupe_group:team=1");
   CHECK(f.error(moving("", "/app/a", 6, false)) == code::quota_exceeded);
   CHECK(f.error(moving("", "/app/a", 5, false)) == code::ok);
   CHECK(f.error(moving("", "/app/b", 0, false)) == code::quota_exceeded);
@@ -225,17 +226,47 @@ TEST_CASE("tree: the matches of a pattern, and a group, share one limit", "[tree
   f.one(create("/m/p/named/7", "timer\nb-2"));
   add_quota(f, "/m/b-*", "byteHardLimit=15");
   CHECK(f.usage("/m/b-*") == "count=0,bytes=0");
-  f.one(set("/zookeeper/quota/m/b-*/zookeeper_limits", "byteHardLimit=15;troupe_pattern=1"));
-  CHECK(f.usage("/m/b-*") == "count=2,bytes=12");
+  f.one(set("/zookeeper/quota/m/b-*/zookeeper_limits", "byteHardLimit=519;troupe_pattern=1"));
+  CHECK(f.usage("/m/b-*") == "count=2,bytes=350");
   add_quota(f, "/m/b-3", "count=5");
   CHECK(f.error(create("/m/b-3", "1234")) == code::quota_exceeded);
   CHECK(f.error(create("/m/p/named/7/x", "1234")) == code::quota_exceeded);
   CHECK(f.error(create("/m/b", "1234")) == code::ok);
   for (const char* subject : {"/m/b", "/other"})
-    add_quota(f, subject, "byteHardLimit=5;troupe_group:team=1");
+    add_quota(f, subject, "byteHardLimit=335;troupe_group:team=1");
   CHECK(f.error(create("/other", "12")) == code::quota_exceeded);
   f.one(delete_op{"/m/b"});
   CHECK(f.error(create("/other", "12")) == code::ok);
+}
+
+TEST_CASE("tree: a team cannot fill the tree with names or ACLs", "[tree][quota]") {
+  auto options = enforcing();
+  options.max_bytes = 800'000;
+  fixture f{options};
+  f.one(create("/a"));
+  add_quota(f, "/a", "byteHardLimit=1000");
+  CHECK(f.data_of("/zookeeper/quota/a/zookeeper_stats") == "count=1,bytes=0");
+  f.one(set("/zookeeper/quota/a/zookeeper_limits", "byteHardLimit=1000;troupe_group:a=1"));
+  CHECK(f.data_of("/zookeeper/quota/a/zookeeper_stats") == "count=1,bytes=162");
+  const auto longest = "/a/" + std::string(675, 'x');
+  CHECK(f.error(create(longest + "x")) == code::quota_exceeded);
+  CHECK(f.error(moving("", longest + "x", 0, true)) == code::quota_exceeded);
+  CHECK(f.error(create(longest)) == code::ok);
+  CHECK(f.error(create("/a/b")) == code::quota_exceeded);
+  f.one(delete_op{longest});
+
+  const auto with_acl = [&](const char* path, std::size_t name_size) {
+    auto op = create(path);
+    op.acl.push_back({permission_read, {"digest", std::string(name_size, 'u') + ":hash"}});
+    return f.error(op);
+  };
+  CHECK(with_acl("/a/b", 110'000) == code::ok);
+  CHECK(with_acl("/a/c", 2000) == code::quota_exceeded);
+  CHECK(with_acl("/a/c", 110'000) == code::ok);  // The tree has this list already.
+  CHECK(with_acl("/a/d", 5) == code::ok);
+  CHECK(with_acl("/other", 110'001) == code::ok);
+  CHECK(with_acl("/a/e", 6) == code::quota_exceeded);
+  CHECK(f.error(create("/a/e")) == code::ok);
 }
 
 TEST_CASE("tree: usage depends only on the znodes and the mounts", "[tree][quota]") {
@@ -309,7 +340,7 @@ TEST_CASE("tree: a user lists the quotas within its grants", "[tree][quota]") {
     return server.one(access_op{.what = access_op::action::list_quotas}, alice, caller).path;
   };
   using Catch::Contains;
-  CHECK_THAT(list(server.ann), Contains(R"("paths":["/billing-*"],"nodes":1,"bytes":1,)") &&
+  CHECK_THAT(list(server.ann), Contains(R"("paths":["/billing-*"],"nodes":1,"bytes":172,)") &&
                                    Contains("it is not enforced") && !Contains("/search"));
   CHECK_THAT(list(server.root), Contains("/billing-*") && Contains("/search"));
   CHECK_THAT(list(server.anonymous), Contains(R"("quotas":[])"));

@@ -120,6 +120,32 @@ bool enforces_quotas(const check_context& in) noexcept {
   return in.options.enforce_quota && !in.committed.quotas().empty();
 }
 
+/// Patterns and groups count what a znode costs against the tree's limit, and not only its data.
+quota_usage counted_by(const quota_table::entry& quota, std::string_view path, quota_usage more) {
+  if (!quota.limits.is_plain()) more.bytes += more.count * (state::node_bytes + std::ssize(path));
+  return more;
+}
+
+/// Znodes share their ACLs, so no quota counts them. Instead, a client adds a new list below a
+/// pattern or group only while all lists take a small share of the tree's limit. Long lists are
+/// refused first, so that they leave room for the usual ones of other teams.
+bool has_room_for_acl(const check_context& in, std::string_view path, std::string_view data,
+                      const acl& list) {
+  if (in.is_decision || !enforces_quotas(in) || in.options.max_bytes == 0) return true;
+  const auto& acls = in.committed.acls();
+  if (acls.bytes() <= in.options.max_bytes / 8) [[likely]]
+    return true;
+  constexpr std::uint64_t max_short_acl_bytes = 1024;
+  const auto more = acls.bytes_to_add(list);
+  if (more == 0 || (more <= max_short_acl_bytes && acls.bytes() <= in.options.max_bytes / 4))
+    return true;
+  bool is_limited = false;
+  in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool) {
+    is_limited = is_limited || (!quota.limits.is_plain() && quota.limits.is_hard());
+  });
+  return !is_limited;
+}
+
 /// Judges a client's write that takes a quota `overshoot` znodes or bytes above its limit. Clients
 /// report the end of a task in their inbox, and take a message with a small ephemeral znode.
 error_code check_finishes_work(const check_context& in, std::string_view path, bool is_claim,
@@ -173,8 +199,11 @@ error_code check_quotas(const check_context& in, std::string_view path, std::str
   std::int64_t overshoot = 0;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
     if (!is_checked) return;
-    if (const auto over = find_quota_excess(quota, more))
-      overshoot = std::max(overshoot, over->size - over->limit);
+    const auto over = find_quota_excess(quota, counted_by(quota, path, more));
+    if (!over) return;
+    // Where a claim costs more than its data, the overshoot is measured in empty znodes.
+    const auto unit = over->of_bytes && !quota.limits.is_plain() ? state::node_bytes : 1;
+    overshoot = std::max(overshoot, (over->size - over->limit + unit - 1) / unit);
   });
   if (overshoot == 0) return error_code::ok;
   constexpr std::int64_t max_claim_bytes = 64;
@@ -187,7 +216,7 @@ void charge_decision(const check_context& in, std::string_view path, std::string
   if (more == quota_usage{}) return;
   const bool is_marked = is_in_marking_mount(in, path);
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
-    in.pending.growth().add(quota, is_checked, is_marked, more);
+    in.pending.growth().add(quota, is_checked, is_marked, counted_by(quota, path, more));
   });
 }
 
@@ -291,6 +320,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   if (const auto error = check_quotas(in, path, op.data.view(), {1, length}, op.kind);
       error != error_code::ok)
     return error;
+  if (!has_room_for_acl(in, path, op.data.view(), *fixed)) return error_code::quota_exceeded;
   if (!may_be_counted(in, path)) return error_code::throttled;
   if (!fits_transaction(in, path.size() + op.data.size() + bytes_of(*fixed)) ||
       (op.kind == node_kind::ephemeral && !fits_end_of_session(in, path)))
@@ -401,6 +431,7 @@ error_code check_and_draft(const check_context& in, set_acl_op& op, std::vector<
       error != error_code::ok)
     return error;
   if (!fits_transaction(in, op.path.size() + bytes_of(*fixed))) return error_code::limit_exceeded;
+  if (!has_room_for_acl(in, op.path, {}, *fixed)) return error_code::quota_exceeded;
   node.aversion = next_version(node.aversion);
   give_acl(in, node, *fixed);
   into.emplace_back(change::set_acl{op.path, *std::move(fixed), node.aversion});

@@ -139,6 +139,7 @@ bool decision_run::fits_quotas(std::string_view path, std::size_t bytes) const {
   bool fits = true;
   pending_.for_each_quota(path, {}, [&](const quota_table::entry& quota, bool is_checked) {
     quota_usage more{1, static_cast<std::int64_t>(bytes)};
+    if (!quota.limits.is_plain()) more.bytes += state::node_bytes + std::ssize(path);
     for (const auto& sum : pending_.growth().by_quota)
       if (sum.quota->shared == quota.shared) more += sum.more;
     // A quota that stays exceeded has no room, even if the draft frees some of it.

@@ -99,7 +99,8 @@ void audit_quota_table(const state& tree, const znode_census& census) {
     quota_usage usage;
     for (const node* znode = &nodes.root(); znode; znode = nodes.next_in_preorder(*znode)) {
       const auto path = nodes.path_of(*znode);
-      const quota_usage own{1, std::ssize(nodes.data(*znode))};
+      const auto overhead = quota.limits.is_plain() ? 0 : state::node_bytes + std::ssize(path);
+      const quota_usage own{1, overhead + std::ssize(nodes.data(*znode))};
       if (quota.covers(path)) usage += own;
       const auto part = tree.mounts().part_of(path);
       if (part && !quota.covers(part.top) &&

@@ -7,6 +7,8 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "actors/tree/core/state/state.hpp"
+
 namespace troupe::tree {
 namespace {
 
@@ -30,6 +32,18 @@ void read_limit(std::string_view piece, quota_limits& limits) {
   if (key == "byteHardLimit") limits.bytes_hard = value;
   if (key == pattern_key) limits.pattern = value == 1;
   if (key.starts_with(group_key)) limits.group = key.substr(group_key.size());
+}
+
+/// What the znodes at and below `top` cost against the tree's limit besides their data. Patterns
+/// and groups count this too; plain quotas keep ZooKeeper's numbers.
+quota_usage overhead_below(const node_store& nodes, const node* top) {
+  quota_usage overhead;
+  for (const node* n = top; n; n = nodes.next_in_preorder(*n, top)) {
+    // A name is part of the path of each descendant.
+    const auto name = n == top ? std::ssize(nodes.path_of(*top)) : 1 + std::ssize(n->name());
+    overhead.bytes += state::node_bytes + name * (1 + std::int64_t{nodes.num_descendants(*n)});
+  }
+  return overhead;
 }
 
 void add_usage(quota_table::entry& quota, quota_usage more) {
@@ -124,7 +138,8 @@ void quota_table::refresh(std::string_view subject, bool with_parts) {
   const auto [at, is_new] = entries_.try_emplace(std::string{subject});
   auto& quota = at->second;
   const bool remains = holder || has_stats;
-  const bool needs_count = is_new || quota.limits.pattern != limits.pattern;
+  const bool needs_count = is_new || quota.limits.pattern != limits.pattern ||
+                           quota.limits.is_plain() != limits.is_plain();
   if (!is_new) {
     quota.shared->usage += -quota.usage;
     if (needs_count || !remains) unlink(quota);
@@ -162,13 +177,18 @@ quota_usage quota_table::usage_below(const node* top) const {
 }
 
 quota_usage quota_table::covered_usage(const entry& quota) const {
-  if (!quota.limits.pattern) return usage_below(nodes_.find(quota.subject));
+  const auto usage_of = [&](const node* top) {
+    auto below = usage_below(top);
+    if (!quota.limits.is_plain()) below += overhead_below(nodes_, top);
+    return below;
+  };
+  if (!quota.limits.pattern) return usage_of(nodes_.find(quota.subject));
   quota_usage usage;
   const node* const parent = nodes_.find(parent_path(quota.subject));
   const auto prefix = base_name(quota.stem);
   for (const node* n = parent ? nodes_.first_child(*parent) : nullptr; n;
        n = nodes_.next_sibling(*n))
-    if (n->name().starts_with(prefix)) usage += usage_below(n);
+    if (n->name().starts_with(prefix)) usage += usage_of(n);
   return usage;
 }
 
@@ -178,7 +198,9 @@ void quota_table::count_part(const mount_table::part& part, const node& top, std
   for_each_owning(part, data, [&](entry& quota, bool) {
     if (only != nullptr && only != &quota) return;
     if (!usage) usage = usage_below(&top);
-    add_usage(quota, adds ? *usage : -*usage);
+    auto counted = *usage;
+    if (!quota.limits.is_plain()) counted += overhead_below(nodes_, &top);
+    add_usage(quota, adds ? counted : -counted);
   });
 }
 
@@ -213,7 +235,11 @@ void quota_table::adjust(std::string_view path, const node& which, quota_usage m
       at = nodes_.parent(*at);
     return nodes_.data(*at);
   };
-  for_each_counting(path, data_of, [more](entry& quota, bool) { add_usage(quota, more); });
+  const quota_usage cost{more.count,
+                         more.bytes + more.count * (state::node_bytes + std::ssize(path))};
+  for_each_counting(path, data_of, [&](entry& quota, bool) {
+    add_usage(quota, quota.limits.is_plain() ? more : cost);
+  });
 }
 
 void quota_table::adjust(std::string_view path, const node& which, std::string_view data) {
