@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <ostream>
+#include <random>
 #include <sstream>
 #include <utility>
+#include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
@@ -19,8 +23,10 @@
 #include "runtime/cli/security/new_files.hpp"
 #include "runtime/cli/zoo_cfg/document.hpp"
 #include "runtime/cli/zoo_cfg/local_machine.hpp"
+#include "runtime/cli/zoo_cfg/membership.hpp"
 #include "runtime/compose/file_hashes.hpp"
 #include "runtime/compose/plan_from_tree.hpp"
+#include "runtime/offline/new_directory.hpp"
 
 namespace troupe::cli::migrate {
 namespace {
@@ -43,6 +49,15 @@ components:
 /// Each gateway with the first port that it tries.
 constexpr std::pair<const char*, int> trial_ports[] = {
     {"clients", 2182}, {"secure_clients", 2182}, {"native", 2190}, {"http", 2180}};
+
+/// The address form names no client port, so the version check tries ZooKeeper's usual one.
+constexpr std::uint16_t usual_client_port = 2181;
+
+/// Members rarely have these ids, and the trials beside members count down from 127.
+constexpr std::int64_t min_random_id = 32, max_random_id = 99;
+
+/// Holds the id in decimal, in the data directory.
+constexpr const char* id_file = "trial-id";
 
 failure trial_failure(const std::string& text) {
   return {"troupe follow: " + harmless(text) + '\n'};
@@ -71,8 +86,8 @@ bool is_inside(const std::filesystem::path& path, const std::filesystem::path& d
   return !relative.empty() && *relative.begin() != "..";
 }
 
-/// The deployment of a trial. The first `load` fixes the ports, so that a reload finds no change.
-/// Every failure has complete lines for a terminal.
+/// The deployment of a trial. The first `load` fixes the id and the ports, so that a reload finds
+/// no change. Every failure has complete lines for a terminal.
 class trial_deployment {
 public:
   trial_deployment(deployment_request request, const surroundings& around)
@@ -80,7 +95,7 @@ public:
         has_zoo_cfg_(request_.path.find(':') == std::string::npos ||
                      request_.path.find('/') != std::string::npos) {}
 
-  /// Makes all checks, and creates nothing but the administrator's login.
+  /// Makes all checks, and creates nothing but the files with the id and the administrator's login.
   result<compose::plan> prepare() {
     if (!setting("node.data_dir")) request_.settings.emplace_back("node.data_dir=troupe-trial");
     data_dir_ = setting("node.data_dir").value_or("");
@@ -93,8 +108,11 @@ public:
       around_.err << "troupe follow: warning: " << harmless(found.message) << "; " << found.advice
                   << '\n';
     }
+    if (auto bad = check_exposure(*plan)) return *bad;
     if (auto bad = check_resources(*plan)) return *bad;
     if (auto bad = check_version()) return *bad;
+    if (!offline::has_identity(offline::system_machine(), data_dir_))
+      security::replace_file(data_dir_, {id_file, {}, std::to_string(plan->node_id) + '\n'});
     if (!login_.empty() && !std::filesystem::exists(login_path()))
       security::create_files(data_dir_, {{login_file, {}, login_ + '\n', true}});
     return plan;
@@ -129,9 +147,33 @@ private:
     return value;
   }
 
+  /// A data directory keeps its id. For a new one, a machine without a member takes a random id,
+  /// because ZooKeeper does not show which ids other trials have.
+  void choose_id(const zoo_cfg::membership& members) {
+    if (setting("node.id")) return;
+    if (int stored = 0; std::ifstream{data_dir_ + '/' + id_file} >> stored) {
+      request_.settings.push_back("node.id=" + std::to_string(stored));
+      return;
+    }
+    std::vector<std::int64_t> free_ids;
+    for (auto id = min_random_id; id <= max_random_id; ++id) {
+      const auto has_low_byte = [id](const auto& ids) { return (ids.first & 0xFF) == id; };
+      if (!members.servers.contains(id) &&
+          std::ranges::none_of(members.renumbered_ids, has_low_byte))
+        free_ids.push_back(id);
+    }
+    if (zookeeper_.is_on_this_machine || free_ids.empty()) return;
+    const auto id = free_ids[std::random_device{}() % free_ids.size()];
+    request_.settings.push_back("node.id=" + std::to_string(id));
+  }
+
   /// Gives each gateway without `--set NAME.listen` the first free loopback port.
   void choose_ports(bool has_two_client_ports) {
     auto taken = zookeeper_.ports;
+    for (const auto& [name, first_port] : trial_ports) {
+      const auto given = setting(std::string{name} + ".listen").value_or("");
+      if (const auto address = config::parse_address(given).value) taken.insert(address->port);
+    }
     for (const auto& [name, first_port] : trial_ports) {
       const auto option = std::string{name} + ".listen";
       if (setting(option) || (option == "secure_clients.listen" && !has_two_client_ports)) continue;
@@ -153,7 +195,9 @@ private:
                                   .message};
       }
       text += "      - \"" + sdk::to_string(*address) + "\"\n";
+      add_client_port({address->host, usual_client_port});
     }
+    choose_id({});
     choose_ports(false);
     return compose::load_text("troupe follow", text, request_.settings, around_.variables,
                               around_.types, request_.plugin_path, compose::named_files::check,
@@ -181,6 +225,11 @@ private:
     auto bad = convert_in_memory(*trial, host, around_.variables);
     if (!bad) bad = adapt(*trial);
     if (bad) return {std::nullopt, bad->message};
+    zoo_cfg::diagnostics repeated;  // The translation has reported the same.
+    zoo_cfg::settings from{request_.path, *contents, options, host, repeated};
+    const auto members = zoo_cfg::read_membership(from, {zookeeper_.data_dir, {}}, std::nullopt);
+    add_client_ports(from, members);
+    choose_id(members);
     return compose::load_tree(request_.path, std::move(trial->deployment), report.errors(),
                               request_.settings, around_.variables, around_.types,
                               request_.plugin_path, compose::named_files::check, running);
@@ -193,8 +242,9 @@ private:
       const auto* found = components.find(component)->value.find(name);
       return found != nullptr ? found->value.text : std::string{};
     };
-    if (option("clients", "tls") != "required")
-      zookeeper_port_ = config::parse_address(option("clients", "listen")).value;
+    if (zookeeper_.is_on_this_machine && option("clients", "tls") != "required")
+      if (const auto own = config::parse_address(option("clients", "listen")).value)
+        add_client_port(*own);
     choose_ports(components.find("secure_clients") != nullptr);
     // An open quorum port gives every local user the whole tree. Otherwise a backup must not.
     if (option("broadcast", "tls").empty() && option("broadcast", "sasl_user").empty() &&
@@ -206,6 +256,41 @@ private:
       login_ = *login;
     }
     add_administrator(trial.deployment, login_);
+    return std::nullopt;
+  }
+
+  /// @param host replaces a wildcard.
+  void add_client_port(sdk::address address, const std::string& host = "127.0.0.1") {
+    if (address.host.find_first_not_of("0.:") == std::string::npos) address.host = host;
+    if (std::ranges::find(client_ports_, address) == client_ports_.end())
+      client_ports_.push_back(std::move(address));
+  }
+
+  /// A member whose line has no client port probably has the `clientPort` of this file.
+  void add_client_ports(zoo_cfg::settings& from, const zoo_cfg::membership& members) {
+    const auto port = from.number("clientPort", 0, 65535);
+    for (const auto& [id, line] : members.servers) {
+      const auto& host = line.value.quorum.host;
+      if (line.value.client)
+        add_client_port(*line.value.client, host);
+      else if (port && port->value != 0)
+        add_client_port({host, static_cast<std::uint16_t>(port->value)});
+    }
+  }
+
+  /// ZooKeeper leaves the check of a client's login to the server that the client connects to.
+  [[nodiscard]] std::optional<failure> check_exposure(const compose::plan& plan) const {
+    if (checks_.jvm && checks_.jvm->process.environment) return std::nullopt;
+    for (const auto& [name, first_port] : trial_ports) {
+      const auto* gateway = plan.find(name);
+      if (gateway == nullptr || sdk::is_loopback(gateway->options.address("listen"))) continue;
+      return trial_failure(
+          std::string{name} + ".listen must be a loopback address, because " +
+          (has_zoo_cfg_ ? "the flags of ZooKeeper's JVM are unknown and can hold login rules"
+                        : "the members' addresses do not show ZooKeeper's login rules") +
+          "; to serve other machines, run `troupe follow` with the zoo.cfg of a running member on "
+          "its machine, as root or as ZooKeeper's user");
+    }
     return std::nullopt;
   }
 
@@ -232,16 +317,22 @@ private:
 
   /// The quorum protocol carries no version, so only a client port can show it.
   [[nodiscard]] std::optional<failure> check_version() const {
-    if (!zookeeper_port_) return std::nullopt;
-    auto address = *zookeeper_port_;
-    if (!zookeeper_.is_on_this_machine) address.host = zookeeper_.host;
-    const auto server = query_server(address);
-    if (!server || server->version.empty() || server->version.starts_with("3.8.") ||
-        server->version.starts_with("3.9."))
-      return std::nullopt;
-    return trial_failure(sdk::to_string(address) + " runs ZooKeeper " + server->version +
-                         ", but Troupe follows only 3.8 and 3.9; upgrade ZooKeeper, or rehearse "
-                         "the switch with `troupe migrate --check` instead");
+    bool is_known = false;
+    for (const auto& address : client_ports_) {
+      const auto server = query_server(address);
+      if (!server || server->version.empty()) continue;
+      is_known = true;
+      if (server->version.starts_with("3.8.") || server->version.starts_with("3.9.")) continue;
+      return trial_failure(sdk::to_string(address) + " runs ZooKeeper " + server->version +
+                           ", but Troupe follows only 3.8 and 3.9; upgrade ZooKeeper, or rehearse "
+                           "the switch with `troupe migrate --check` instead");
+    }
+    if (!is_known) {
+      around_.err << "troupe follow: warning: ZooKeeper's version is unknown, because no member "
+                     "answers the command srvr on a known client port without TLS; check that "
+                     "every member runs 3.8 or 3.9\n";
+    }
+    return std::nullopt;
   }
 
   deployment_request request_;  ///< Its settings include the chosen directory and ports.
@@ -250,8 +341,8 @@ private:
   std::string data_dir_;
   assessment checks_;  ///< Only of ZooKeeper's process.
   zoo_cfg::zookeeper_resources zookeeper_;
-  std::optional<sdk::address> zookeeper_port_;  ///< The member's client port, unless it needs TLS.
-  std::string login_;                           ///< Empty if the trial has no administrator.
+  std::vector<sdk::address> client_ports_;  ///< The members' ports that need no TLS.
+  std::string login_;                       ///< Empty if the trial has no administrator.
 };
 
 }  // namespace

@@ -271,6 +271,12 @@ zookeeper_resources resources_of(settings& from, const membership& members,
                           "admin.serverPort", "metricsProvider.httpPort"})
     if (const auto port = from.number(key, 0, 65535))
       used.ports.insert(static_cast<int>(port->value));
+  const auto has_admin_server = from.boolean("admin.enableServer");
+  if (from.find("admin.serverPort") == nullptr && (!has_admin_server || has_admin_server->value))
+    used.ports.insert(8080);
+  if (from.find("metricsProvider.httpPort") == nullptr &&
+      from.find("metricsProvider.className") != nullptr)
+    used.ports.insert(7000);
   return used;
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What `troupe follow` refuses, and what it shows while it reaches no ZooKeeper."""
 
+import re
 import socket
 
 from support.case import Worker, main
@@ -9,6 +10,8 @@ from support.zoo_cfg import AUTH, ZooCfgCase, troupe
 from support.zookeeper_ensemble import Trial
 
 SASL = "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\n"
+# The address form asks port 2181 of each host, which at 127.0.0.1 can belong to another program.
+HOST = "127.0.62.1"
 
 
 class FollowCommand(ZooCfgCase):
@@ -46,21 +49,61 @@ class FollowCommand(ZooCfgCase):
                        jaas_conf=f"QuorumLearner {{ {AUTH}Krb5LoginModule required; }};"),
             "members that use Kerberos")
 
-    def test_an_untested_version(self):
-        with socket.create_server(("127.0.0.1", self.port)) as listener:
+    def assert_version_refused(self, ensemble, address):
+        with socket.create_server(address) as listener:
             def answer():
                 with listener.accept()[0] as link:
                     link.recv(4)
                     link.sendall(b"Zookeeper version: 3.6.4--d65253d\nZxid: 0x1\nMode: leader\n")
 
             server = Worker(answer)
-            self.assert_not_followed(self.write(self.ensemble, 1), "runs ZooKeeper 3.6.4, but")
+            self.assert_not_followed(ensemble, "{}:{} runs ZooKeeper 3.6.4, but".format(*address))
             server.finish()
 
+    def test_an_untested_version(self):
+        self.assert_version_refused(self.write(self.ensemble, 1), ("127.0.0.1", self.port))
+
+    def test_it_asks_every_member_for_the_version(self):
+        port = free_port()
+        for client, address in (("", (HOST, self.port)), (f";{port}", (HOST, port))):
+            line = f"server.3={HOST}:{free_port()}:{free_port()}{client}\n"
+            self.assert_version_refused(self.write(self.ensemble + line, 1), address)
+        self.assert_version_refused(f"127.0.62.2:{port},{HOST}:{port}", (HOST, 2181))
+
+    def test_unknown_login_rules_keep_it_on_loopback(self):
+        for ensemble, reason in ((f"{HOST}:{free_port()}", "the members' addresses do not show"),
+                                 (self.write(self.ensemble, 1), "the flags of ZooKeeper's JVM")):
+            for name in ("clients", "native", "http"):
+                self.assert_not_followed(
+                    ensemble, f"{name}.listen must be a loopback address, because {reason}",
+                    f"{name}.listen=0.0.0.0:{free_port()}")
+
+    def test_without_a_member_it_takes_a_random_id_and_keeps_it(self):
+        def id_of(trial):
+            self.start(trial)
+            trial.stop()
+            return int(re.findall(r"as observer (\d+);", trial.log())[-1])
+
+        trial = Trial(self.home / "addresses", f"{HOST}:{free_port()}")
+        first = id_of(trial)
+        self.assertIn(first, range(32, 100))
+        self.assertEqual(id_of(trial), first)
+        lines = "".join(f"server.{number}=127.0.0.1:{free_port()}:{free_port()}\n"
+                        for number in range(32, 99))
+        self.assertEqual(id_of(Trial(self.home / "file", self.write(self.ensemble + lines))), 99)
+
+    def test_it_leaves_a_given_port_to_its_gateway(self):
+        trial = Trial(self.home, f"{HOST}:{free_port()}")
+        trial.settings[:2] = [f"native.listen={HOST}:2182"]
+        self.start(trial)
+        self.assertRegex(trial.log(), r"\n  clients 127.0.0.1:(?!2182)")
+
     def test_it_takes_nothing_of_zookeeper(self):
-        file = self.write(self.ensemble + "observerMasterPort=2182\n", 1)
-        self.assert_not_followed(file, "is a port of ZooKeeper",
-                                 f"clients.listen=127.0.0.1:{self.port}")
+        file = self.write(self.ensemble + "observerMasterPort=2182\nmetricsProvider.className="
+                          "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider\n", 1)
+        for port in (self.port, 8080, 7000):
+            self.assert_not_followed(file, "is a port of ZooKeeper",
+                                     f"clients.listen=127.0.0.1:{port}")
         self.assert_not_followed(file, "is inside ZooKeeper's",
                                  f"node.data_dir={file.parent}/data/troupe")
         trial = Trial(self.home / "cwd", file)
@@ -70,8 +113,9 @@ class FollowCommand(ZooCfgCase):
         self.assertEqual([path.name for path in (file.parent / "data").iterdir()], ["myid"])
 
     def test_status_answers_without_a_leader(self):
-        trial = Trial(self.home, f"127.0.0.1:{free_port()}")
+        trial = Trial(self.home, f"{HOST}:{free_port()}")
         health = self.start(trial)
+        self.assertIn("warning: ZooKeeper's version is unknown", trial.log())
         self.assertEqual((health["status"], health["trial"]["serving"]), ("starting", False))
         status = trial.status("--timeout", "2s", code=4)
         self.assertEqual((status["mode"], status["verified"], status["mismatches"]),
