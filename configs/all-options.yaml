@@ -113,9 +113,13 @@ components:
     # are refused; recipes may exceed it by a tenth. If left out, under half of the memory that
     # the process may use; 0 for no limit. (size, from 0B to 16TiB; reloadable)
     # max_bytes: 4GiB
-    # Refuse writes that would exceed the hard limits of the nearest quota. Concurrent writes can
-    # overshoot them. (true or false; reloadable; members must agree)
+    # Refuse writes that would exceed the hard limits of a quota. Consuming and deleting always
+    # work. (true or false; reloadable; members must agree)
     enforce_quota: false
+    # Turn access control on in the first transaction, unless the tree already has users, roles or
+    # a mode. Name the first administrator in admins of gateway.http, or as a super user. (true or
+    # false; members must agree)
+    initial_access_control: false
     # Store ACLs, but do not enforce them, as ZooKeeper's skipACL does: they restrict no client.
     # Use the same value on all members. (true or false; members must agree)
     skip_acl: false
@@ -304,8 +308,8 @@ components:
 #    # Maximum time that a leader delays writes to form a larger batch. It adapts the wait to the
 #    # load and to the time that commits take. 0s turns the wait off. (duration, from 0s to 1s)
 #    commit_delay: 10ms
-#    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run, and
-#    # publishes the members in /zookeeper/config. (true or false; members must agree)
+#    # Allows `troupe member` and ZooKeeper's reconfig to change the members while they run. (true
+#    # or false; members must agree)
 #    reconfig: false
 #    # Memory limit for recent committed transactions, which a returning member needs to catch up.
 #    # Older ones come from the log or a snapshot. (size, from 0B to 4GiB)
@@ -324,6 +328,64 @@ components:
 #    # Although members must otherwise agree, it is enough to set this option on one member. No
 #    # downgrade is possible once the feature level has been 4. (true or false; members must agree)
 #    allow_downgrade: false
+
+#  # Follows a running ZooKeeper ensemble as an observer, verifies each transaction, and forwards
+#  # writes and sessions to its leader.
+#  # Gives broadcast; needs storage, tree.
+#  # This type is an alternative to another type that provides this role.
+#  broadcast:
+#    type: broadcast.zookeeper
+#    # The quorum addresses of ZooKeeper's voters: the host and the first port of each server.N.
+#    # The leader's list of members is added. (list of texts)
+#    members: [zk-1:2888, zk-2:2888, zk-3:2888]
+#    # How long the leader may be silent until the copy is verified. Use ZooKeeper's tickTime times
+#    # initLimit. (duration, from 10ms to 24h)
+#    init_limit: 20s
+#    # The server stops serving when the leader has answered no sync for this long, or for a third
+#    # of a client's session timeout. Use ZooKeeper's tickTime times syncLimit. (duration, from
+#    # 10ms to 24h)
+#    sync_limit: 10s
+#    # The pause before the leader is asked for a further snapshot. It doubles with each one, up to
+#    # 64 times. (duration, from 10ms to 1h)
+#    snapshot_backoff: 5s
+#    # Memory limit for transactions that wait for the tree, and for those that wait for the disk.
+#    # (size, from 1KiB to 64GiB)
+#    max_buffer_bytes: 256MiB
+#    # ZooKeeper's jute.maxbuffer. A larger request is refused, because ZooKeeper's followers could
+#    # not read it. (size, from 1KiB to 2GiB)
+#    max_packet_bytes: 1048575B
+#    # The user of a DIGEST-MD5 login at the leader, as in the JAAS section QuorumLearner. Kerberos
+#    # is not supported. (text)
+#    # sasl_user: learner
+#    # The password of sasl_user. (text)
+#    # sasl_password: change-me
+#    # A file whose first line is the password of sasl_user. A relative path starts at
+#    # node.data_dir. (text)
+#    # sasl_password_file: /etc/troupe/quorum-password
+#    # Whether connections use TLS; optional accepts both plain and TLS connections on the same
+#    # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
+#    # tls: required
+#    # The server's certificate: a PEM chain or a PKCS#12 file. The TLS files are reloaded when
+#    # they change; a relative path starts at the data directory. (text)
+#    # tls_certificate: /etc/troupe/server.pem
+#    # The private key as PEM, unless tls_certificate contains it. (text)
+#    # tls_key: /etc/troupe/server.key
+#    # A file whose first line decrypts the key and the PKCS#12 files. (text)
+#    # tls_password_file: /etc/troupe/password
+#    # The authorities that sign the certificates of the other side, as PEM or PKCS#12. (text)
+#    # tls_ca: /etc/troupe/ca.pem
+#    # The certificate revocation lists of the authorities in tls_ca, as PEM or DER. (text)
+#    # tls_crl: /etc/troupe/crl.pem
+#    # Whether a TLS client must present a certificate. If left out: required with tls_ca, and none
+#    # without. (one of none, optional or required)
+#    # tls_client_certificates: required
+#    # The part of a client's certificate that becomes its x509 identity: the subject, or the first
+#    # alternative name of the chosen type if there is one. If left out: subject. (one of subject,
+#    # uri, dns or email)
+#    # tls_identity: uri
+#    # The only cipher suites to offer, by their IANA names. If empty: those of TLS 1.3, and those
+#    # of TLS 1.2 with ECDHE and AES-GCM or ChaCha20. (list of texts)
+#    tls_cipher_suites: []
 
   # Answers DNS queries (SRV, A and AAAA) for the services of recipe.discovery.
   # Gives resolver; needs tree, broadcast.
@@ -456,6 +518,10 @@ components:
     # read-only server. The data can be arbitrarily stale. ZooKeeper's readonlymode.enabled. (true
     # or false)
     read_only_mode: false
+    # Offer ClickHouse Keeper's multi-reads, filtered lists, checkNotExists, createIfNotExists and
+    # removeRecursive to clients that read /keeper/feature_flags, as ClickHouse does. Other
+    # clients get ZooKeeper's replies. (true or false)
+    keeper_extensions: false
     # Enable TCP keepalive probes on idle connections. (true or false)
     tcp_keepalive: true
 

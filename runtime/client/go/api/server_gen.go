@@ -29,7 +29,7 @@ func (c Server) ExplainAccess(ctx context.Context, p ExplainAccessParams) (Expla
 	return Send[Explanation](ctx, c.Caller, Call{Method: "GET", Target: "/v1/auth/explain"}, p)
 }
 
-// Identity: Returns the caller's identities, and whether it may use administrative routes.
+// Identity: Returns the caller's identities and grants, and whether it is an administrator.
 func (c Server) Identity(ctx context.Context) (CallerType, error) {
 	return Send[CallerType](ctx, c.Caller, Call{Method: "GET", Target: "/v1/identity"}, nil)
 }
@@ -57,6 +57,11 @@ func (c Server) ListQuarantines(ctx context.Context) (Quarantines, error) {
 // ResumeRecipe: Ends the quarantines of a recipe on all members. Administrative.
 func (c Server) ResumeRecipe(ctx context.Context, p ResumeRequest) (Resumed, error) {
 	return Send[Resumed](ctx, c.Caller, Call{Method: "POST", Target: "/v1/quarantines/resume"}, p)
+}
+
+// ListQuotas: Lists the quotas within the caller's grants, with their usage.
+func (c Server) ListQuotas(ctx context.Context) (map[string]any, error) {
+	return Send[map[string]any](ctx, c.Caller, Call{Method: "GET", Target: "/v1/quotas"}, nil)
 }
 
 // ListRecipes: Lists the running recipes and their methods.
@@ -208,8 +213,14 @@ type DecidingGrant struct {
 
 type CallerType struct {
 	Admin      bool       `json:"admin"`
+	Grants     []Grant    `json:"grants"`
 	HasAdmins  bool       `json:"has_admins"`
 	Identities []Identity `json:"identities"`
+}
+
+type Grant struct {
+	Path        string   `json:"path"`
+	Permissions []string `json:"permissions"`
 }
 
 type Identity struct {
@@ -321,11 +332,6 @@ type Role struct {
 	Users  []string `json:"users"`
 }
 
-type Grant struct {
-	Path        string   `json:"path"`
-	Permissions []string `json:"permissions"`
-}
-
 type RemoveRoleParams struct {
 	// A role's name.
 	Role string `json:"role"`
@@ -388,6 +394,7 @@ type EndedSession struct {
 	Cause  string `json:"cause"`
 	ID     string `json:"id"`
 	TimeMs int64  `json:"time_ms"`
+	User   string `json:"user"`
 }
 
 type CloseOtherSessionParams struct {

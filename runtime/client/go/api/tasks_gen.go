@@ -101,6 +101,12 @@ func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRu
 	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
 
+// ListWaiting: Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller
+// may read. Pass a non-empty `next` as `after` for more.
+func (c Tasks) ListWaiting(ctx context.Context, p TasksListWaitingParams) (TasksListWaitingResult, error) {
+	return Send[TasksListWaitingResult](ctx, c.Caller, c.route("list_waiting", false), p)
+}
+
 // ListWorkers: Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after`
 // for more.
 func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (TasksListWorkersResult, error) {
@@ -522,6 +528,27 @@ type TasksListRunsParams struct {
 type TasksListRunsResult struct {
 	Next string          `json:"next"`
 	Runs []TasksRunFacts `json:"runs"`
+}
+
+type TasksListWaitingParams struct {
+	After string `json:"after,omitempty"`
+}
+
+type TasksListWaitingResult struct {
+	Kinds []TasksWaitingKind `json:"kinds"`
+	Next  string             `json:"next"`
+}
+
+// TasksWaitingKind: The waiting tasks of one job that have the same demands.
+type TasksWaitingKind struct {
+	Job    string   `json:"job"`
+	Kind   string   `json:"kind"`
+	Labels []string `json:"labels"`
+	Pool   string   `json:"pool"`
+	// Why no worker has got one, if the scheduler knows.
+	Reason string `json:"reason"`
+	// The time at which the oldest task became ready.
+	SinceMs int64 `json:"since_ms"`
 }
 
 type TasksListWorkersParams struct {

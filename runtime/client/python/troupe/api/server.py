@@ -37,7 +37,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def identity(self) -> _api.Request[CallerType]:
-        """Returns the caller's identities, and whether it may use administrative routes."""
+        """Returns the caller's identities and grants, and whether it is an administrator."""
         return _api.route("GET", "/v1/identity", CallerType, {})
 
     @_api.method
@@ -65,6 +65,11 @@ class Server(_api.Calls[_api.CallerT]):
                       name: str | None = None) -> _api.Request[Resumed]:
         """Ends the quarantines of a recipe on all members. Administrative."""
         return _api.route("POST", "/v1/quarantines/resume", Resumed, {"force": force, "name": name})
+
+    @_api.method
+    def list_quotas(self) -> _api.Request[dict[str, Any]]:
+        """Lists the quotas within the caller's grants, with their usage."""
+        return _api.route("GET", "/v1/quotas", dict[str, Any], {})
 
     @_api.method
     def list_recipes(self) -> _api.Request[dict[str, Any]]:
@@ -277,8 +282,15 @@ class DecidingGrant:
 @dataclass(frozen=True, kw_only=True)
 class CallerType:
     admin: bool
+    grants: list[Grant]
     has_admins: bool
     identities: list[Identity]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Grant:
+    path: str
+    permissions: list[str]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -407,12 +419,6 @@ class Role:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Grant:
-    path: str
-    permissions: list[str]
-
-
-@dataclass(frozen=True, kw_only=True)
 class Sessions:
     more: bool
     next: str
@@ -447,6 +453,7 @@ class EndedSession:
     cause: str
     id: str
     time_ms: int
+    user: str
 
 
 @dataclass(frozen=True, kw_only=True)

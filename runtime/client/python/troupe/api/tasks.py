@@ -139,6 +139,13 @@ class Tasks(_api.Calls[_api.CallerT]):
             "until_ms": until_ms})
 
     @_api.method
+    def list_waiting(self, *, after: str | None = None) -> _api.Request[ListWaitingResult]:
+        """Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may
+        read. Pass a non-empty `next` as `after` for more.
+        """
+        return _api.recipe(self, "list_waiting", ListWaitingResult, {"after": after})
+
+    @_api.method
     def list_workers(self, *, after: str | None = None) -> _api.Request[ListWorkersResult]:
         """Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for
         more.
@@ -580,6 +587,27 @@ class ListJobsResult:
 class ListRunsResult:
     next: str
     runs: list[RunFacts]
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListWaitingResult:
+    kinds: list[WaitingKind]
+    next: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class WaitingKind:
+    """The waiting tasks of one job that have the same demands.
+
+    reason: Why no worker has got one, if the scheduler knows.
+    since_ms: The time at which the oldest task became ready.
+    """
+    job: str
+    kind: str
+    labels: list[str]
+    pool: str
+    reason: str
+    since_ms: int
 
 
 @dataclass(frozen=True, kw_only=True)

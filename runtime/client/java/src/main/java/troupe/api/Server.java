@@ -26,7 +26,7 @@ public final class Server {
         Explanation.class);
   }
 
-  /** Returns the caller's identities, and whether it may use administrative routes. */
+  /** Returns the caller's identities and grants, and whether it is an administrator. */
   public CallerType identity() {
     return new Route("GET", "/v1/identity", false, false).send(caller, new Empty(),
         CallerType.class);
@@ -59,6 +59,11 @@ public final class Server {
   public Resumed resumeRecipe(ResumeRequest params) {
     return new Route("POST", "/v1/quarantines/resume", false, false).send(caller, params,
         Resumed.class);
+  }
+
+  /** Lists the quotas within the caller's grants, with their usage. */
+  public JsonNode listQuotas() {
+    return new Route("GET", "/v1/quotas", false, false).send(caller, new Empty(), JsonNode.class);
   }
 
   /** Lists the running recipes and their methods. */
@@ -199,7 +204,10 @@ public final class Server {
 
   public record DecidingGrant(String path, List<String> permissions, String role, String user) {}
 
-  public record CallerType(boolean admin, boolean hasAdmins, List<Identity> identities) {}
+  public record CallerType(boolean admin, List<Grant> grants, boolean hasAdmins,
+      List<Identity> identities) {}
+
+  public record Grant(String path, List<String> permissions) {}
 
   public record Identity(String id, String scheme) {}
 
@@ -252,8 +260,6 @@ public final class Server {
 
   public record Role(List<Grant> grants, String name, List<String> users) {}
 
-  public record Grant(String path, List<String> permissions) {}
-
   public static final class RemoveRoleParams {
     private String role;
     /** Required. A role's name. */
@@ -304,7 +310,7 @@ public final class Server {
 
   public record EndedSessions(List<EndedSession> sessions) {}
 
-  public record EndedSession(String cause, String id, long timeMs) {}
+  public record EndedSession(String cause, String id, long timeMs, String user) {}
 
   public static final class CloseOtherSessionParams {
     private String id;

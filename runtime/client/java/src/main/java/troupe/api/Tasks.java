@@ -117,6 +117,14 @@ public final class Tasks {
   }
 
   /**
+   * Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may read.
+   * Pass a non-empty `next` as `after` for more.
+   */
+  public ListWaitingResult listWaiting(ListWaitingParams params) {
+    return route("list_waiting", false).send(caller, params, ListWaitingResult.class);
+  }
+
+  /**
    * Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
    */
   public ListWorkersResult listWorkers(ListWorkersParams params) {
@@ -700,6 +708,21 @@ public final class Tasks {
   }
 
   public record ListRunsResult(String next, List<RunFacts> runs) {}
+
+  public static final class ListWaitingParams {
+    private String after;
+    public ListWaitingParams after(String value) { after = value; return this; }
+  }
+
+  public record ListWaitingResult(List<WaitingKind> kinds, String next) {}
+
+  /**
+   * The waiting tasks of one job that have the same demands.
+   * @param reason Why no worker has got one, if the scheduler knows.
+   * @param sinceMs The time at which the oldest task became ready.
+   */
+  public record WaitingKind(String job, String kind, List<String> labels, String pool,
+      String reason, long sinceMs) {}
 
   public static final class ListWorkersParams {
     private String after;
