@@ -39,7 +39,7 @@ def weight(command: str, source: Path) -> float:
     uses_caf = re.search(r"troupe(_test)?_pch\.dir", command) is not None
     optimised = re.findall(r" -O(\w)", command)[-1:] == ["2"]
     kilobytes = source_bytes(source) / 1000
-    return (6.0 if uses_caf else 3.0) + kilobytes * (0.3 if optimised else 0.2)
+    return (3.0 + kilobytes * (0.3 if optimised else 0.15)) * (1.4 if uses_caf else 1.0)
 
 
 def read_weights(build: Path, plan: str) -> dict[str, float]:
