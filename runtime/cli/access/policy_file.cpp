@@ -39,6 +39,13 @@ bool refuse_token(std::string_view text, config::place where, config::report& er
   return true;
 }
 
+/// YAML reads `/a,/b`, `/a /b` and lines without dashes as one value. Such a value is meant only if
+/// it is an x509 subject, or is in quotes, which make its place longer than its text.
+bool may_be_several_values(const located_text& given) {
+  return given.text.find_first_of(" ,") != std::string::npos && !given.text.starts_with("x509:") &&
+         given.where.length <= config::count_characters(given.text);
+}
+
 class policy_reader {
 public:
   explicit policy_reader(policy_file& file) : file_(file), errors_(file.errors) {}
@@ -84,10 +91,7 @@ private:
     const auto* const found = owner.value.find(key);
     if (found == nullptr) return texts;
     const auto& value = found->value;
-    // Without brackets, YAML reads `/a, /b` as one value. Only an x509 identity has such commas.
-    if (value.is_scalar() &&
-        (value.text.starts_with("x509:") || value.text.find(", ") == value.text.npos))
-      return {located_text{value.text, value.where}};
+    if (value.is_scalar() && !value.broken) return {located_text{value.text, value.where}};
     if (!config::expect_shape(value, value_shape::sequence, key, errors_)) return texts;
     for (const auto& item : value.items)
       if (config::expect_shape(item, value_shape::scalar, std::string{"an item of "} + key,
@@ -101,9 +105,14 @@ private:
     const auto is_forbidden = [forbidden](char byte) {
       return static_cast<unsigned char>(byte) < ' ' || forbidden.find(byte) != forbidden.npos;
     };
-    if (!given.text.empty() && std::ranges::none_of(given.text, is_forbidden)) return true;
-    errors_.error(given.where, config::quoted(given.text) + " is not a valid " + noun,
-                  "write several values as a list: [ first, second ]");
+    if (given.text.empty() || std::ranges::any_of(given.text, is_forbidden)) {
+      errors_.error(given.where, config::quoted(given.text) + " is not a valid " + noun,
+                    "write several values as a list: [ first, second ]");
+      return false;
+    }
+    if (!may_be_several_values(given)) return true;
+    errors_.error(given.where, std::string{"this "} + noun + " contains a space or a comma",
+                  "write several values as a list: [ first, second ]; put one value in quotes");
     return false;
   }
   bool is_name(const located_text& given) { return is_field(given, "name", " ,="); }

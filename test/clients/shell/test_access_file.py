@@ -139,7 +139,9 @@ class Reading(FileCase):
                  "sasl:x belongs to user a"),
                 ("users: { ann: { identities: 'digest:ann:hunter2' } }", "not the password"),
                 (f"# {self.access.admin}", "must not contain a token"),
-                ("roles:\n  r:\n    read: /a, /b", "must be a list"),
+                *((f"roles:\n  r:\n    read: {values}", "as a list") for values in
+                  ("/a, /b", "/a,/b", "a b", "[ /a /b ]", "\n      /a\n      /b")),
+                ("users: { ann: { identities: digest:a:hunter2 sasl:b } }", "as a list"),
                 ('roles: { r: { read: "/a\\nprune" } }', "not a valid name or path"),
                 ("quotas: { /billing: { nodes: 1 } }", "another quota on /billing"),
                 ("quotas:\n  /shared:\n    hard_nodes:", "has no value"),
