@@ -80,10 +80,6 @@ std::string waiting_for(const not_serving::facts& facts) {
   return found == facts.end() ? std::string{} : harmless(found->second);
 }
 
-bool is_trial(const not_serving::facts& facts) {
-  return std::ranges::any_of(facts, [](const auto& fact) { return fact.first == "mismatches"; });
-}
-
 class native_session final : public session {
 public:
   explicit native_session(const client::settings& wish,
@@ -250,6 +246,10 @@ std::string name_of_this_command() {
 }
 
 }  // namespace
+
+bool is_trial(const not_serving::facts& facts) {
+  return std::ranges::any_of(facts, [](const auto& fact) { return fact.first == "mismatches"; });
+}
 
 client::settings settings_of(const connect_request& wish) {
   client::settings how;

@@ -36,6 +36,9 @@ public:
   facts server_facts;
 };
 
+/// Whether the server follows a ZooKeeper ensemble. `session::mounts` throws for such a server.
+bool is_trial(const not_serving::facts& facts);
+
 client::settings settings_of(const connect_request& wish);
 
 /// Connects; the session is closed when the object goes.

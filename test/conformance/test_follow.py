@@ -310,6 +310,8 @@ class Plain(EnsembleCase):
         self.assertRegex(trial.request("/metrics")[1],
                          r"\ntroupe_follow_verified_transactions_total\S* [1-9]")
         self.assertIn("/counted", trial.troupe("changes", "/counted").stdout)
+        self.assertIn("/counted", trial.troupe("tree-export", "/counted").stdout)
+        self.assertIn("/counted", trial.troupe("undo", "/counted", "--to", status["zxid"]).stdout)
         self.assertIn("zookeeper", trial.troupe("top").stdout)
         self.assertEqual(trial.request("/v1/tree/counted")[0], 200)
         self.assertEqual(trial.request("/v1/tree/before/private")[0], 403)
@@ -322,7 +324,8 @@ class Plain(EnsembleCase):
 
     def check_refusals(self):
         for words in (("create", "/refused"), ("set", "/counted", "x"), ("user", "add", "ann"),
-                      ("queue", "put", "mail", "x"), ("lock", "name", "--", "true")):
+                      ("queue", "put", "mail", "x"), ("lock", "name", "--", "true"),
+                      ("undo", "/counted", "--to", "1s", "--apply")):
             self.assertIn(REFUSAL, self.trial.troupe(*words, code=3).stderr)
         for path, method in (("/v1/tree/refused", "PUT"), ("/v1/recipes/queues/put", "POST")):
             code, text = self.trial.request(path, method, b"{}")

@@ -8,6 +8,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/times.hpp>
 
+#include "runtime/cli/native_session.hpp"
 #include "runtime/cli/security/client_options.hpp"
 #include "runtime/cli/shell/acl_words.hpp"
 #include "runtime/offline/backup_file.hpp"
@@ -68,6 +69,7 @@ int report_problem(workplace& at, const std::string& path, const client::problem
 }
 
 void warn_of_recipe_data(workplace& at, const std::vector<std::string>& paths) {
+  if (is_trial(at.with.server_facts())) return;
   for (const auto& mount : at.with.mounts()) {
     const auto path = std::ranges::find_if(paths, [&](const std::string& top) {
       return is_at_or_below(top, mount.path) ||

@@ -8,12 +8,14 @@
 #include <span>
 #include <utility>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/history/remote_history.hpp"
 #include "runtime/cli/interrupt.hpp"
+#include "runtime/cli/native_session.hpp"
 #include "runtime/cli/parser.hpp"
 #include "runtime/cli/undo/plan_report.hpp"
 #include "runtime/offline/undo/batches.hpp"
@@ -188,6 +190,7 @@ int run_undo(const undo_options& options, workplace& at) {
   }
   // The leader tracks the subtree from before the download, so no change can go unnoticed.
   if (options.apply) {
+    if (is_trial(at.with.server_facts())) throw not_admitted(trial_refusal);
     const auto answer =
         at.with.native().run(options.missing ? missing_sender::begin(options.path)
                                              : write_op{revert_op{options.path, {}, {}, excluded}});
@@ -225,6 +228,7 @@ int run_undo(const undo_options& options, workplace& at) {
 
 std::vector<std::string> excluded_subtrees(workplace& at) {
   std::vector<std::string> paths(std::begin(revert_op::reserved), std::end(revert_op::reserved));
+  if (is_trial(at.with.server_facts())) return paths;
   for (auto& mount : at.with.mounts())
     paths.push_back(std::move(mount.path));
   return paths;
