@@ -59,11 +59,11 @@ class Engines:
         self.assertNotIn("error", answer, sql)
         return answer["rows"].strip()
 
-    def requests(self, operation=None):
-        """Counts the requests of one operation, or else all but pings."""
+    def requests(self):
+        """Counts all requests but pings."""
         samples = self.http.metrics()["troupe_zookeeper_requests_total"][2]
         counts = {dict(labels)["operation"]: count for (_, labels), count in samples.items()}
-        return int(counts[operation] if operation else sum(counts.values()) - counts["ping"])
+        return int(sum(counts.values()) - counts["ping"])
 
     def requests_of(self, sql):
         before = self.requests()
@@ -78,6 +78,9 @@ class Engines:
     def create_map(self, name):
         self.query(f"CREATE TABLE {name} (key UInt64, value String) "
                    f"ENGINE = KeeperMap('/{name}') PRIMARY KEY key")
+
+    def drop_queue(self, name):
+        self.query(f"DROP TABLE {name} SYNC")
 
     def requests_for_1000_keys(self):
         self.create_map("counted")
@@ -121,7 +124,7 @@ class Engines:
                         f"the rows of {total} files", QUERY_DEADLINE_S, 0.2)
                 self.assertIn(mode, self.children("/queues"))
                 self.query(f"DROP TABLE {mode}_view SYNC")
-                self.query(f"DROP TABLE {mode} SYNC")
+                self.drop_queue(mode)
                 self.assertEqual(self.query(f"SELECT count() FROM {mode}_rows"), "30")
                 self.assertNotIn(mode, self.children("/queues"))
 
@@ -144,13 +147,12 @@ class WithoutExtensions(Engines, unittest.TestCase):
 class WithExtensions(Engines, unittest.TestCase):
     config = "clickhouse.yaml"
 
+    def drop_queue(self, name):
+        """ClickHouse sends removeRecursive in a multi. If that fails, it lists each znode."""
+        self.assertLessEqual(self.requests_of(f"DROP TABLE {name} SYNC"), 5)
+
     def test_1000_keys_take_at_most_5_requests(self):
         self.assertLessEqual(self.requests_for_1000_keys(), 5)
-
-    def test_s3_queue_takes_each_file_once(self):
-        before = self.requests("removeRecursive")
-        super().test_s3_queue_takes_each_file_once()
-        self.assertGreater(self.requests("removeRecursive"), before)
 
     def test_1500_rows_of_a_kilobyte(self):
         self.create_map("large")
