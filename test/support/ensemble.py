@@ -65,6 +65,7 @@ class Ensemble:
             self.members[number].launcher = launcher
         self.settings = list(settings)
         self.environment = {}
+        self.token = None  # An administrator's token, for `http` once access control is on.
         self.programs = dict.fromkeys(numbers, servers.troupe_program())
         self.ports = {n: member.port for n, member in self.members.items()}
         self.native_ports = {n: member.native_port for n, member in self.members.items()}
@@ -150,7 +151,7 @@ class Ensemble:
         return self.members[number].mode()
 
     def http(self, number):
-        return Http(self.members[number].http_port, self.address(number)[0])
+        return Http(self.members[number].http_port, self.address(number)[0], self.token)
 
     def facts(self, number, component):
         """What that component of the member says in /status."""

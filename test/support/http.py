@@ -13,14 +13,15 @@ from .ports import free_port
 class Http:
     """Requests to one address."""
 
-    def __init__(self, port, host="127.0.0.1"):
+    def __init__(self, port, host="127.0.0.1", token=None):
         self.port = port
         self.host = host
+        self.headers = {"Authorization": f"Bearer {token}"} if token else {}
 
     def get(self, path, method="GET", data=None, timeout_s=10.0):
         """Status, headers and body."""
         request = urllib.request.Request(f"http://{self.host}:{self.port}{path}", data=data,
-                                         method=method)
+                                         headers=self.headers, method=method)
         try:
             with urllib.request.urlopen(request, timeout=timeout_s) as answer:
                 return answer.status, answer.headers, answer.read().decode()

@@ -98,6 +98,7 @@ class TwoTeams(unittest.TestCase):
         cls.access = Access({number: (member.native_port, member.http_port)
                              for number, member in cls.ensemble.members.items()})
         cls.access.enable()
+        cls.ensemble.token = cls.access.admin
         tokens = {"root": cls.access.admin, "anonymous": ANONYMOUS}
         for team in (NAME, "beta"):
             for path in grants_of(team):
