@@ -314,7 +314,7 @@ class Plain(EnsembleCase):
         self.assertIn("/counted", trial.troupe("undo", "/counted", "--to", status["zxid"]).stdout)
         self.assertIn("zookeeper", trial.troupe("top").stdout)
         self.assertEqual(trial.request("/v1/tree/counted")[0], 200)
-        self.assertEqual(trial.request("/v1/tree/before/private")[0], 403)
+        self.assertEqual(trial.request("/v1/tree/before/private")[0], 401)
         self.assertEqual(trial.troupe("get", "/before/private", "--auth",
                                       f"digest:{CREDENTIALS.decode()}").stdout.strip(), "x")
         trial.troupe("doctor", "--ignore", "disk")
