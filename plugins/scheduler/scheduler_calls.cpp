@@ -138,7 +138,10 @@ void scheduler_actor::decide(const planned_call& planned) {
            [this, planned](const troupe::sdk::decided<call_reply>& outcome) {
              const auto number = planned.call.number;
              if (outcome.value == nullptr) {
-               if (put_aside(outcome.error, outcome.why, outcome.about.path))
+               // A hard quota's error names the quota's path, which may be that of a healthy job.
+               const bool exceeds_quota =
+                   outcome.error == troupe::error_code::quota_exceeded && outcome.about.size != 0;
+               if (!exceeds_quota && put_aside(outcome.error, outcome.why, outcome.about.path))
                  return decide(planned);
                return refuse(number, outcome.error, outcome.why);
              }

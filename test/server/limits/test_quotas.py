@@ -217,6 +217,14 @@ class Recipes(QuotaCase):
         self.assertRegex(self.server.log(), "scheduler_quota_full .*job=full-j")
         self.call("tasks", "control", job="full-j", action="delete_job")
 
+    def test_a_refused_definition_does_not_quarantine_its_job(self):
+        self.call("tasks", "define_job", job={"name": "tight", "tasks": [{"name": "t"}]})
+        self.access.troupe("quota-set", "/troupe/tasks/jobs/tight", "--hard-bytes", str(SIZE))
+        self.assert_refused("tasks", "define_job",
+                            job={"name": "tight", "tasks": [{"name": "t", "payload": DATA}]})
+        self.assertNotIn("scheduler_set_aside", self.server.log())
+        self.call("tasks", "control", job="tight", action="delete_job")
+
 
 class Upgrades(QuotaCase):
 
