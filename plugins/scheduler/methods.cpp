@@ -18,6 +18,7 @@
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/logs.hpp"
+#include "decisions/tasks/settle.hpp"
 #include "decisions/tasks/watching.hpp"
 
 namespace scheduler {
@@ -380,10 +381,15 @@ void serve_report(call_context& in, calls::ReportParams::Reader params,
   for (unsigned i = 0; i < replies.size(); ++i) {
     const auto task = task_of(string_of(reports[i].getName()));
     const auto report = report_param(reports[i]);
-    if (task && report && !in.with.aside().has_run(in.with.paths(), task->job, task->run))
-      replies.set(i, static_cast<wire::Hearing>(hear_report(in.with, *task, worker, *report)));
-    else
+    if (!task || !report || in.with.aside().has_run(in.with.paths(), task->job, task->run)) {
       replies.set(i, wire::Hearing::NOT_UNDERSTOOD);
+      continue;
+    }
+    const auto copied = in.with.copied;
+    replies.set(i, static_cast<wire::Hearing>(hear_report(in.with, *task, worker, *report)));
+    // A call cannot defer reports as a full batch does, so it lets the quotas see the results.
+    if (in.with.copied == copied || !is_batch_full(in.with)) continue;
+    if (!in.with.tree().is_quota_full(in.with.paths().job(task->job))) in.with.commit();
   }
 }
 

@@ -217,6 +217,37 @@ class Recipes(QuotaCase):
         self.assertRegex(self.server.log(), "scheduler_quota_full .*job=full-j")
         self.call("tasks", "control", job="full-j", action="delete_job")
 
+    def test_results_and_items_stop_at_a_full_quota(self):
+        limit, result = 128 * 1024, "x" * 60_000
+        path = "/troupe/tasks/jobs/wide"
+        names = [f"big{i}" for i in range(12)] + ["small", "list"]
+        self.call("tasks", "define_job", job={"name": "wide", "tasks": [
+            *({"name": name} for name in names),
+            {"name": "each", "depends_on": ["list"], "for_each": "list"}]})
+        self.access.troupe("quota-set", path, "--hard-bytes", str(limit))
+        run = self.call("tasks", "start_run", job="wide", key="one")["run"]
+        self.call("tasks", "register", worker="many", slots=len(names))
+        claims = {}
+        while len(claims) < len(names):
+            for task in self.call("tasks", "poll", worker="many", wait_ms=20_000)["assignments"]:
+                claims[task["name"].split(".")[-1]] = {
+                    key: task[key] for key in ("name", "attempt", "fence")}
+        outcomes = {"small": {"output": "x" * 1024}, "list": {"items": ["a", "b"]}}
+        reports = [claims[name] | {"state": "succeeded"} | outcomes.get(name, {"output": result})
+                   for name in names]
+        self.call("tasks", "report", worker="many", reports=reports)
+        wait_until(lambda: self.call("tasks", "describe_run", job="wide", run=run)["summary"][
+            "state"] == "failed", "the end of the run")
+        self.assertLess(self.quota(path)["bytes"], limit + len(result) + 16 * 1024)
+        tasks = {task["name"]: task for task in
+                 self.call("tasks", "describe_run", job="wide", run=run)["tasks"]}
+        self.assertEqual([name for name in names if tasks[name]["state"] == "succeeded"],
+                         ["big0", "big1", "big2", "small"])
+        for name in ("big3", "big11", "list"):
+            self.assertIn(f"a quota of {path} is full", json.dumps(tasks[name]))
+        self.assertNotIn("each~0", tasks)
+        self.call("tasks", "control", job="wide", action="delete_job")
+
     def test_a_refused_definition_does_not_quarantine_its_job(self):
         self.call("tasks", "define_job", job={"name": "tight", "tasks": [{"name": "t"}]})
         self.access.troupe("quota-set", "/troupe/tasks/jobs/tight", "--hard-bytes", str(SIZE))
@@ -251,6 +282,19 @@ class Warnings(QuotaCase):
         for command in (("quota-set", "/app", "-N", "1"), ("quota", "/app"), ("quota",)):
             self.assertIn("enforce_quota", self.access.troupe(*command).stderr)
         wait_until(lambda: "quota_not_enforced" in self.findings(), "the finding")
+
+    def test_doctor_names_the_fullest_quotas(self):
+        self.start({})
+        for name, limit in (("a", 110), ("b", 100), ("c", 120), ("over", 10), ("roomy", 1000)):
+            self.api.put(f"/tree/{name}", b"x" * 100).ok()
+            self.access.troupe("quota-set", f"/{name}", "-B", str(limit))
+        self.access.enable()
+        wait_until(lambda: "or more: 4" in self.findings(), "the finding")
+        self.assertNotIn("/over", self.findings())
+        text = ("or more: 4; /over is exceeded (100 of 10 bytes), /b is full (100 of 100 bytes), "
+                "/a (100 of 110 bytes), ...")
+        wait_until(lambda: text in self.access.troupe("doctor", "--ignore", "disk").stdout,
+                   "the names")
 
     def test_a_quota_that_hides_another_says_so(self):
         self.start({})

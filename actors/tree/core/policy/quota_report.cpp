@@ -1,6 +1,7 @@
 #include "actors/tree/core/policy/quota_report.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <tuple>
@@ -53,6 +54,36 @@ const char* quota_warning(const check_context& in, const quota_table::entry& quo
 
 quota_json limit_json(std::int64_t limit) { return limit < 0 ? quota_json{} : quota_json(limit); }
 
+/// Descriptions of quotas, by the used share of their hard limit, the fullest first.
+using quotas_by_share = std::multimap<double, std::string, std::greater<>>;
+
+/// Adds the quota if it has reached 80 % of a hard limit, and returns whether it has.
+bool add_if_nearly_full(const quota_table::entry& quota, quotas_by_share& into) {
+  quotas_by_share limits;
+  const auto check = [&](std::int64_t used, std::int64_t limit, const char* unit) {
+    if (limit < 0 || used < limit - limit / 5) return;
+    const auto* const state = used > limit ? " is exceeded" : used == limit ? " is full" : "";
+    limits.emplace(static_cast<double>(used + 1) / (static_cast<double>(limit) + 1),
+                   (quota.limits.group.empty() ? std::string{quota.subject} : quota.limits.group) +
+                       state + " (" + std::to_string(used) + " of " + std::to_string(limit) + unit);
+  };
+  check(quota.shared->usage.bytes, quota.limits.bytes_hard, " bytes)");
+  check(quota.shared->usage.count, quota.limits.count_hard, " znodes)");
+  if (!limits.empty()) into.insert(*limits.begin());
+  return !limits.empty();
+}
+
+std::string name_fullest(const quotas_by_share& quotas) {
+  constexpr std::size_t max_named = 3;
+  std::string text;
+  std::size_t named = 0;
+  for (const auto& [share, description] : quotas) {
+    if (named == max_named) return text + ", ...";
+    text += (named++ == 0 ? "" : ", ") + description;
+  }
+  return text;
+}
+
 }  // namespace
 
 write_result report_quotas(const check_context& in, std::string_view path, feature_level level) {
@@ -88,21 +119,21 @@ write_result report_quotas(const check_context& in, std::string_view path, featu
 
 void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts) {
-  const auto is_near = [](std::int64_t used, std::int64_t limit) {
-    return limit > -1 && used >= limit - limit / 5;
-  };
+  quotas_by_share fullest;
   std::set<const quota_table::account*> hard, nearly_full;
   for (const auto& [subject, quota] : quotas.all()) {
     if (!leads || !quota.limits.is_hard()) continue;
     hard.insert(quota.shared.get());
-    if (is_near(quota.shared->usage.bytes, quota.limits.bytes_hard) ||
-        is_near(quota.shared->usage.count, quota.limits.count_hard))
+    if (is_enforced && !nearly_full.contains(quota.shared.get()) &&
+        add_if_nearly_full(quota, fullest))
       nearly_full.insert(quota.shared.get());
   }
   health::add_finding(facts,
                       {"quota_nearly_full", "quotas at 80 % of a hard limit or more",
                        "run `troupe quota`. Consume or delete data, or raise the quota"},
-                      is_enforced ? nearly_full.size() : 0);
+                      nearly_full.size());
+  if (!fullest.empty())
+    facts.emplace_back("finding_detail:quota_nearly_full", name_fullest(fullest));
   health::add_finding(facts,
                       {"quota_not_enforced", "hard quotas that are not enforced",
                        "set `enforce_quota: true` on tree.znode of all members, and reload"},

@@ -87,6 +87,25 @@ void give_back(book& with, const task_name& name, task_record& task) {
   move(with, name, task, pause > 0 ? task_state::retry_wait : task_state::ready, reason::withdrawn);
 }
 
+/// A task's record can hold an error of this size in any case.
+constexpr std::size_t max_result_at_full_quota = most_words;
+
+/// Whether a full quota refuses this outcome. Other outcomes are stored, so that runs can end.
+bool needs_quota(std::string_view result, const std::vector<std::string>& items) {
+  return result.size() > max_result_at_full_quota || !items.empty();
+}
+
+/// Empty if the job's quotas admit the outcome.
+std::string quota_problem(book& with, const task_name& name, std::string_view result,
+                          const std::vector<std::string>& items) {
+  const auto path = with.paths().job(name.job);
+  if (!needs_quota(result, items) || !with.tree().is_quota_full(path)) return {};
+  return "a quota of " + path + " is full, so a task may return at most " +
+         std::to_string(max_result_at_full_quota) + " bytes and no items; this result has " +
+         std::to_string(result.size()) + " bytes and " + std::to_string(items.size()) +
+         " items. Delete runs or raise the quota (see `troupe quota`), and rerun the task";
+}
+
 /// Empty if the outcome can be kept.
 std::string problem_of(book& with, const task_name& name, const task_record& task,
                        std::string_view result, const std::vector<std::string>& items) {
@@ -113,7 +132,8 @@ std::string problem_of(book& with, const task_name& name, const task_record& tas
     }
     bytes += item.size();
   }
-  if (bytes == 0 || bytes <= most_item_bytes_of(with, name)) return {};
+  if (bytes == 0 || bytes <= most_item_bytes_of(with, name))
+    return quota_problem(with, name, result, items);
   return "the items have " + std::to_string(bytes) + " bytes together; at most " +
          std::to_string(most_item_bytes_of(with, name)) + " are allowed";
 }
@@ -143,7 +163,8 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
   if (task == nullptr) return hearing::stale;
   if (with.definition(name, *task).discards_result) result = {};
   with.copied += result.size();
-  if (const auto problem = problem_of(with, name, *task, result, items); !problem.empty()) {
+  const auto problem = problem_of(with, name, *task, result, items);
+  if (!problem.empty()) {
     fail_now(with, name, *task, reason::fan_out_exceeded, "", problem);
   } else {
     task->result = result;
@@ -151,6 +172,10 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
     move(with, name, *task, task_state::succeeded, reason::completed);
   }
   settle(with);
+  // Quotas see the records only at the end of the decision, so a batch that may fill one ends here.
+  if (problem.empty() && needs_quota(result, items) &&
+      !with.tree().has_room(with.paths().job(name.job), with.copied))
+    with.copied = std::max(with.copied, most_copied);
   return hearing::accepted;
 }
 
