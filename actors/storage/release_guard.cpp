@@ -22,9 +22,10 @@ sdk::io_status release_guard::store(feature_level level) {
   if (auto bad = write_identity(disk_, next)) return bad;
   stored_ = level;
   if (level > feature_level::v0_3) {
-    sdk::log::info("downgrade_blocked", {{"reason", "the feature level is " + to_string(level) +
-                                                        ", whose data releases before " +
-                                                        first_release_of(level) + " cannot read"}});
+    sdk::log::info(
+        "downgrade_blocked",
+        {{"reason", "the data directory has the format of feature level " + to_string(level) +
+                        ", which releases before " + first_release_of(level) + " cannot read"}});
   } else if (level == feature_level::v0_3) {
     sdk::log::info(
         "downgrade_blocked",

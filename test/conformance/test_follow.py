@@ -317,7 +317,8 @@ class Plain(EnsembleCase):
         self.assertEqual(trial.request("/v1/tree/before/private")[0], 401)
         self.assertEqual(trial.troupe("get", "/before/private", "--auth",
                                       f"digest:{CREDENTIALS.decode()}").stdout.strip(), "x")
-        trial.troupe("doctor", "--ignore", "disk")
+        self.assertNotIn("feature_level", status)
+        self.assertNotIn("feature level", trial.troupe("doctor", "--ignore", "disk").stdout)
         backup = self.folder / "backup"
         self.assertRegex(trial.troupe("backup", "save", backup).stdout, "possibly_behind +true")
         self.assertRegex(troupe("backup", "verify", backup).stdout, "possibly_behind +true")
@@ -327,6 +328,7 @@ class Plain(EnsembleCase):
                       ("queue", "put", "mail", "x"), ("lock", "name", "--", "true"),
                       ("undo", "/counted", "--to", "1s", "--apply")):
             self.assertIn(REFUSAL, self.trial.troupe(*words, code=3).stderr)
+        self.assertIn("has no users", self.trial.troupe("user", "list", code=3).stderr)
         for path, method in (("/v1/tree/refused", "PUT"), ("/v1/recipes/queues/put", "POST")):
             code, text = self.trial.request(path, method, b"{}")
             self.assertEqual((code, REFUSAL in text), (501, True), text)

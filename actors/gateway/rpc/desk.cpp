@@ -311,9 +311,15 @@ bool desk::admit(const member& client, revert_op& revert) const {
 }
 
 void desk::write(member& from, slot&& expected, write_op&& op, std::uint64_t request_id) {
-  if (core_.server().trial && !is_allowed_in_trial(op)) [[unlikely]]
+  if (core_.server().trial && !is_allowed_in_trial(op)) [[unlikely]] {
+    const auto* const reason =
+        std::holds_alternative<access_op>(op)
+            ? "this server follows a ZooKeeper ensemble, so it has no users, roles or tokens, and "
+              "lists no quotas; those need the switch (docs/start/migration.md)"
+            : trial_refusal;
     return from.operations.settle(expected,
-                                  {told(), tree_problem(error_code::unimplemented, trial_refusal)});
+                                  {told(), tree_problem(error_code::unimplemented, reason)});
+  }
   ++counters_.writes;
   const bool closes = std::holds_alternative<close_session_op>(op);
   expected.sequence = core_.write(from, from.session, from.caller, request_id, std::move(op));

@@ -109,7 +109,9 @@ public:
     facts.setMode(to_wire(board.server().mode));
     facts.setZxid(board.applied().value);
     facts.setWritable(board.server().writable);
-    facts.setFeatureLevel(static_cast<std::uint8_t>(board.ensemble_level()));
+    // A trial applies ZooKeeper's transactions, and is in no ensemble that has a level.
+    if (!board.server().trial)
+      facts.setFeatureLevel(static_cast<std::uint8_t>(board.ensemble_level()));
     facts.setAccessMode(static_cast<api::Access::Mode>(board.access().mode()));
     if (!link_->waiting_for.empty()) facts.setWaitingFor(link_->waiting_for.c_str());
     if (const auto& progress = board.server().trial) {

@@ -106,6 +106,7 @@ finding quarantine_finding(const quarantine& entry) {
 void add_level(const ensemble_state& state, diagnosis& result) {
   const auto* const leader = state.leader();
   for (const auto& member : state.members) {
+    if (member.status("broadcast", "follows") == "zookeeper") continue;  // A trial has no level.
     const auto* const tree = member.component("tree");
     const auto level = tree != nullptr ? number_in(tree->status, "feature_level") : std::nullopt;
     if (!level || (result.ensemble_level && &member != leader)) continue;
