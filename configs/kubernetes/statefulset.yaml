@@ -107,18 +107,20 @@ data:
       $continues && [ "$staying" -le $((voters / 2)) ]
     }
 
-    # One failure can be an election. After three, this voter is not part of a quorum.
-    failures=0 rounds=0
-    while [ "$failures" -lt 3 ]; do
-      if members=$(timeout 8 troupe member list); then
-        is_needed "$members" || break
+    # One failure can be an election. After three, this voter is not part of a quorum. A wait that has
+    # begun lasts until 30 s after the voter was last needed, so that a DNS error does not end it.
+    failures=0 rounds=0 earliest_stop=0
+    while [ "$failures" -lt 3 ] || [ "$(date +%s)" -lt "$earliest_stop" ]; do
+      if ! members=$(timeout 8 troupe member list); then
+        failures=$((failures + 1))
+      elif is_needed "$members"; then
         [ $((rounds % 60)) != 0 ] ||
           echo "troupe: $host keeps running, because the other voters have no quorum without it." \
             "Repair the voter that is not ready, or delete its pod; see" \
             "docs/operate/kubernetes.md#upgrade-while-a-voter-is-down" >>/proc/1/fd/2
-        failures=0 rounds=$((rounds + 1))
-      else
-        failures=$((failures + 1))
+        failures=0 rounds=$((rounds + 1)) earliest_stop=$(($(date +%s) + 30))
+      elif [ "$(date +%s)" -ge "$earliest_stop" ]; then
+        break
       fi
       sleep 1
     done

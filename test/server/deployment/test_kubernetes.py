@@ -90,6 +90,47 @@ class Manifest(unittest.TestCase):
                       pod["volumes"])
 
 
+class PreStopHook(unittest.TestCase):
+    """troupe-2 is being deleted, and troupe-0 has no pod until the second `back`. Shell functions
+    stand in for the cluster and the clock. The pods' addresses equal their names."""
+
+    CLUSTER = """
+        now=0
+        sleep() { now=$((now + 1)); }
+        date() { echo $now; }
+        uname() { echo troupe-2; }
+        getent() {
+          eval "$NO_DNS" && return 2
+          for pod in troupe-1 $([ $now -lt $BACK ] || echo troupe-0); do
+            [ $2 != $pod ] && [ $2 != ready ] || echo $pod STREAM
+          done
+        }
+        timeout() {
+          eval "$NO_LIST" && return 1
+          echo id role state lag address
+          echo 1 follower $([ $now -lt $BACK ] && echo down || echo synced) 0 troupe-0:2888
+          echo 2 leader synced 0 troupe-1:2888
+          echo 3 follower synced 0 troupe-2:2888
+        }
+        """
+
+    def stop_time(self, back, no_dns="false", no_list="false"):
+        hook = OBJECTS["ConfigMap", "troupe"]["data"]["keep-quorum.sh"]
+        script = self.CLUSTER + hook.replace("/proc/1/fd/2", "/dev/null") + "echo $now"
+        return int(subprocess.check_output(["sh", "-c", script], timeout=60, env={
+            "PATH": os.environ["PATH"], "READY_VOTERS": "ready", "BACK": str(back),
+            "NO_DNS": no_dns, "NO_LIST": no_list}))
+
+    def test_a_voter_that_is_not_needed_stops(self):
+        self.assertEqual(self.stop_time(back=0), 0)
+        self.assertEqual(self.stop_time(back=50, no_list="true"), 3)
+
+    def test_a_short_outage_does_not_end_the_wait(self):
+        outage = "[ $now -ge 5 ] && [ $now -lt 15 ]"
+        self.assertEqual(self.stop_time(back=20, no_dns=outage), 49)
+        self.assertEqual(self.stop_time(back=20, no_list=outage), 49)
+
+
 @unittest.skipIf(WHY_NOT, WHY_NOT)
 class Pods(unittest.TestCase):
     def setUp(self):
