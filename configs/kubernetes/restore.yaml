@@ -1,17 +1,5 @@
 # For statefulset.yaml: a pod that has the volume and the deployment file of troupe-0, but runs no
-# server. Put the name of your image below, read docs/operate/backup.md#restore, and run:
-#
-#   kubectl scale statefulset troupe --replicas=0
-#   kubectl wait --for=delete pod -l app.kubernetes.io/name=troupe
-#   kubectl apply -f restore.yaml && kubectl wait --for=condition=Ready pod/troupe-restore
-#   kubectl exec -i troupe-restore -- sh -c 'cat > /tmp/backup' < monday.backup
-#   kubectl exec troupe-restore -- mv /var/lib/troupe/data "/var/lib/troupe/old-$(date +%s)"
-#   kubectl exec troupe-restore -- troupe backup restore /tmp/backup --config /etc/troupe/troupe.yaml
-#
-# Only after the restore has succeeded, delete the other members' data and start the ensemble:
-#
-#   kubectl delete pod/troupe-restore pvc/data-troupe-1 pvc/data-troupe-2
-#   kubectl scale statefulset troupe --replicas=3
+# server. The procedure is in docs/operate/kubernetes.md#without-helm.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -17,11 +17,17 @@ from support import network
 from support.servers import wait_until
 from volumes import NODE_LOCAL, ZONAL, Volumes
 
+MANUAL = FOLDER / "../../docs/operate/kubernetes.md"
 VOTERS = ["troupe-0", "troupe-1", "troupe-2"]
 BACKUP_CLAIM = {"apiVersion": "v1", "kind": "PersistentVolumeClaim",
                 "metadata": {"name": "backups"},
                 "spec": {"accessModes": ["ReadWriteOnce"],
                          "resources": {"requests": {"storage": "1Gi"}}}}
+
+
+def stable_words(members):
+    """The words of `troupe member list` without the lags and the leader's place."""
+    return re.sub(r"(leader|follower) +synced +\d+", "voter synced", members).split()
 
 
 class LifeCycle(unittest.TestCase):
@@ -108,6 +114,9 @@ class LifeCycle(unittest.TestCase):
             config__components__log__encryption_key_file="/etc/troupe-secret/disk.key")
         self.wait_for_rollout()
         self.wait_for_members(1, 2, 3)
+        sample = re.search(r"```text\n(id .*?)```", MANUAL.read_text(), re.DOTALL)[1]
+        self.assertEqual(stable_words(self.troupe("troupe-0", "member", "list")),
+                         stable_words(sample.replace(".default.", f".{NAMESPACE}.")))
         self.troupe("troupe-1", "create", "/data")
         self.troupe("troupe-2", "create", "/data/first")
         self.troupe("troupe-2", "member", "transfer-leader")
@@ -313,6 +322,25 @@ class LifeCycle(unittest.TestCase):
         self.roll_out_while_a_voter_is_down(
             lambda: self.cluster.kubectl("rollout", "restart", "statefulset/troupe"))
 
+    def restore_with_the_manifest(self):
+        backup = self.pod("troupe-0").execute("sh", "-c", "troupe backup save - | base64").stdout
+        self.troupe("troupe-0", "create", "/data/unsaved")
+        commands = MANUAL.read_text().split("## Without Helm")[1]
+        script = re.search(r"sh -ec '(.*?)' < monday.backup", commands, re.DOTALL)[1]
+        self.cluster.kubectl("scale", "statefulset/troupe", "--replicas=0")
+        self.wait(lambda: not self.node.pods, "the end of all voters")
+        self.cluster.kubectl("apply", "-f", FOLDER / "restore.yaml")
+        self.cluster.kubectl("wait", "--for=condition=Ready", "pod/troupe-restore", "--timeout=3m")
+        done = self.pod("troupe-restore").execute("sh", "-c", 'base64 -d | sh -ec "$0"', script,
+                                                  text=backup)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.cluster.kubectl("delete", "pod/troupe-restore", "pvc/data-troupe-1",
+                             "pvc/data-troupe-2")
+        self.cluster.kubectl("scale", "statefulset/troupe", "--replicas=3")
+        self.cluster.kubectl("rollout", "status", "statefulset/troupe", "--timeout=5m")
+        for name in VOTERS:
+            self.assertEqual(self.znodes(name), set())
+
     def stop_while_a_voter_is_down(self):
         self.break_voter("troupe-1")
         self.cluster.kubectl("scale", "statefulset/troupe", "--replicas=0")
@@ -334,7 +362,8 @@ class LifeCycle(unittest.TestCase):
     def test_the_manifest_with_only_ipv6(self):
         self.start_cluster(ZONAL, ["a1", "b1", "c1"], ipv6=True)
         self.take(self.apply_the_manifest, self.use_the_names_of_the_pods,
-                  self.restart_while_a_voter_is_down, self.stop_while_a_voter_is_down)
+                  self.restart_while_a_voter_is_down, self.restore_with_the_manifest,
+                  self.stop_while_a_voter_is_down)
 
 
 if __name__ == "__main__":
