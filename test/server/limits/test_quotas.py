@@ -239,7 +239,7 @@ class Recipes(QuotaCase):
         wait_until(lambda: self.call("tasks", "describe_run", job="wide", run=run)["summary"][
             "state"] == "failed", "the end of the run")
         self.assertLess(self.quota(path)["bytes"], limit + len(result) + 16 * 1024)
-        tasks = {task["name"]: task for task in
+        tasks = {task["task"]: task for task in
                  self.call("tasks", "describe_run", job="wide", run=run)["tasks"]}
         self.assertEqual([name for name in names if tasks[name]["state"] == "succeeded"],
                          ["big0", "big1", "big2", "small"])
