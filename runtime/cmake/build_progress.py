@@ -37,9 +37,10 @@ def weight(command: str, source: Path) -> float:
     if source.name.startswith("cmake_pch"):
         return 12.0
     uses_caf = re.search(r"troupe(_test)?_pch\.dir", command) is not None
-    optimised = re.findall(r" -O(\w)", command)[-1:] == ["2"]
+    # The assertions of tests cost as much as optimisation.
+    costly = re.findall(r" -O(\w)", command)[-1:] == ["2"] or "troupe_test_" in command
     kilobytes = source_bytes(source) / 1000
-    return (3.0 + kilobytes * (0.3 if optimised else 0.15)) * (1.4 if uses_caf else 1.0)
+    return (3.0 + kilobytes * (0.3 if costly else 0.15)) * (1.4 if uses_caf else 1.0)
 
 
 def read_weights(build: Path, plan: str) -> dict[str, float]:
