@@ -32,6 +32,11 @@ endfunction()
 # the file itself, as only GCC allows. Code that is compiled without optimisation cannot use it.
 function(_troupe_use_plain_pch target)
   get_target_property(options ${target} COMPILE_OPTIONS)
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  # Every object that is compiled with the header refers to KJ.
+  if(NOT libraries MATCHES "[Tt]roupe|CAPNP|test_common|plugin_")
+    return()
+  endif()
   if(NOT TROUPE_PCH OR NOT ARGN OR options MATCHES "-O0" OR CMAKE_CONFIGURATION_TYPES
      OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_DISABLE_PRECOMPILE_HEADERS)
     return()
