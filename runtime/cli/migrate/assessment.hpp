@@ -19,7 +19,7 @@ struct assessment {
   std::optional<offline::zookeeper::rehearsal> rehearsed;  ///< Nothing without importable data.
   /// From Troupe's start until it serves. Set together with `rehearsed`.
   milliseconds pause{0};
-  std::string imported_dir;  ///< The directory that already holds Troupe's data, if any.
+  std::string imported_dir;           ///< The directory that already holds Troupe's data, if any.
   std::optional<trial_result> trial;  ///< Of a running `troupe follow` of this ensemble.
   /// A trial listens on the deployment's native and HTTP ports.
   bool trial_has_ports = false;

@@ -7,14 +7,15 @@ import urllib.parse
 from xml.sax.saxutils import escape
 
 
-def etag(data):
+def etag(data: bytes) -> str:
     return f'"{hashlib.md5(data).hexdigest()}"'
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    server: "ObjectStore"
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         url = urllib.parse.urlsplit(self.path)
         key = urllib.parse.unquote(url.path).removeprefix("/bucket").lstrip("/")
         objects = dict(self.server.objects)
@@ -36,7 +37,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     do_HEAD = do_GET
 
-    def reply(self, status, body, tag=None):
+    def reply(self, status: int, body: bytes, tag: str | None = None) -> None:
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         if tag:
@@ -45,22 +46,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.command == "GET":
             self.wfile.write(body)
 
-    def log_message(self, *_):
+    def log_message(self, format: str, *args: object) -> None:
         pass
 
 
 class ObjectStore(http.server.ThreadingHTTPServer):
     """Serves `objects`, a dictionary of keys and bytes, below `url` inside a with block."""
 
-    def __init__(self):
+    def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
-        self.objects = {}
+        self.objects: dict[str, bytes] = {}
         self.url = f"http://127.0.0.1:{self.server_port}/bucket"
 
-    def __enter__(self):
+    def __enter__(self) -> "ObjectStore":
         threading.Thread(target=self.serve_forever, daemon=True).start()
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.shutdown()
         self.server_close()

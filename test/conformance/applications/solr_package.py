@@ -2,6 +2,9 @@
 
 import os
 import pathlib
+import unittest
+from collections.abc import Mapping
+from typing import Any
 
 from support import servers
 
@@ -13,13 +16,13 @@ KAFKA_CLASSPATH = ":".join(f"{SOLR}/{folder}/*" for folder in (
 DEADLINE_S = 180
 
 
-def java(properties, *arguments):
+def java(properties: Mapping[str, object], *arguments: object) -> list[str]:
     """Returns a command line."""
     return [servers.JAVA, *servers.JVM_FLAGS,
             *(f"-D{name}={value}" for name, value in properties.items()), *map(str, arguments)]
 
 
-def start_all(case, members):
+def start_all(case: unittest.TestCase, members: list[Any]) -> list[Any]:
     """Starts the servers together, and removes them after the test."""
     for member in members:
         case.addCleanup(member.remove)

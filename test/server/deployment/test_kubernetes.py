@@ -96,7 +96,7 @@ class PreStopHook(unittest.TestCase):
 
     CLUSTER = """
         now=0
-        sleep() { now=$((now + 1)); }
+        sleep() { now=$((now + 1)); }  # polling advances the clock at once
         date() { echo $now; }
         uname() { echo troupe-2; }
         getent() {

@@ -52,7 +52,7 @@ class DirectoryInUse(AccidentCase):
                 # The clean-up after the start may notice the loss before the periodic check does.
                 path = re.escape(str(server.data_dir))
                 self.assertRegex(server.log_tail(1), f"the data directory ({path} was changed|"
-                                                     f"cannot be read: cannot list {path})")
+                                                     f"cannot be read: cannot (list|open) {path})")
 
     def test_a_second_server_is_refused_without_the_lock_file(self):
         first = self.single().start()

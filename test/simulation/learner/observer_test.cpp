@@ -89,7 +89,8 @@ TEST_CASE("observer: the conversation with a real leader", "[learner]") {
   CHECK(served.find("/t2")->ttl_ms() == 600'000);
   CHECK(served.nodes().data(*served.find(config_path)).find("server.9=") != std::string::npos);
   CHECK_FALSE(rig.answers.at(0).alive);
-  CHECK(rig.core.search().members().at(2).address == "127.0.0.1:2889");
+  // ZooKeeper lists the members 1, 9 and 2 in this order.
+  CHECK(rig.core.search().members().at(1).address == "127.0.0.1:2889");
 }
 
 TEST_CASE("observer: a leader must prove the SASL password", "[learner]") {
