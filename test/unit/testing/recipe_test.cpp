@@ -138,7 +138,7 @@ TEST_CASE("recipe: a user's call does not wait behind another user's flood", "[r
   auto& host = w.ensemble.host();
   const auto begin_as = [&](const char* user) {
     auto call = scripted_world::call_of(grows);
-    call.who = std::make_shared<const std::vector<identity>>(1, identity{"user", user});
+    call.who = std::make_shared<const std::vector<identity>>(1, identity{"sasl", user});
     return host.begin(1, call);
   };
   std::uint64_t last = 0;
