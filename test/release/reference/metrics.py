@@ -86,6 +86,7 @@ def scrape_follower() -> Any:
         servers.wait_until(lambda: " listening " in server.log(), "the HTTP port")
         return Http(http_port).metrics()
     finally:
+        server.kill9()
         server.remove()
 
 
