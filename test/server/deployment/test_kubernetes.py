@@ -97,7 +97,8 @@ class PreStopHook(unittest.TestCase):
     CLUSTER = """
         now=0
         sleep() { now=$((now + 1)); }  # polling advances the clock at once
-        date() { echo $now; }
+        cut() { echo $now; }  # reads the uptime
+        date() { echo $((now * 1000)); }  # The wall clock is wrong.
         uname() { echo troupe-2; }
         getent() {
           eval "$NO_DNS" && return 2

@@ -9,6 +9,7 @@ host=${host%%.*}
 self=$((${host##*-} + 1))
 
 addresses() { getent ahosts "$1" | awk '$2 == "STREAM" { print $1 }'; }
+uptime_s() { cut -d . -f 1 /proc/uptime; }
 
 # Succeeds if the ensemble needs this voter. $1 is the output of `troupe member list`.
 is_needed() {
@@ -39,7 +40,7 @@ is_needed() {
 # One failure can be an election. After three, this voter is not part of a quorum. A wait that has
 # begun lasts until 30 s after the voter was last needed, so that a DNS error does not end it.
 failures=0 rounds=0 earliest_stop=0
-while [ "$failures" -lt 3 ] || [ "$(date +%s)" -lt "$earliest_stop" ]; do
+while [ "$failures" -lt 3 ] || [ "$(uptime_s)" -lt "$earliest_stop" ]; do
   if ! members=$(timeout 8 troupe member list); then
     failures=$((failures + 1))
   elif is_needed "$members"; then
@@ -47,8 +48,8 @@ while [ "$failures" -lt 3 ] || [ "$(date +%s)" -lt "$earliest_stop" ]; do
       echo "troupe: $host keeps running, because the other voters have no quorum without it." \
         "Repair the voter that is not ready, or delete its pod; see" \
         "docs/operate/kubernetes.md#upgrade-while-a-voter-is-down" >>/proc/1/fd/2
-    failures=0 rounds=$((rounds + 1)) earliest_stop=$(($(date +%s) + 30))
-  elif [ "$(date +%s)" -ge "$earliest_stop" ]; then
+    failures=0 rounds=$((rounds + 1)) earliest_stop=$(($(uptime_s) + 30))
+  elif [ "$(uptime_s)" -ge "$earliest_stop" ]; then
     break
   fi
   sleep 1
