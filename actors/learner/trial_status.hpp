@@ -1,4 +1,4 @@
-/// What operators see of the observer: its status, its metrics and its log.
+/// Reports the observer's state to operators: its status, its metrics and its log.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-/// What an observer and a ZooKeeper leader send each other, free of the encoding.
+/// The messages between an observer and a ZooKeeper leader, independent of their encoding.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,7 @@ struct packet {
   bool is_valid = false;       ///< Of `revalidate`.
 };
 
-/// What the observer does with its link. No message can vote, or acknowledge a proposal.
+/// The observer's actions on its link. No message can vote, or acknowledge a proposal.
 namespace to_leader {
 struct connect {
   std::string address;

@@ -48,7 +48,7 @@ struct store_conversion {
   std::string target_password;  ///< The password that the deployment expects; never empty.
 };
 
-/// What a trial must leave to ZooKeeper.
+/// The resources of ZooKeeper, which a trial must not take.
 struct zookeeper_resources {
   std::set<int> ports;  ///< Of all members, as far as this zoo.cfg names them.
   std::string data_dir, log_dir;

@@ -36,7 +36,7 @@ std::optional<auth_request> decode_auth(jute_reader& in);
 /// How each operation of a multi or multiRead is answered: the type of its result.
 using result_types = std::vector<opcode>;
 
-/// What one operation of a write has become in a script. Only Keeper's extensions make scripts.
+/// The script steps of one operation of a write. Only Keeper's extensions make scripts.
 struct script_part {
   opcode type{};
   /// If not zero, the operation is a choice, which so many results follow if the znode exists.

@@ -1,4 +1,4 @@
-/// What callers and operators learn about the quotas (docs/operate/quotas.md).
+/// Reports the quotas to callers and operators (docs/operate/quotas.md).
 #pragma once
 
 #include <string>
