@@ -1,10 +1,47 @@
 #include "actors/storage/wal/disk_monitor.hpp"
 
+#include <algorithm>
+#include <array>
+#include <bit>
+
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
 
 namespace troupe::storage {
+namespace {
+
+/// Returns a `retain_bytes` that holds the history for all of `retain` at the recent rate of
+/// writes, or 0 if the size limit does not shorten the history.
+std::uint64_t needed_retain_bytes(const disk_usage& usage, const retention_settings& limits,
+                                  std::uint64_t segment_bytes, const history_clock& now) {
+  if (!usage.oldest || usage.oldest->at == zxid{} || limits.max_bytes == 0 || !now.is_set) return 0;
+  const auto& oldest = *usage.oldest;
+  const auto age_ms = limits.age / milliseconds{1};
+  const auto span_ms = std::max<std::int64_t>(now.elapsed.ms - oldest.time.ms, 1);
+  // The limit removes about a quarter at a time, so a smaller history is only young.
+  const auto used = oldest.log_bytes + (usage.snapshots * oldest.snapshot_bytes);
+  if (span_ms >= age_ms || used < limits.max_bytes / 2) return 0;
+  // The newest segment has its full size before it is written.
+  const auto written = oldest.log_bytes - std::min(oldest.log_bytes, segment_bytes);
+  const auto per_ms = static_cast<double>(written) / static_cast<double>(span_ms);
+  // `plan_retention` keeps up to five quarters of the age, each with a snapshot.
+  const auto estimate = (1.25 * per_ms * static_cast<double>(age_ms)) +
+                        (5 * static_cast<double>(oldest.snapshot_bytes));
+  constexpr double max_retain_bytes = 0x1p40;
+  const auto needed = static_cast<std::uint64_t>(std::min(estimate, max_retain_bytes));
+  // A power of two leaves a margin, and rarely differs between two reports.
+  return needed > limits.max_bytes ? std::bit_ceil(needed) : 0;
+}
+
+/// Formats `bytes`, a power of two, as a deployment file accepts it.
+std::string power_of_two_size(std::uint64_t bytes) {
+  constexpr std::array units{"B", "KiB", "MiB", "GiB", "TiB"};
+  const auto unit = static_cast<std::size_t>(std::countr_zero(bytes)) / 10;
+  return std::to_string(bytes >> (10 * unit)) + units.at(unit);
+}
+
+}  // namespace
 
 void disk_monitor::open(data_directory& directory, const outdated_files& outdated) {
   keeper_ = directory.keeper;
@@ -92,6 +129,15 @@ void disk_monitor::report_usage(status_fields& fields) const {
   fields.emplace_back("snapshot_zxid", to_text(usage_.newest_snapshot));
   if (usage_.oldest) fields.emplace_back("history_start_zxid", to_text(usage_.oldest->at));
   fields.emplace_back("log_reserve_bytes", std::to_string(sizes_.reserve()));
+  if (const auto needed = needed_retain_bytes(usage_, context_.settings.retention,
+                                              sizes_.segment_bytes, context_.read_clock())) {
+    auto text = "at the recent rate of writes, `retain_bytes` cuts the history shorter than "
+                "`retain`; lower `retain`, or set `retain_bytes` to " +
+                power_of_two_size(needed);
+    if (free_space_ && free_space_->bytes < 2 * needed)
+      text += " and provide " + power_of_two_size(2 * needed) + " of free disk space";
+    fields.emplace_back("warning", std::move(text));
+  }
   if (!free_space_) return;
   const auto age = context_.ports.clock.now() - free_space_->measured_at;
   fields.emplace_back("free_bytes", std::to_string(free_space_->bytes));

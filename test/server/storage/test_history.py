@@ -157,6 +157,19 @@ class History(BackupCase):
         self.assertRegex(partial.stderr, "earlier changes may be missing: .*" + OLDEST)
         self.assertIn(zxids[-60], partial.stdout)
 
+    def test_doctor_names_the_size_that_the_history_needs(self):
+        def advice():
+            return re.search(r"set `retain_bytes` to (\d+[MGT]iB)",
+                             self.troupe("doctor", code=None).stdout)
+        server = self.serve({**SHORT_LOG, "log.retain_bytes": "64KiB"})
+        self.assertIsNone(advice())
+        self.write(server.address, range(600))
+        needed = servers.wait_until(advice, "the advice")[1]
+        server.stop()
+        server = self.serve({**SHORT_LOG, "log.retain_bytes": needed}, data_dir=server.data_dir)
+        self.write(server.address, range(100))
+        self.assertIsNone(advice())
+
     def test_encrypted_history_needs_the_key_and_ends_at_a_rotation(self):
         key, flags = self.home / "key", ("--key-file", "key")
         key.write_text(secrets.token_hex(32) + "\n")
