@@ -27,6 +27,13 @@ namespace {
 /// lock comes again much sooner, and who looks at the tree hardly notices.
 constexpr nanoseconds longest_linger = std::chrono::milliseconds{1};
 
+/// The superseded members may have begun epochs that this directory has not seen. As in a restore,
+/// the gap exceeds their number, and zxids stay positive for ZooKeeper's clients.
+std::uint32_t superseding_epoch(std::uint32_t stored) {
+  constexpr std::uint32_t gap = 10'000, max_epoch = 2'000'000'000;
+  return std::min(stored, max_epoch - gap) + gap;
+}
+
 std::uint64_t superseded_ensemble(const sdk::option_values& options) {
   return options.has("supersede") ? parse_ensemble_id(options.text("supersede")).value_or(0) : 0;
 }
@@ -209,7 +216,8 @@ void local_actor::take_epoch() {
     return;
   }
   phase_ = phase::taking_epoch;
-  const auto next = std::max(newest + 1, min_epoch_);
+  const auto after_gap = supersede_ != 0 ? superseding_epoch(recovered_end_.epochs.accepted) : 0;
+  const auto next = std::max({newest + 1, min_epoch_, after_gap});
   epochs_ = {next, next};
   // Durable before the first zxid of the epoch exists, so that no two starts share one.
   storage_.send(storage::write_epochs{epochs_});

@@ -176,6 +176,12 @@ class Recoveries(HistoryCase):
         self.assertEqual(old.wait_for_end(1), 1)
         self.wait_for_log(old, 1, "that another one has superseded")
 
+    def test_supersede_skips_the_epochs_that_the_lost_members_may_have_used(self):
+        new, _ = self.recover([SECRET], supersede=True)
+        link = self.connect(new.address(3))
+        link.ok(wire.create("/token"))
+        self.assertGreater(link.last_zxid >> 32, 10_000)
+
     def test_an_unauthenticated_peer_stops_no_member(self):
         _, old = self.recover([], supersede=True)
         self.alarm(old, 1, "The older ensemble was superseded")
