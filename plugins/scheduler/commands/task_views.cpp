@@ -1,11 +1,11 @@
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
 #include <map>
 #include <optional>
 #include <ostream>
+#include <set>
+#include <sstream>
 
 #include <nlohmann/json.hpp>
 
@@ -16,6 +16,8 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
+#include "core/job_inputs.hpp"
+#include "core/placement.hpp"
 #include "core/text.hpp"
 #include "core/text_fields.hpp"
 
@@ -180,6 +182,46 @@ json_value objects_of_table(const table_line& columns, const std::vector<table_l
   return rows;
 }
 
+/// The labels of the workers that take tasks, or nothing if the caller may not read all workers.
+std::optional<std::set<std::string>> offered_labels(const task_wish& wish, workplace& at) {
+  const auto path = wish.mount + "/workers";
+  const auto workers = at.with.read(get_children_op{path});
+  if (workers.error != error_code::ok) return std::nullopt;
+  std::set<std::string> labels;
+  for (const auto& name : workers.names.to_vector()) {
+    const auto node = at.with.read(get_data_op{child_path(path, name)});
+    if (node.error == error_code::no_node) continue;
+    if (node.error != error_code::ok) return std::nullopt;
+    const auto record = scheduler::read_worker(node.data.view());
+    if (record && !record->draining) labels.insert(record->labels.begin(), record->labels.end());
+  }
+  return labels;
+}
+
+/// Prints the table of `tasks waiting`. Its text names the labels that no worker has.
+void print_waiting(const task_wish& wish, workplace& at, const table_line& columns,
+                   const std::vector<table_line>& all) {
+  auto rows = objects_of_table(columns, all);
+  const auto stored = json_line({{"ready", rows}});
+  const std::string vague{scheduler::to_string(scheduler::obstacle::label)};
+  const auto is_vague = [&](const table_line& line) { return line.back() == vague; };
+  const auto offered = std::ranges::any_of(all, is_vague) ? offered_labels(wish, at) : std::nullopt;
+  for (std::size_t i = 0; offered && i < all.size(); ++i) {
+    if (!is_vague(all[i])) continue;
+    std::vector<std::string> missing;
+    std::istringstream labels{rows[i]["labels"].get<std::string>()};
+    for (std::string label; std::getline(labels, label, ',');) {
+      if (!offered->contains(label) && !label.starts_with(scheduler::feature_label_prefix))
+        missing.push_back(label);
+    }
+    if (missing.empty()) continue;
+    rows[i]["why"] =
+        (missing.size() == 1 ? "no worker has the label " : "no worker has the labels ") +
+        joined_by_commas(missing);
+  }
+  at.show.record(stored, table_text(rows, columns));
+}
+
 /// Adds what only the scheduler knows to the lines that were read from znodes, and prints them.
 void print_jobs(table_line columns, const std::vector<table_line>& lines, const task_wish& wish,
                 task_door& door, workplace& at) {
@@ -286,8 +328,7 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
   auto rows = objects_of_table(columns, all);
   for (std::size_t i = 0; i < all.size(); ++i)
     rows[i]["sla"] = all[i].back();
-  // Scripts know this column by its released name.
-  if (::isatty(STDOUT_FILENO) != 0) columns.back() = "sla";
+  columns.back() = "sla";  // Only the JSON output keeps the released name too.
   at.show.record(json_line({{"runs", rows}}), table_text(rows, columns));
   if (!ask.after.empty())
     tell_terminal(at, "the list ends at --limit " + std::to_string(wish.limit) +
@@ -349,7 +390,8 @@ int show_waiting(const task_wish& wish, task_door&, workplace& at) {
         if (!kind) return std::nullopt;
         const auto since = waits_since(at, wish.mount + "/ready/" + name);
         return table_line{kind->job, kind->pool, kind->labels, utc_text(since), kind->obstacle};
-      });
+      },
+      [&](const std::vector<table_line>& all) { print_waiting(wish, at, columns, all); });
 }
 
 }  // namespace troupe::cli

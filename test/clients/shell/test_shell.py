@@ -343,6 +343,13 @@ class Tasks(unittest.TestCase):
         client.start(DEADLINE_S)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
+        client.create("/tasks/workers/w0", b"labels: us\n", ephemeral=True)
+        servers.wait_until(lambda: "no worker has the label eu\n" in self.said("waiting"),
+                           "the missing label")
+        self.assertEqual(self.told("waiting")["ready"][0]["why"], "a label is missing")
+        client.delete("/tasks/workers/w0")
+        self.assertEqual(self.said("runs").splitlines()[0].split()[-1], "sla")
+        self.assertLessEqual({"promise", "sla"}, set(self.told("runs")["runs"][0]))
         client.create("/tasks/workers/w1", b"slots: 4\nlabels: eu\nresource-cpu: 8\n",
                       ephemeral=True)
         for task in ("fetch", "pack"):
