@@ -436,6 +436,15 @@ groups:
           summary: '{{ or $labels.job_name "A job" }} in {{ $labels.component }} of {{ $labels.job }} has missed a fire time.'
           description: Run `troupe tasks explain JOB`, and backfill the runs that you need.
 
+      - alert: TroupeSlaMissed
+        expr: >-
+          sum by (job, component) (increase(scheduler_runs_overdue_total[1h])
+          + increase(scheduler_tasks_overdue_total[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A run or task in {{ $labels.component }} of {{ $labels.job }} has missed its SLA."
+          description: The event scheduler_overdue names the run. Run `troupe tasks explain JOB RUN`.
+
       - alert: TroupeFailureNotAnnounced
         expr: sum by (job, component) (increase(scheduler_unannounced_total[1h])) > 0
         labels: { severity: warning }

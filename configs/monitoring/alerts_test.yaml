@@ -315,6 +315,29 @@ tests:
           - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
           - { labels: '{alertname="TroupeQuota"}', value: 1 }
 
+  - name: a late run or a late task raises an alert for an hour
+    interval: 1m
+    input_series:
+      - series: 'scheduler_runs_overdue_total{job="troupe", instance="a", component="runs"}'
+        values: 3x10 4x70
+      - series: 'scheduler_tasks_overdue_total{job="troupe", instance="a", component="runs"}'
+        values: 0x80
+      - series: 'scheduler_runs_overdue_total{job="troupe", instance="a", component="tasks"}'
+        values: 0x80
+      - series: 'scheduler_tasks_overdue_total{job="troupe", instance="a", component="tasks"}'
+        values: 0x10 1x70
+    promql_expr_test:
+      - expr: &late count by (alertname) (ALERTS{alertname="TroupeSlaMissed", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: *late
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="TroupeSlaMissed"}', value: 2 }
+      - expr: *late
+        eval_time: 75m
+        exp_samples: []
+
   - name: alerts name the jobs that fail, miss a fire time or have stopped succeeding
     interval: 1m
     input_series:
