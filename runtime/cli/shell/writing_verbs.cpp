@@ -7,6 +7,8 @@
 #include <ostream>
 #include <utility>
 
+#include <nlohmann/json.hpp>
+
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/shell/operation_words.hpp"
 #include "runtime/cli/shell/verbs.hpp"
@@ -29,12 +31,33 @@ write_op single(multi_item item) {
       item);
 }
 
+/// Reports a refused write. The error of a quota has no details, so this asks for the hard quotas
+/// that cover `path`.
+int write_refused(workplace& at, const std::string& path, error_code error) {
+  const auto code = refused(at, path, error);
+  if (error != error_code::quota_exceeded) return code;
+  const auto result =
+      at.with.write(access_op{.what = access_op::action::list_quotas, .path = path}).at(0);
+  // A leader of release 0.3.0 lists no quotas.
+  const auto answer = nlohmann::ordered_json::parse(result.path, nullptr, false);
+  if (result.error != error_code::ok || !answer.contains("quotas")) return code;
+  for (const auto& quota : answer.at("quotas")) {
+    for (const std::string unit : {"nodes", "bytes"}) {
+      const auto& limit = quota.at("hard_" + unit);
+      if (limit.is_null()) continue;
+      at.err << "troupe: quota " << harmless(quota.at("name").get<std::string>()) << " has "
+             << quota.at(unit).dump() << " of " << limit.dump() << ' ' << unit << " in use\n";
+    }
+  }
+  return code;
+}
+
 int carry_out(workplace& at, const multi_item& item, bool stat) {
   const auto results = at.with.write(single(item));
   const auto error = results.front().error;
   if (error != error_code::ok) {
     const auto* const made = std::get_if<create_op>(&item);
-    return refused(at, made ? subject_of(*made, error) : path_of(item), error);
+    return write_refused(at, made ? subject_of(*made, error) : path_of(item), error);
   }
   if (stat)
     at.show.facts(path_of(item), results.front().stat);
@@ -47,7 +70,7 @@ int carry_out(workplace& at, const multi_item& item, bool stat) {
 
 int create_with_parents(workplace& at, const create_op& node) {
   const auto result = at.with.write(script_op{{with_parents(node)}}).front();
-  if (result.error != error_code::ok) return refused(at, node.path, result.error);
+  if (result.error != error_code::ok) return write_refused(at, node.path, result.error);
   at.show.created(result.path);
   return exit_ok;
 }

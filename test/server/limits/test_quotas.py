@@ -92,6 +92,15 @@ class Recipes(QuotaCase):
         queue("delete")
         self.assert_empties(pattern)
 
+    def test_the_shell_names_the_quota_of_a_refused_write(self):
+        self.access.troupe("create", "/named-a", "12")
+        self.access.troupe("quota-set", "/named-*", "--hard-nodes", "1")
+        self.access.troupe("quota-set", "/unrelated-*", "--hard-nodes", "1")
+        for words in (["/named-b"], ["-p", "/named-a/b/c"]):
+            refused = self.access.troupe("create", *words, code=3)
+            self.assertEqual(refused.stderr.splitlines()[1:],
+                             ["troupe: quota /named-* has 1 of 1 nodes in use"])
+
     def test_remembered_keys_count(self):
         self.access.troupe("quota-set", "/troupe/queues/keys-*", "--hard-nodes", "1000")
         self.call("queues", "put", queue="keys-a", data="1")
