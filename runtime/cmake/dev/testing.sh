@@ -11,17 +11,19 @@ failures=() # The lines of the closing report.
 long_test_names=(
   'bench:.*' 'machines:.*' 'simulation:.*planted in ensembles.*'
   cmake:subproject compat:installed_api embedded:installed lint:finds_violations package:install
-  clients:{access_commands,access_file,generator,libraries,python_install}
+  clients:{access_commands,access_file,generator,libraries,python_aio,python_fork,python_install}
   conformance:{follow,migrate_command,migration}
   console:{access_page,demo,job_repairs,recipe_pages,server_pages}
   docs:production
   install:{component_guide,cpp_client,example,faulty_plugin,guide,headers}
   plugin:lock:all_orders
-  recipes:{lifecycle,mixed_locks,quarantine}
+  recipes:{expensive_handlers,handler_faults,lifecycle,mixed_locks,parcels,quarantine,recipe_costs}
+  recipes:{stray_znodes,typed_jobs}
   robustness:{disks,isolation,load_generator}
-  server:{access_recovery,ensemble_configs,fanout,foreign_member,many_children,older_history}
-  server:quotas
-  server:{secure_deployment,session_renewal,two_teams,user_names,zookeeper_package}
+  server:{access_recovery,composition,configs,ensemble_configs,ensemble_plugins,export_protection}
+  server:{fanout,foreign_member,hostile_pace,import,import_gaps,inspect,load_balancing}
+  server:{many_children,migrate,older_history,quotas,read_only,secure_deployment,session_renewal}
+  server:{tree_limit,two_teams,user_names,zoo_cfg_security,zookeeper_package}
 )
 long_tests=$(printf '^%s$|' "${long_test_names[@]}")
 long_tests=${long_tests%|}
@@ -105,8 +107,27 @@ await() {
   wait "$1"
 }
 
+# setup_beside_build TARGET: on a fresh machine, apt needs minutes, and uses at most one processor.
+# The caller builds again, which reports a failure, and adds the tests that need the new packages.
+setup_beside_build() {
+  if has_apt && [[ -n $(missing_packages "${test_packages[@]:?}") ]]; then
+    install_missing "${build_packages[@]:?}" catch2 librapidcheck-dev
+    # Unlike a background job, both sides of a pipeline end at Ctrl-C, and sudo can prompt.
+    # shellcheck disable=SC2260
+    command_setup >&2 | build_tests release "$1" || true
+  fi
+  command_setup
+}
+
+test_quickly() {
+  setup_beside_build cpp_tests
+  must "the release build" "$root/build/release.log" build_tests release cpp_tests || return 0
+  run_ctest release 50 -L '^(unit|simulation|fuzz|tidy)$'
+}
+
 test_everything() {
   local lint_log=$root/build/lint.log linter
+  setup_beside_build all
   must "the release build" "$root/build/release.log" build_tests release all || return 0
   in_idle_time "$lint_log" run_linters
   linter=$!
