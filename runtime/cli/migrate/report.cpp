@@ -47,6 +47,8 @@ std::string summary_text(const migration_report& report) {
                                     ", verified " + std::to_string(trial->verified) +
                                     ", mismatches " + std::to_string(trial->mismatches) + ", lag " +
                                     config::format_duration(trial->lag));
+  } else {
+    text += report_row("trial", "not checked; if one runs, name it with --trial HOST:PORT");
   }
   for (const auto& [old_id, new_id] : report.renumbered_ids) {
     text += report_row("id", "server." + std::to_string(old_id) + " becomes " +

@@ -90,6 +90,8 @@ class Checks(MigrateCase):
         self.assertRegex(troupe("check", self.site.config).stdout,
                          "^.* ok, .* data was not checked; run `troupe migrate --check`")
         self.assertIn("not checked", troupe("check", self.site.config, "--json").stderr)
+        self.assertRegex(troupe("migrate", "--check", self.site.config).stdout,
+                         "\n  trial +not checked")
         self.site.program = [servers.troupe_program(), "run", self.site.config]
         self.site.start()
         self.assertNotIn("not checked", troupe("check", self.site.config).stdout)
