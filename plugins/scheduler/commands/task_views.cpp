@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
@@ -328,7 +330,8 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
   auto rows = objects_of_table(columns, all);
   for (std::size_t i = 0; i < all.size(); ++i)
     rows[i]["sla"] = all[i].back();
-  columns.back() = "sla";  // Only the JSON output keeps the released name too.
+  // Scripts know this column by its released name.
+  if (::isatty(STDOUT_FILENO) != 0) columns.back() = "sla";
   at.show.record(json_line({{"runs", rows}}), table_text(rows, columns));
   if (!ask.after.empty())
     tell_terminal(at, "the list ends at --limit " + std::to_string(wish.limit) +

@@ -348,7 +348,7 @@ class Tasks(unittest.TestCase):
                            "the missing label")
         self.assertEqual(self.told("waiting")["ready"][0]["why"], "a label is missing")
         client.delete("/tasks/workers/w0")
-        self.assertEqual(self.said("runs").splitlines()[0].split()[-1], "sla")
+        self.assertEqual(self.said("runs").splitlines()[0].split()[-1], "promise")
         self.assertLessEqual({"promise", "sla"}, set(self.told("runs")["runs"][0]))
         client.create("/tasks/workers/w1", b"slots: 4\nlabels: eu\nresource-cpu: 8\n",
                       ephemeral=True)
