@@ -82,6 +82,23 @@ class JobCommands(CommandCase):
         self.troupe("tasks", "cancel", "held", "1")
         self.assertEqual(waiter.wait(60), 1)
 
+    def test_rerun_waits_and_ctrl_c_leaves_the_run_active(self):
+        self.define("left", {"name": "a"})
+        for words, advice in (("run left --key 1", "troupe tasks run left --key 1 --wait"),
+                              ("rerun left 1", "troupe tasks explain left k-1")):
+            waiter = self.enterContext(subprocess.Popen(
+                [troupe_program(), "tasks", *words.split(), "--wait"], stdout=subprocess.DEVNULL,
+                stderr=subprocess.PIPE, env=self.environment,
+                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)))
+            self.addCleanup(waiter.kill)
+            self.read_until(waiter.stderr.fileno(), "a READY")
+            waiter.send_signal(signal.SIGINT)
+            self.assertEqual(waiter.wait(60), -signal.SIGINT)
+            self.assertIn(f"{advice}`, or stop it with `troupe tasks cancel left k-1`",
+                          waiter.stderr.read().decode())
+            self.assertEqual(self.json("tasks", "explain", "left", "1")["run"]["state"], "active")
+            self.troupe("tasks", "cancel", "left", "1")
+
     def test_check_reads_stdin(self):
         for name in ("-", "/dev/stdin"):
             self.assertIn("ok, job etl", self.troupe("check", name, stdin=JOB).stdout)

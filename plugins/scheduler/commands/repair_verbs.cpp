@@ -95,17 +95,20 @@ int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
                                  .mount = wish.mount};
     reply = tasks::rerun_result{.tasks = door.call(request).tasks};
   }
-  at.show.number("tasks", reply->tasks);
+  const bool waits = wish.wait || wish.max_wait_s >= 0;
+  if (!waits) at.show.number("tasks", reply->tasks);
   tell_terminal(at, "repeating " + count_of(reply->tasks, "task") + " of the run " + wish.on.run +
                         (wish.latest ? " with revision " + std::to_string(reply->revision) : ""));
-  if (reply->tasks == 0 || reply->revision == reply->newest_revision) return exit_ok;
-  const auto run = wish.on.job + " " + wish.on.run;
-  at.err << "troupe: the rerun has started with the run's old definition (revision "
-         << reply->revision << "); to use revision " << reply->newest_revision
-         << ", run `troupe tasks cancel " << run << "`, wait until its tasks have stopped, and run "
-         << "`troupe tasks rerun " << run << (wish.on.task.empty() ? "" : " --task " + wish.on.task)
-         << " --latest`\n";
-  return exit_ok;
+  if (reply->tasks != 0 && reply->revision != reply->newest_revision) {
+    const auto run = wish.on.job + " " + wish.on.run;
+    at.err << "troupe: the rerun has started with the run's old definition (revision "
+           << reply->revision << "); to use revision " << reply->newest_revision
+           << ", run `troupe tasks cancel " << run
+           << "`, wait until its tasks have stopped, and run "
+           << "`troupe tasks rerun " << run
+           << (wish.on.task.empty() ? "" : " --task " + wish.on.task) << " --latest`\n";
+  }
+  return waits ? wait_for_run(wish, door, at) : exit_ok;
 }
 
 }  // namespace troupe::cli

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/ending_signals.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -80,6 +81,7 @@ class run_follower {
 public:
   run_follower(const task_wish& wish, workplace& at)
       : path_(scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run)), at_(at),
+        on_signal_([this, &wish] { end_by_signal(wish); }),
         reporter_(at.with.native(), scheduler::layout{wish.mount}, wish.on.job,
                   [this](const std::string& reason) { print_line("waiting: " + reason); }) {
     if (wish.max_wait_s >= 0)
@@ -144,6 +146,24 @@ private:
     if (std::exchange(printed_[name], status) != status) print_line(name + ' ' + status);
   }
 
+  /// Says that the run continues, and lets the pending signal take effect on the calling thread.
+  void end_by_signal(const task_wish& wish) {
+    const auto run = wish.on.job + ' ' + wish.on.run;
+    const auto next = wish.key.empty() ? "check it with `troupe tasks explain " + run
+                                       : "wait again with `troupe tasks run " + wish.on.job +
+                                             " --key " + wish.key + " --wait";
+    {
+      const std::lock_guard lock{printing_};
+      at_.err << "troupe: the run continues; " << harmless(next)
+              << "`, or stop it with `troupe tasks cancel " << harmless(run) << '`' << std::endl;
+    }
+    sigset_t signals;
+    ::sigemptyset(&signals);
+    for (const int number : {SIGHUP, SIGINT, SIGQUIT, SIGTERM})
+      ::sigaddset(&signals, number);
+    ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+  }
+
   void print_line(const std::string& line) {
     const std::lock_guard lock{printing_};
     at_.err << utc_text(wall_clock_ms()) << ' ' << harmless(line) << std::endl;
@@ -156,7 +176,8 @@ private:
   bool is_over_ = false, timed_out_ = false;
   std::optional<std::chrono::steady_clock::time_point> deadline_;
   std::mutex printing_;
-  wait_reporter reporter_;  ///< Last, because its thread uses the other members.
+  before_ending on_signal_;  ///< Before `reporter_`, whose thread must inherit the signal mask.
+  wait_reporter reporter_;   ///< Last, because its thread uses the other members.
 };
 
 int no_result(const task_wish& wish, const std::string& reason, workplace& at) {

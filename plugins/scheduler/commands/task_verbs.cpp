@@ -71,6 +71,7 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
   if (wish.wait || wish.max_wait_s >= 0) {
     auto begun = wish;
     begun.on.run = got.run;
+    begun.key = key;
     return wait_for_run(begun, door, at);
   }
   at.show.text("run", got.run);
@@ -275,6 +276,13 @@ void add_apply(declarer& to) {
       ->check(not_empty_word);
 }
 
+void add_waiting(command_spec& command, task_wish& wish) {
+  command.add_flag("--wait", wish.wait,
+                   "Show progress until the run ends; exit with 0 only if it succeeded");
+  add_duration(command, "--max-wait", wish.max_wait_s,
+               "Like --wait, but exit with 3 if the run is still active after this time");
+}
+
 void add_beginnings(declarer& to) {
   to.add("define", "Create or update a job from a YAML or JSON file", define, "etl.yaml")
       .add_option("FILE", to.wish().file, "The job file, or - for stdin")
@@ -284,14 +292,11 @@ void add_beginnings(declarer& to) {
   run_command
       .add_option(
           "--key", to.wish().key,
-          "The run's key; until that run is deleted or moves to the history, the same key starts "
-          "no second run (default: a new key)")
+          "The run's key; it starts no second run until that run is deleted or has been over for "
+          "the scheduler's keep_runs (default: a new key)")
       ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
-  run_command.add_flag("--wait", to.wish().wait,
-                       "Show progress until the run ends; exit with 0 only if it succeeded");
-  add_duration(run_command, "--max-wait", to.wish().max_wait_s,
-               "Like --wait, but exit with 3 if the run is still active after this time");
+  add_waiting(run_command, to.wish());
   auto& range = to.about(to.add("backfill", "Start the missing runs of a past time range",
                                 backfill_runs, "etl 2026-11-01 2026-11-22"),
                          1, 1);
@@ -326,6 +331,7 @@ void add_controls(declarer& to) {
       ->check(not_empty_word);
   rerun.add_flag("--latest", to.wish().latest,
                  "Use the job's current definition instead of the run's own");
+  add_waiting(rerun, to.wish());
   to.about(to.add("stop-backfill", "Stop a backfill; active runs continue", stop_backfill, "etl"),
            1, 1);
   to.about(to.add("skip", "Mark a waiting or dead task as skipped; the run goes on", skip,
