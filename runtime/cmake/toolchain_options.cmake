@@ -41,13 +41,19 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 else()
   # KJ's logging macros rely on it.
   add_compile_options(-Wno-gnu-zero-variadic-macro-arguments)
+  if(TROUPE_FUZZ)
+    add_compile_options("SHELL:-include ${CMAKE_CURRENT_LIST_DIR}/capnp_prelude.hpp")
+    # clang 19 reports a call inside GCC 12's std::stable_sort.
+    add_compile_options(-Wno-deprecated-declarations)
+  endif()
 endif()
 # GCC collects its garbage from 128 MB on. Starting at 1 GB saves a sixth of the compile time, and
 # needs about as much more memory.
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
-if(TROUPE_WERROR)
+# CI compiles with GCC, so a warning that only clang gives must not stop the fuzzers.
+if(TROUPE_WERROR AND NOT TROUPE_FUZZ)
   add_compile_options(-Werror)
 endif()
 

@@ -21,7 +21,7 @@ from lint_files import LintError
 
 # Older versions also run their checks on the system headers, which takes twice as long.
 PROGRAM = "clang-tidy-22"
-PRELUDE = Path(__file__).resolve().with_name("capnp_prelude.hpp")
+PRELUDE = Path(__file__).resolve().parents[2] / "runtime/cmake/capnp_prelude.hpp"
 FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-include"}
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
