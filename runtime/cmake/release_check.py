@@ -2,8 +2,9 @@
 """`./dev release-check`: runs the checks that CI leaves out, one after another.
 
 Each result is kept in build/release-check with its commit and its log. A later call runs only the
-parts that have not passed. A pass counts while the project's version is the same and its commit is
-in the history of HEAD; the table shows how many commits have followed it.
+parts that have not passed, and of the two longest suites only the tests that failed. A pass counts
+while the project's version is the same and its commit is in the history of HEAD; the table shows
+how many commits have followed it.
 """
 
 import argparse
@@ -14,7 +15,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 
@@ -22,11 +23,12 @@ from pathlib import Path
 class Part:
     arguments: tuple[str, ...]  # of ./dev
     environment: Mapping[str, str] = field(default_factory=dict)
+    selects_tests: bool = False  # The command takes a pattern of ctest's names.
 
 
 # The parts that need no second build come first.
 PARTS = {
-    "long-tests": Part(("long-test",)),
+    "long-tests": Part(("long-test",), selects_tests=True),
     "history": Part(("abandon-test",)),
     "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}),
     "applications": Part(("applications",)),
@@ -36,7 +38,7 @@ PARTS = {
     "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
     "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),
     "fuzz": Part(("fuzz", "20")),
-    "sanitizers": Part(("sanitize",)),
+    "sanitizers": Part(("sanitize",), selects_tests=True),
     "debian-13": Part(("in-debian", "13", "./dev", "test")),
 }
 
@@ -48,6 +50,20 @@ class Result:
     commit: str
     modified: bool  # The work tree had uncommitted changes, or HEAD moved during the run.
     seconds: int
+    failed_tests: Sequence[str] = ()  # The next run repeats only these.
+    repeated: int = 0  # So many tests failed at `commit`, and ran again later.
+
+
+def ctest_summary(log: str) -> tuple[int, list[str]]:
+    """Returns how many tests ran, and the names of those that failed."""
+    total = re.findall(r"^\d+% tests passed, \d+ tests? failed out of (\d+)$", log, re.MULTILINE)
+    failures = log.partition("\nThe following tests FAILED:\n")[2]
+    return (int(total[-1]) if total else 0,
+            re.findall(r"^\t *\d+ - (.*) \([\w ]+\)[\w ]*$", failures, re.MULTILINE))
+
+
+def ctest_pattern(names: Sequence[str]) -> str:
+    return "|".join(f"^{re.escape(name)}$" for name in names)
 
 
 class Checkout:
@@ -80,21 +96,34 @@ class Checkout:
         return result if in_history and result.version == self.version() else None
 
     def run(self, name: str) -> None:
-        """Runs a part. If it is interrupted, it has no result."""
+        """Runs a part, or its failed tests. An interrupted run of a whole part has no result."""
         part, record = PARTS[name], self.folder / f"{name}.json"
+        earlier = self.result(name)
+        selected = earlier.failed_tests if earlier and not earlier.modified else ()
         self.folder.mkdir(parents=True, exist_ok=True)
-        record.unlink(missing_ok=True)
+        if not selected:
+            record.unlink(missing_ok=True)
         commit, start = self.git("rev-parse", "HEAD") or "", time.monotonic()
         modified = bool(self.git("status", "--porcelain"))
-        print(f"release-check: running {name}; its output is in {self.log(name)}", flush=True)
+        subject = f"the {len(selected)} failed tests of {name}" if selected else name
+        print(f"release-check: running {subject}; the output is in {self.log(name)}", flush=True)
+        arguments = [*part.arguments, ctest_pattern(selected)] if selected else part.arguments
         with self.log(name).open("wb") as log:
             # With CI=true, a test that is skipped for a missing package fails.
-            done = subprocess.run([self.root / "dev", *part.arguments], cwd=self.root, check=False,
+            done = subprocess.run([self.root / "dev", *arguments], cwd=self.root, check=False,
                                   env={**os.environ, "CI": "true", **part.environment},
                                   stdout=log, stderr=subprocess.STDOUT)
         modified = modified or self.git("rev-parse", "HEAD") != commit
+        total, failed = ctest_summary(self.log(name).read_text("utf-8", "replace"))
         result = Result(done.returncode == 0, self.version(), commit, modified,
-                        round(time.monotonic() - start))
+                        round(time.monotonic() - start), failed if part.selects_tests else ())
+        if earlier and selected:
+            if modified or total != len(selected):
+                print("release-check: this run does not count, because it had uncommitted changes "
+                      f"or did not run every test; to run all of {name}, delete {record}")
+                return
+            result = replace(result, commit=earlier.commit, repeated=earlier.repeated or total,
+                             seconds=earlier.seconds + result.seconds)
         record.write_text(json.dumps(asdict(result)), "utf-8")
 
     def has_passed(self, name: str) -> bool:
@@ -106,6 +135,7 @@ class Checkout:
         if result is None:
             return [name, "not run", "", "", ""]
         verdict = "passed" if result.passed else "FAILED"
+        verdict += f", {result.repeated} repeated" if result.repeated else ""
         return [name, verdict + (" with uncommitted changes" if result.modified else ""),
                 result.commit[:8], self.git("rev-list", "--count", f"{result.commit}..HEAD") or "",
                 f"{result.seconds // 60}:{result.seconds % 60:02}"]

@@ -140,11 +140,11 @@ test_everything() {
 }
 
 command_long_test() {
-  (($# == 0)) || die "./dev long-test takes no arguments"
+  (($# <= 1)) || die "usage: ./dev long-test [PATTERN]"
   command_setup
   if must "the release build" "$root/build/release.log" \
     build_tests release all bench_programs cpp_driver; then
-    run_ctest release 100 -R "$long_tests"
+    run_ctest release 100 -R "${1:-$long_tests}"
   fi
   report_results
 }

@@ -170,6 +170,28 @@ class ReleaseCheck(unittest.TestCase):
         self.assertRegex(out, rf"fuzz +passed +{first} +1 ")
         self.assertEqual(self.check("fuzz")[:2], (0, ["fuzz 20"]))
 
+    def test_a_second_call_repeats_only_the_failed_tests(self):
+        (self.root / "dev").write_text('#!/bin/sh\nexec ctest --test-dir build -R "${2:-.}"\n')
+        first = self.commit("0.4.0")
+        record = self.root / "build" / "ran"
+
+        def check(**fails):
+            (self.root / "build" / "CTestTestfile.cmake").write_text("".join(
+                f'add_test("a: {name} (x|y)+" sh -c "echo {name} >>ran; exit {code}")\n'
+                for name, code in fails.items()))
+            record.write_text("")
+            return self.check("long-tests")[2], sorted(record.read_text().split())
+
+        self.assertEqual(check(good=0, early=1, late=1)[1], ["early", "good", "late"])
+        self.commit("0.4.0")
+        self.assertEqual(check(good=0, early=0, late=1)[1], ["early", "late"])
+        out, ran = check(good=0, early=0, renamed=1)
+        self.assertRegex(out, "long-tests +FAILED")
+        out, ran = check(good=0, early=0, late=0)
+        self.assertEqual(ran, ["late"])
+        self.assertRegex(out, rf"long-tests +passed, 2 repeated +{first} +1 ")
+        self.assertEqual(check(good=0, early=0, late=0)[1], ["early", "good", "late"])
+
     def test_results_of_another_version_or_branch_do_not_count(self):
         self.commit("0.4.0")
         self.assertEqual(self.check()[0], 0)
