@@ -52,8 +52,10 @@ make_release() {
 }
 
 # Prints the first installed program that builds images. Installs buildah if there is none.
+# Docker's client alone cannot build the Containerfile; that needs its plugin buildx.
 image_builder() {
-  command -v buildah || command -v podman || command -v docker ||
+  command -v buildah || command -v podman ||
+    { docker buildx version &>/dev/null && command -v docker; } ||
     { install_missing buildah && command -v buildah; } ||
     die "building an image needs buildah, podman or docker; install one of them"
 }
