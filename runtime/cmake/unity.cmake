@@ -3,6 +3,11 @@
 
 find_program(TROUPE_PYTHON python3 HINTS /usr/bin REQUIRED)
 
+# Actors take most of the compile time, and fuzz targets spend little time in them.
+if(TROUPE_FUZZ)
+  set(TROUPE_CAF_UNIT_OPTIONS -O0)
+endif()
+
 # Sets VARIABLE to the target that precompiles HEADER for TARGET. Many targets share it.
 function(_troupe_pch_for variable target header)
   get_target_property(libraries ${target} LINK_LIBRARIES)
@@ -20,6 +25,7 @@ function(_troupe_pch_for variable target header)
   target_link_libraries(${name} PRIVATE CAF::core PkgConfig::CAPNP nlohmann_json::nlohmann_json)
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}/runtime/include")
   target_precompile_headers(${name} PRIVATE "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/${header}.hpp")
+  target_compile_options(${name} PRIVATE ${TROUPE_CAF_UNIT_OPTIONS})
   if(name MATCHES "^troupe_test_")
     _troupe_find_catch2()
     target_link_libraries(${name} PRIVATE Catch2::Catch2)
@@ -86,6 +92,9 @@ function(_troupe_group_sources target)
       list(APPEND plain "${file}")
       set_source_files_properties("${file}" TARGET_DIRECTORY ${target}
                                   PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+    elseif(TROUPE_CAF_UNIT_OPTIONS)
+      set_property(SOURCE "${file}" TARGET_DIRECTORY ${target} APPEND
+                   PROPERTY COMPILE_OPTIONS ${TROUPE_CAF_UNIT_OPTIONS})
     endif()
   endforeach()
   set_target_properties(${target} PROPERTIES SOURCES "${others}")
