@@ -123,7 +123,11 @@ std::string encode_instance(std::string_view document, const instance& changed) 
   add("ejected_until_ms", changed.ejected_until_ms);
 
   auto text = owners_part(document);
-  const bool disables = changed.is_withheld() && !parse_object(text).contains("enabled");
+  const auto owner = parse_object(text);
+  // A client may have written `enabled` twice, and the owner's part has only the first value.
+  const bool disables =
+      changed.is_withheld() &&
+      (changed.enabled ? !owner.contains("enabled") : member(owner, "enabled") != false);
   text.resize(text.rfind('}'));
   // The owner's own `enabled` must precede Troupe's fields, or it would be taken for one of them.
   if (disables && !changed.enabled) text += own_enabled;

@@ -212,6 +212,7 @@ TEST_CASE("Troupe's fields leave the owner's bytes alone") {
   CHECK(drained == head + R"(,"troupe":{"draining":true,"weight":1},"enabled":false})");
   changed.draining = false;
   CHECK(services::encode_instance(drained, changed) == head + R"(,"troupe":{"weight":1}})");
+  CHECK(services::survives_draining(head + R"(,"enabled":true,"troupe":{},"enabled":false})"));
 
   const std::array members{R"(,"enabled":false)",
                            R"(,"enabled":true)",
