@@ -3,7 +3,7 @@
 
 find_program(TROUPE_PYTHON python3 HINTS /usr/bin REQUIRED)
 
-# Actors take most of the compile time, and fuzz targets spend little time in them.
+# Sources that use CAF compile about twice as fast this way. Targets that reach them run slower.
 if(TROUPE_FUZZ)
   set(TROUPE_CAF_UNIT_OPTIONS -O0)
 endif()
