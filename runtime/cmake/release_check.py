@@ -2,7 +2,7 @@
 """`./dev release-check`: runs the checks that CI leaves out, one after another.
 
 Each result is kept in build/release-check with its commit and its log. A later call runs only the
-parts that have not passed, and of the two longest suites only the tests that failed. A pass counts
+parts that have not passed, and of the longest suites only the tests that failed. A pass counts
 while the project's version is the same and its commit is in the history of HEAD; the table shows
 how many commits have followed it.
 """
@@ -23,12 +23,12 @@ from pathlib import Path
 class Part:
     arguments: tuple[str, ...]  # of ./dev
     environment: Mapping[str, str] = field(default_factory=dict)
-    selects_tests: bool = False  # The command takes a pattern of ctest's names.
+    repeat: tuple[str, ...] = ()  # A command that takes a pattern of ctest's names.
 
 
 # The parts that need no second build come first.
 PARTS = {
-    "long-tests": Part(("long-test",), selects_tests=True),
+    "long-tests": Part(("long-test",), repeat=("long-test",)),
     "history": Part(("abandon-test",)),
     "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}),
     "applications": Part(("applications",)),
@@ -38,8 +38,9 @@ PARTS = {
     "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
     "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),
     "fuzz": Part(("fuzz", "20")),
-    "sanitizers": Part(("sanitize",), selects_tests=True),
-    "debian-13": Part(("in-debian", "13", "./dev", "test")),
+    "sanitizers": Part(("sanitize",), repeat=("sanitize",)),
+    "debian-13": Part(("in-debian", "13", "./dev", "test"),
+                      repeat=("in-debian", "13", "./dev", "long-test")),
 }
 
 
@@ -60,6 +61,12 @@ def ctest_summary(log: str) -> tuple[int, list[str]]:
     failures = log.partition("\nThe following tests FAILED:\n")[2]
     return (int(total[-1]) if total else 0,
             re.findall(r"^\t *\d+ - (.*) \([\w ]+\)[\w ]*$", failures, re.MULTILINE))
+
+
+def only_tests_failed(log: str, names: Sequence[str]) -> bool:
+    """The closing report of ./dev also counts other steps, such as the linters."""
+    counts = re.findall(r"^\d+ passed, (\d+) failed, \d+ skipped$", log, re.MULTILINE)
+    return bool(counts) and int(counts[-1]) == len(names)
 
 
 def ctest_pattern(names: Sequence[str]) -> str:
@@ -107,16 +114,18 @@ class Checkout:
         modified = bool(self.git("status", "--porcelain"))
         subject = f"the {len(selected)} failed tests of {name}" if selected else name
         print(f"release-check: running {subject}; the output is in {self.log(name)}", flush=True)
-        arguments = [*part.arguments, ctest_pattern(selected)] if selected else part.arguments
+        arguments = [*part.repeat, ctest_pattern(selected)] if selected else part.arguments
         with self.log(name).open("wb") as log:
             # With CI=true, a test that is skipped for a missing package fails.
             done = subprocess.run([self.root / "dev", *arguments], cwd=self.root, check=False,
                                   env={**os.environ, "CI": "true", **part.environment},
                                   stdout=log, stderr=subprocess.STDOUT)
         modified = modified or self.git("rev-parse", "HEAD") != commit
-        total, failed = ctest_summary(self.log(name).read_text("utf-8", "replace"))
+        output = self.log(name).read_text("utf-8", "replace")
+        total, failed = ctest_summary(output)
+        repeatable = failed if part.repeat and only_tests_failed(output, failed) else ()
         result = Result(done.returncode == 0, self.version(), commit, modified,
-                        round(time.monotonic() - start), failed if part.selects_tests else ())
+                        round(time.monotonic() - start), repeatable)
         if earlier and selected:
             if modified or total != len(selected):
                 print("release-check: this run does not count, because it had uncommitted changes "

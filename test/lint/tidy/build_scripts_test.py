@@ -2,8 +2,10 @@
 """Tests of the scripts behind ./dev."""
 
 import contextlib
+import functools
 import io
 import json
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -170,18 +172,42 @@ class ReleaseCheck(unittest.TestCase):
         self.assertRegex(out, rf"fuzz +passed +{first} +1 ")
         self.assertEqual(self.check("fuzz")[:2], (0, ["fuzz 20"]))
 
-    def test_a_second_call_repeats_only_the_failed_tests(self):
-        (self.root / "dev").write_text('#!/bin/sh\nexec ctest --test-dir build -R "${2:-.}"\n')
-        first = self.commit("0.4.0")
+    def use_ctest(self):
+        """Makes ./dev run ctest and its real closing report. `test` also runs a linter."""
+        (self.root / "dev").write_text(f"""#!/bin/bash
+root=$PWD/build jobs=1 huge_pages=A=1
+source {shlex.quote(str(Path(release_check.__file__).parent))}/dev/testing.sh
+say() {{ :; }}
+[[ $1 != in-debian ]] || shift 3
+ctest --test-dir build -R "${{2:-.}}" 2>&1 | tee build/ctest.log
+count_results build/ctest.log
+[[ $1 != test ]] || must lint /dev/null test ! -e build/fail-lint
+report_results
+""")
+        return self.commit("0.4.0")
+
+    def check_suite(self, part, **exit_codes):
+        """Returns the output, and the names of the tests that ran."""
         record = self.root / "build" / "ran"
+        (self.root / "build" / "CTestTestfile.cmake").write_text("".join(
+            f'add_test("a: {name} (x|y)+" sh -c "echo {name} >>ran; exit {code}")\n'
+            for name, code in exit_codes.items()))
+        record.write_text("")
+        return self.check(part)[2], sorted(record.read_text().split())
 
-        def check(**fails):
-            (self.root / "build" / "CTestTestfile.cmake").write_text("".join(
-                f'add_test("a: {name} (x|y)+" sh -c "echo {name} >>ran; exit {code}")\n'
-                for name, code in fails.items()))
-            record.write_text("")
-            return self.check("long-tests")[2], sorted(record.read_text().split())
+    def test_failed_linters_on_debian_13_need_the_whole_part_again(self):
+        self.use_ctest()
+        (self.root / "build" / "fail-lint").touch()
+        self.check_suite("debian-13", good=0, bad=1)
+        (self.root / "build" / "fail-lint").unlink()
+        self.assertEqual(self.check_suite("debian-13", good=0, bad=1)[1], ["bad", "good"])
+        out, ran = self.check_suite("debian-13", good=0, bad=0)
+        self.assertEqual(ran, ["bad"])
+        self.assertRegex(out, "debian-13 +passed, 1 repeated")
 
+    def test_a_second_call_repeats_only_the_failed_tests(self):
+        first = self.use_ctest()
+        check = functools.partial(self.check_suite, "long-tests")
         self.assertEqual(check(good=0, early=1, late=1)[1], ["early", "good", "late"])
         self.commit("0.4.0")
         self.assertEqual(check(good=0, early=0, late=1)[1], ["early", "late"])
