@@ -31,9 +31,11 @@ std::string reason_of(const kj::Exception& error, bool is_reached) {
   if (is_reached && error.getType() == kj::Exception::Type::OVERLOADED)
     return "the server accepts connections but does not answer: it may have no leader, or this may "
            "not be its native port";
-  // Cap'n Proto reads the start of another protocol's response as the number of segments.
+  // Cap'n Proto reads the start of another protocol's response as the sizes of a message.
+  // Version 0.9 then rejects the number of segments, and version 1 their total size.
   const std::string_view description{error.getDescription().cStr()};
-  if (description.find("too many segments") != std::string_view::npos)
+  if (description.find("too many segments") != std::string_view::npos ||
+      description.find("message exceeds size limit") != std::string_view::npos)
     return "the port answers in another protocol, such as HTTP";
   if (error.getDescription().startsWith("TLS: ")) return error.getDescription().cStr();
   return sdk::reason_of(error);
