@@ -190,6 +190,22 @@ bool shows_data(const evidence::member& member) {
   return member.contact >= contact::answered && member.history && !member.history->empty;
 }
 
+/// Only a member that took part in both migrations can tell that an import is left over. The others
+/// report that member's conflict instead of their own, so that all give the same advice.
+history_verdict clearest_conflict(history_action action, const evidence::ensemble& found,
+                                  const conflict_side& a, const conflict_side& b) {
+  auto verdict = conflict(action, found.self, a, b);
+  if (verdict.rule != "two_ensembles") return verdict;
+  for (const auto& witness : found.others) {
+    if (!shows_data(witness)) continue;
+    for (const auto& [newer, older] : {std::tie(a, b), std::tie(b, a)}) {
+      if (is_leftover(older.info, *witness.history) && !are_foreign(newer.info, *witness.history))
+        return conflict(action, found.self, side_of(witness), older);
+    }
+  }
+  return verdict;
+}
+
 history_verdict delay_for_answers(const evidence::ensemble& found) {
   for (const auto& other : found.others) {
     if (other.contact != contact::untried && other.contact != contact::loading) continue;
@@ -222,7 +238,7 @@ history_verdict judge_empty_member(const evidence::ensemble& found) {
     if (!shows_data(other)) continue;
     for (const auto* earlier : with_data) {
       if (are_foreign(*earlier->history, *other.history))
-        return conflict(history_action::wait, found.self, side_of(*earlier), side_of(other));
+        return clearest_conflict(history_action::wait, found, side_of(*earlier), side_of(other));
     }
     with_data.push_back(&other);
   }
@@ -318,7 +334,8 @@ history_verdict judge(const evidence::ensemble& found) {
     // A linked member has passed the rule for links, and its answer may be outdated.
     if (other.contact == contact::linked || !shows_data(other)) continue;
     if (are_foreign(found.own, *other.history))
-      return conflict(history_action::warn, found.self, {found.self, found.own}, side_of(other));
+      return clearest_conflict(history_action::warn, found, {found.self, found.own},
+                               side_of(other));
   }
   return {};
 }

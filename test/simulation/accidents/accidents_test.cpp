@@ -59,8 +59,9 @@ planted_bug peer_bug(std::string name, misinformed_peers::change spoil) {
 }  // namespace
 
 TEST_CASE("simulation: accidents of operators serve no old or empty tree") {
-  constexpr std::uint64_t interrupted_founding[] = {5023};
-  for_each_seed(36, [](std::uint64_t seed) { return play_seed(seed); }, interrupted_founding);
+  constexpr std::uint64_t interrupted_founding = 5023, missed_first_migration = 587;
+  constexpr std::uint64_t kept[] = {interrupted_founding, missed_first_migration};
+  for_each_seed(36, [](std::uint64_t seed) { return play_seed(seed); }, kept);
 }
 
 TEST_CASE("simulation: accidents during a founding lose no write") {

@@ -47,6 +47,11 @@ history_info imported(evidence::zookeeper_position at, std::uint32_t replaced_ep
   return info;
 }
 
+history_info with_lineage(history_info info, std::uint64_t lineage) {
+  info.lineage = lineage;
+  return info;
+}
+
 evidence::member peer(const history_info& info, contact how = contact::answered) {
   return {{}, how, info};
 }
@@ -140,6 +145,10 @@ std::vector<row> directory_rows() {
 }
 
 std::vector<row> peer_rows() {
+  // Of two migrations, `newcomer` took part in the second, and `witness` in both.
+  const auto newcomer = with_lineage(imported(later), 2);
+  const auto leftover = peer(with_lineage(imported(earlier), 1));
+  const auto witness = peer(imported(later, 5), contact::linked);
   const auto old = established(old_id);
   const auto restored = founder(new_id, origin_kind::restored);
   const auto replacing = founder(new_id, origin_kind::recovered, old_id);
@@ -185,6 +194,10 @@ std::vector<row> peer_rows() {
        "stop server 1"},
       {"leftover_import", wait,
        members(empty(), {peer(imported(later, 5)), peer(imported(earlier))}), "stop server 3"},
+      {"leftover_import", warn, members(newcomer, {leftover, witness}), "stop server 2"},
+      {"leftover_import", wait, members(empty(), {peer(newcomer), leftover, witness}),
+       "stop server 3"},
+      {"two_ensembles", warn, members(newcomer, {leftover, gone})},
       {"import_meets_ensemble", wait,
        members(imported(earlier), {peer(imported(earlier)), peer(old, contact::unreachable)}),
        "Leave the data of server 3 as it is. Stop server 1"},
