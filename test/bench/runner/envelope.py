@@ -36,6 +36,8 @@ DEADLINE_S = 300.0
 MEMORY_BYTES, DISK_BYTES = 1000, 1500
 # The log is then trimmed after one snapshot, so a new member cannot start from it.
 OPTIONS: dict[str, object] = {**LONG_SESSIONS, "log.snapshots_kept": 1}
+# Loading ten million znodes can take longer than the default, and would interrupt the founding.
+ENSEMBLE_OPTIONS: dict[str, object] = {**OPTIONS, "broadcast.init_limit": "120s"}
 LINEAR = ("snapshot", "restart from the snapshot", "new member, from exec to serving")
 
 # Each figure's value and unit, by name.
@@ -122,7 +124,7 @@ def measure_alone(server: Server, http: str, znodes: int) -> Readings:
 def measure(folder: pathlib.Path, znodes: int) -> Readings:
     """A single server builds the state and then founds an ensemble, which a third member joins."""
     http = f"127.0.0.1:{free_port()}"
-    ensemble = TroupeEnsemble(folder, **OPTIONS)
+    ensemble = TroupeEnsemble(folder, **ENSEMBLE_OPTIONS)
     founder, second, third = ensemble.members
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(ensemble.wipe)
