@@ -145,7 +145,7 @@ std::vector<row> directory_rows() {
 }
 
 std::vector<row> peer_rows() {
-  // Of two migrations, `newcomer` took part in the second, and `witness` in both.
+  // `newcomer` took part only in the second of two migrations. `witness` took part in both.
   const auto newcomer = with_lineage(imported(later), 2);
   const auto leftover = peer(with_lineage(imported(earlier), 1));
   const auto witness = peer(imported(later, 5), contact::linked);
