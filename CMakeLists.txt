@@ -42,7 +42,7 @@ endif()
 configure_file(runtime/cmake/version.hpp.in
                "${PROJECT_BINARY_DIR}/include/troupe/version.hpp" @ONLY)
 
-# What is installed and says nothing else; see runtime/cmake/package.cmake.
+# What is installed and says nothing else; see runtime/packaging/package.cmake.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
 
 # What `./dev run` builds; plugins/ adds its targets.
@@ -75,5 +75,5 @@ install(DIRECTORY configs/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs"
 install(DIRECTORY configs/kubernetes configs/monitoring USE_SOURCE_PERMISSIONS
         DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" PATTERN "*.yaml" EXCLUDE)
 if(PROJECT_IS_TOP_LEVEL)
-  include(package)
+  include(runtime/packaging/package.cmake)
 endif()

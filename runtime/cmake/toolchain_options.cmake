@@ -95,7 +95,7 @@ endif()
 # What tests run with. One variable only: _troupe_add_cases takes no list here.
 if(TROUPE_SANITIZE STREQUAL "thread")
   set(TROUPE_TEST_ENVIRONMENT
-      "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_LIST_DIR}/tsan.supp")
+      "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/test/support/tsan.supp")
 else()
   set(TROUPE_TEST_ENVIRONMENT "UBSAN_OPTIONS=print_stacktrace=1")
 endif()

@@ -11,7 +11,7 @@ namespace troupe::cli::migrate {
 
 inline constexpr const char* deployment_file = "deployment.yaml";
 inline constexpr const char* unit_file = "troupe-zookeeper.service";
-/// The unit of that name in runtime/cmake/package, which is the template.
+/// The unit of that name in runtime/packaging, which is the template.
 extern const char* const packaged_unit;
 
 /// Troupe runs with the id of ZooKeeper's user, because it reads and writes ZooKeeper's

@@ -12,7 +12,7 @@ namespace {
 constexpr std::array<std::string_view, 6> package_directories{
     "/etc/zookeeper",     "/var/lib/zookeeper", "/var/log/zookeeper",
     "/var/run/zookeeper", "/run/zookeeper",     "/usr/share/zookeeper"};
-/// The StateDirectory of runtime/cmake/package/troupe-zookeeper.service.
+/// The StateDirectory of runtime/packaging/troupe-zookeeper.service.
 constexpr const char* state_directory = "/var/lib/troupe-zookeeper";
 constexpr std::string_view data_dir_suffix = "/troupe";
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "cmake"))
+sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "dev"))
 
 import build_progress  # noqa: E402
 import failed_tests  # noqa: E402
@@ -176,7 +177,7 @@ class ReleaseCheck(unittest.TestCase):
         """Makes ./dev run ctest and its real closing report. `test` also runs a linter."""
         (self.root / "dev").write_text(f"""#!/bin/bash
 root=$PWD/build jobs=1 huge_pages=A=1
-source {shlex.quote(str(Path(release_check.__file__).parent))}/dev/testing.sh
+source {shlex.quote(str(Path(release_check.__file__).parent))}/testing.sh
 say() {{ :; }}
 [[ $1 != in-debian ]] || shift 3
 ctest --test-dir build -R "${{2:-.}}" 2>&1 | tee build/ctest.log

@@ -21,7 +21,7 @@ from support import isolation, network, programs
 from support.case import main
 from support.servers import ROOT, troupe_program, wait_until
 
-PACKAGE = ROOT / "runtime/cmake/package"
+PACKAGE = ROOT / "runtime/packaging"
 # The files of a machine that differ between the hosts.
 OWN_FOLDERS = ("/etc/troupe", "/etc/systemd/system", "/var/lib", "/var/log", "/run", "/home")
 STAND_INS = {

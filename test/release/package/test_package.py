@@ -103,7 +103,7 @@ def check_content(development, server):
 
 def check_archive(server, tree):
     """`./dev archive-test` runs the archive on other systems; this checks its content."""
-    run(ROOT / "runtime/cmake/package/archive_tree.sh", server, tree)
+    run(ROOT / "runtime/packaging/archive_tree.sh", server, tree)
     loaded = dict(re.findall(r"(\S+) => (.*) \(0x", run("ldd", tree / "bin/troupe")))
     from_host = {name.split(".")[0] for name, path in loaded.items()
                  if not path.startswith(str(tree))}
@@ -126,7 +126,7 @@ def check_manual(manual):
 
 def check_policy(development, python, server):
     version = run("dpkg-deb", "--field", server, "Version").strip()
-    changelog = ROOT / "runtime/cmake/package/changelog"
+    changelog = ROOT / "runtime/packaging/changelog"
     check(run("dpkg-parsechangelog", "-l", changelog, "-S", "Version").strip() == version,
           f"the newest entry of the Debian changelog is for {version}")
     if not shutil.which("lintian"):

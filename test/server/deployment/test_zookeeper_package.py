@@ -27,7 +27,7 @@ from support.zookeeper_files import History, read_tree
 CONF = pathlib.Path("/etc/zookeeper/conf")
 OUT = pathlib.Path("/etc/troupe")
 UNIT = pathlib.Path("/etc/systemd/system/troupe-zookeeper.service")
-SHIPPED_UNIT = servers.ROOT / "runtime/cmake/package" / UNIT.name
+SHIPPED_UNIT = servers.ROOT / "runtime/packaging" / UNIT.name
 OLD_DATA, NEW_DATA = "/var/lib/zookeeper/troupe", "/var/lib/troupe-zookeeper"
 
 # The effects of the package's maintainer scripts, and of dpkg's removal of its files.

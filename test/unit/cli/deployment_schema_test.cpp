@@ -90,7 +90,7 @@ document options_of_type(const document& schema, const std::string& type) {
 TEST_CASE("the JSON Schema accepts every shipped deployment file", "[cli][schema]") {
   schema_validator validator{printed_schema()};
   int count = 0;
-  for (const auto* folder : {"configs", "runtime/cmake/package", "test/frozen"}) {
+  for (const auto* folder : {"configs", "runtime/packaging", "test/frozen"}) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator{folder}) {
       if (entry.path().extension() != ".yaml") continue;
       if (entry.path() == "configs/kubernetes/chart/troupe.yaml") continue;  // Helm adds `members`.

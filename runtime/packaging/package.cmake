@@ -2,7 +2,7 @@
 # server, its configuration and its service; "libtroupe-dev" is what plugins and embedders build
 # with; "python3-troupe" is the Python client.
 
-set(package_files "${CMAKE_CURRENT_LIST_DIR}/package")
+set(package_files "${CMAKE_CURRENT_LIST_DIR}")
 
 # Debian 12 forbids moving a file from /lib to /usr/lib, and Debian 13 forbids files in /lib.
 cmake_host_system_information(RESULT debian_release QUERY DISTRIB_VERSION_ID)

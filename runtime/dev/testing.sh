@@ -68,7 +68,7 @@ run_ctest() {
   count_results "$log"
   if [[ -f $junit ]]; then
     mapfile -t -O "${#failures[@]}" failures \
-      < <(/usr/bin/python3 -B "$root/runtime/cmake/failed_tests.py" "$preset" "$junit")
+      < <(/usr/bin/python3 -B "$root/runtime/dev/failed_tests.py" "$preset" "$junit")
   fi
   # Cases of suites that ran only in part.
   sed 's/^/skipped: /' "$skips"

@@ -27,7 +27,7 @@ make_archive() {
   local package=("$1"/troupe_*.deb) name
   name=troupe-$(version_of "${package[0]}")
   say "package: making the archive"
-  "$root/runtime/cmake/package/archive_tree.sh" "${package[0]}" "$1/work/$name"
+  "$root/runtime/packaging/archive_tree.sh" "${package[0]}" "$1/work/$name"
   tar --create --gzip --sort=name --owner=0 --group=0 --numeric-owner \
     --file "$1/$name-linux-$(uname -m).tar.gz" --directory "$1/work" "$name"
 }
@@ -78,7 +78,7 @@ make_image() {
   say "image: building $tag with $builder"
   # With chroot isolation, buildah needs no container runtime, and works inside a container.
   DOCKER_BUILDKIT=1 BUILDAH_ISOLATION=${BUILDAH_ISOLATION:-chroot} logged "$root/build/image.log" \
-    "$builder" build --file "$root/runtime/cmake/package/Containerfile" --tag "$tag" "$context"
+    "$builder" build --file "$root/runtime/packaging/Containerfile" --tag "$tag" "$context"
   rm -rf "$context"
   printf '%s\n' "$tag"
 }

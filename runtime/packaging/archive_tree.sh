@@ -42,7 +42,7 @@ mkdir "$tree"
 dpkg-deb --fsys-tarfile "$package" |
   tar --extract --strip-components=2 --directory "$tree" --exclude=./usr/lib/systemd ./usr
 rm "$tree/share/doc/troupe/changelog.Debian.gz"
-install -m 644 "$(dirname "$0")/../../../LICENSE" "$tree/"
+install -m 644 "$(dirname "$0")/../../LICENSE" "$tree/"
 
 libraries=$(needed_libraries)
 for library in $libraries; do
