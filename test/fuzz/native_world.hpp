@@ -16,7 +16,7 @@
 
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/link.hpp"
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/tree/core/tree.hpp"
 
 namespace troupe::fuzz {

@@ -3,7 +3,7 @@
 
 #include <troupe/roles/recipe.hpp>
 
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 
 namespace troupe::rpc {
 

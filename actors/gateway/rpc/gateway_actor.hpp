@@ -18,11 +18,11 @@
 
 #include "actors/gateway/rpc/api_host.hpp"
 #include "actors/gateway/rpc/backup_relay.hpp"
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/gateway_metrics.hpp"
 #include "actors/gateway/rpc/link_table.hpp"
-#include "actors/gateway/rpc/recipe_channel.hpp"
+#include "actors/gateway/rpc/router/recipe_channel.hpp"
 #include "actors/gateway/rpc/reload_relay.hpp"
 #include "actors/gateway/sessions/policy_followers.hpp"
 #include "actors/gateway/sessions/quorum_probe.hpp"

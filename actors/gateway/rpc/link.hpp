@@ -13,7 +13,7 @@
 #include <troupe/sdk/byte_stream.hpp>
 #include <troupe/sdk/pacer.hpp>
 
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/core/output_buffer.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"

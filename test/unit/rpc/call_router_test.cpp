@@ -15,7 +15,7 @@
 #include <troupe/sdk/recipe_codec.hpp>
 
 #include "actors/gateway/rpc/actor_calls.hpp"
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
 
 using namespace troupe;

@@ -10,8 +10,8 @@
 
 #include <troupe/sdk/pacer.hpp>
 
-#include "actors/gateway/rpc/call_table.hpp"
-#include "actors/gateway/rpc/mount_table.hpp"
+#include "actors/gateway/rpc/router/call_table.hpp"
+#include "actors/gateway/rpc/router/mount_table.hpp"
 #include "test/support/child_process.hpp"
 
 using namespace troupe;

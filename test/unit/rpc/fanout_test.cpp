@@ -8,7 +8,7 @@
 
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
 #include "actors/gateway/rpc/core/output_buffer.hpp"
-#include "actors/gateway/rpc/repeated_results.hpp"
+#include "actors/gateway/rpc/router/repeated_results.hpp"
 #include "actors/gateway/rpc/streams.hpp"
 
 using namespace troupe;

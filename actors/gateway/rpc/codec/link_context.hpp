@@ -14,7 +14,7 @@
 #include <troupe/base/fifo.hpp>
 #include <troupe/sdk/pacer.hpp>
 
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/codec/releases.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"

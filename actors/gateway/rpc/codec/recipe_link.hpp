@@ -5,7 +5,7 @@
 
 #include <troupe/base/time.hpp>
 
-#include "actors/gateway/rpc/recipe_messages.hpp"
+#include "actors/gateway/rpc/router/recipe_messages.hpp"
 
 namespace troupe::rpc::codec {
 

@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/peer_routes.hpp"
+#include "actors/gateway/rpc/router/peer_routes.hpp"
 
 #include <variant>
 

@@ -12,8 +12,8 @@
 
 #include <troupe/roles/recipe.hpp>
 
-#include "actors/gateway/rpc/failed_recipes.hpp"
-#include "actors/gateway/rpc/recipe_messages.hpp"
+#include "actors/gateway/rpc/router/failed_recipes.hpp"
+#include "actors/gateway/rpc/router/recipe_messages.hpp"
 
 namespace troupe::rpc {
 

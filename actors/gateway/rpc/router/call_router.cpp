@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -9,8 +9,8 @@
 
 #include <troupe/base/ids.hpp>
 
-#include "actors/gateway/rpc/recipe_messages.hpp"
-#include "actors/gateway/rpc/repeated_results.hpp"
+#include "actors/gateway/rpc/router/recipe_messages.hpp"
+#include "actors/gateway/rpc/router/repeated_results.hpp"
 
 namespace troupe::rpc {
 

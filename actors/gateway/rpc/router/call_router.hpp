@@ -13,9 +13,9 @@
 #include <troupe/base/traffic_meter.hpp>
 #include <troupe/roles/recipe.hpp>
 
-#include "actors/gateway/rpc/call_table.hpp"
-#include "actors/gateway/rpc/mount_table.hpp"
-#include "actors/gateway/rpc/peer_routes.hpp"
+#include "actors/gateway/rpc/router/call_table.hpp"
+#include "actors/gateway/rpc/router/mount_table.hpp"
+#include "actors/gateway/rpc/router/peer_routes.hpp"
 
 namespace troupe::rpc {
 

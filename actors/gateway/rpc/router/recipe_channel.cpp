@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/recipe_channel.hpp"
+#include "actors/gateway/rpc/router/recipe_channel.hpp"
 
 #include <utility>
 #include <variant>

@@ -12,7 +12,7 @@
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
-#include "actors/gateway/rpc/call_router.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 
 namespace troupe::rpc {
 

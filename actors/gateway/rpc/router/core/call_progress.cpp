@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/core/call_progress.hpp"
+#include "actors/gateway/rpc/router/core/call_progress.hpp"
 
 #include <cstddef>
 

@@ -8,7 +8,7 @@
 
 #include <troupe/sdk/pacer.hpp>
 
-#include "actors/gateway/rpc/recipe_messages.hpp"
+#include "actors/gateway/rpc/router/recipe_messages.hpp"
 
 namespace troupe::rpc {
 

@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/mount_table.hpp"
+#include "actors/gateway/rpc/router/mount_table.hpp"
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>

@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/call_table.hpp"
+#include "actors/gateway/rpc/router/call_table.hpp"
 
 #include <algorithm>
 

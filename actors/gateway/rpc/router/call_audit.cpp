@@ -1,4 +1,4 @@
-#include "actors/gateway/rpc/call_audit.hpp"
+#include "actors/gateway/rpc/router/call_audit.hpp"
 
 #include <utility>
 

@@ -18,9 +18,9 @@
 #include <troupe/base/time.hpp>
 #include <troupe/roles/recipe.hpp>
 
-#include "actors/gateway/rpc/call_audit.hpp"
-#include "actors/gateway/rpc/core/call_progress.hpp"
-#include "actors/gateway/rpc/peer_routes.hpp"
+#include "actors/gateway/rpc/router/call_audit.hpp"
+#include "actors/gateway/rpc/router/core/call_progress.hpp"
+#include "actors/gateway/rpc/router/peer_routes.hpp"
 
 namespace troupe::rpc {
 
