@@ -11,10 +11,17 @@
 namespace troupe {
 
 /// Each release has one level. The numbers are part of the formats, and operators see them.
-enum class feature_level : std::uint8_t { none = 0, v0_1 = 1, v0_2 = 2, v0_3 = 3, v0_4 = 4 };
+enum class feature_level : std::uint8_t {
+  none = 0,
+  v0_1 = 1,
+  v0_2 = 2,
+  v0_3 = 3,
+  v0_4 = 4,
+  v0_5 = 5,
+};
 
 /// The level of this program.
-inline constexpr feature_level program_level = feature_level::v0_4;
+inline constexpr feature_level program_level = feature_level::v0_5;
 
 /// The reason for which a member offers less than `program_level`.
 enum class level_limit : std::uint8_t { none, older_release, max_level, allow_downgrade };
