@@ -1,0 +1,44 @@
+# shellcheck shell=bash
+# Part of ./dev: `upgrade-test`.
+
+# The releases from which `./dev upgrade-test` can upgrade, and its default.
+declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af)
+previous_release=0.3.0
+
+# install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
+# continues at the next call, because the extracted files have the time of the commit.
+install_release() {
+  local commit=$1 prefix=$2 source=$2.source
+  git -C "$root" cat-file -e "$commit^{commit}" ||
+    die "the git history lacks the release commit $commit; run: git fetch --unshallow"
+  say "upgrade-test: building release commit $commit once, into $prefix"
+  mkdir -p "$source"
+  git -C "$root" archive "$commit" | tar -x -C "$source"
+  CI=false "$source/dev" install "$source/build/prefix"
+  mv -T "$source/build/prefix" "$prefix"
+  rm -rf "$source"
+}
+
+command_upgrade_test() {
+  local release=${1:-$previous_release}
+  local commit=${release_commits[$release]:-}
+  [[ $# -le 1 && -n $commit ]] ||
+    die "./dev upgrade-test takes one of these releases: ${!release_commits[*]}"
+  local prefix=$root/build/releases/$commit
+  install_missing git
+  [[ -d $prefix ]] || install_release "$commit" "$prefix"
+  build_program program_and_plugins
+  # Each program must load its own plugins.
+  unset TROUPE_PLUGIN_PATH
+  export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
+  export TROUPE_PROGRAM="$root/build/release/bin/troupe"
+  "${with_harness[@]}" "$root/test/recipes/test_task_logs.py" Upgrade
+  "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" \
+    Downgrade RestoreDuringUpgrade DoctorDuringUpgrade
+  if [[ $release == 0.3.0 ]]; then
+    "${with_harness[@]}" "$root/test/release/compat/test_feature_level.py" WithPreviousRelease
+    "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" -k new_worker
+    "${with_harness[@]}" "$root/test/release/compat/test_queue_upgrade.py"
+  fi
+  exec "${with_harness[@]}" "$root/test/release/compat/test_upgrade_under_load.py"
+}
