@@ -26,6 +26,7 @@ enum MemberSupport {
   notAll @2;                   # Level 2 or lower.
   reserved3 @3;
   level4 @4;
+  level5 @5;
 }
 
 enum TxnKind {

@@ -32,8 +32,8 @@ sdk::option_spec downgrade_option() {
              "release does, and each server's /status shows when the downgrade is allowed. "
              "Meanwhile, a write to the tree with an Idempotency-Key needs a session, and "
              "the keys must be increasing numbers. Although members must otherwise agree, it is "
-             "enough to set this option on one member. No downgrade is possible once the "
-             "feature level has been 4.")
+             "enough to set this option on one member. That downgrade is impossible once the "
+             "feature level has been 4 or higher.")
       .must_agree()
       .by_default(false);
 }
@@ -41,11 +41,11 @@ sdk::option_spec downgrade_option() {
 sdk::option_spec max_level_option() {
   return sdk::option_spec::integer(
              "max_level",
-             "Holds the feature level during an upgrade: with 3, release 0.3.0 can still open the "
+             "Holds the feature level during an upgrade: with 4, release 0.4.0 can still open the "
              "data and join. It does not lower a level that has been reached. Without this option, "
              "the level rises as soon as all members are upgraded.")
       .not_required()
-      .for_example("3")
+      .for_example("4")
       .between(static_cast<std::int64_t>(feature_level::v0_3),
                static_cast<std::int64_t>(program_level));
 }

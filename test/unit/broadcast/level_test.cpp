@@ -51,6 +51,15 @@ TEST_CASE("feature level: the leader finds the lowest offer, and refuses lower p
   join held;
   held.offer.max_level = feature_level::v0_3;
   CHECK(it.learners.admit({4}, 8, held) != nullptr);
+
+  it.add(4);
+  it.add(3).joined.offer.program = feature_level::v0_4;
+  it.learners.apply_members(it.term.epoch);
+  CHECK(it.learners.lowest_offer() ==
+        level_status{feature_level::v0_4, level_limit::older_release, {3}});
+  it.required_level = feature_level::v0_5;
+  it.learners.apply_members(it.term.epoch);
+  CHECK_THAT(it.sent<leave>(3).at(0).reason, Catch::Contains("Upgrade this member to release 0.5"));
 }
 
 TEST_CASE("feature level: a learner lowers its requirement only with its leader's history",
@@ -77,10 +86,11 @@ TEST_CASE("feature level: a learner lowers its requirement only with its leader'
 
 TEST_CASE("feature level: every level survives the released flags", "[level]") {
   join request;
-  request.offer.program =
-      GENERATE(feature_level::v0_1, feature_level::v0_2, feature_level::v0_3, feature_level::v0_4);
+  request.offer.program = GENERATE(feature_level::v0_1, feature_level::v0_2, feature_level::v0_3,
+                                   feature_level::v0_4, feature_level::v0_5);
   request.offer.max_level = feature_level::v0_3;
-  const auto required = GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4);
+  const auto required =
+      GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4, feature_level::v0_5);
   const auto decoded = codec::decode(codec::encode({1, request, {}, required}));
   REQUIRE(decoded);
   CHECK(std::get<join>(decoded->body).offer.program == request.offer.program);

@@ -60,12 +60,29 @@ TEST_CASE("feature level: level 4 is required for good, also after a snapshot", 
   CHECK(level_after_offer(restarted, second_holds) == feature_level::v0_4);
 }
 
+TEST_CASE("feature level: level 4 stays until every member offers 5, which is permanent",
+          "[level]") {
+  const auto limit = GENERATE(level_limit::older_release, level_limit::max_level);
+  const level_status held{feature_level::v0_4, limit, {2}};
+  fixture server, restarted;
+  REQUIRE(level_after_offer(server, held) == feature_level::v0_4);
+  CHECK(level_after_offer(server, {.level = feature_level::v0_5, .absent = server_id{2}}) ==
+        feature_level::v0_4);
+  CHECK(server.tree_.preparing().take_required_level() == feature_level::v0_4);
+  CHECK(level_after_offer(server, {feature_level::v0_5}) == feature_level::v0_5);
+  reload(server, restarted);
+  CHECK(level_after_offer(restarted, held) == feature_level::v0_5);
+  CHECK(restarted.tree_.preparing().take_required_level() == feature_level::v0_5);
+}
+
 TEST_CASE("feature level: a decision's refusal names the member", "[level]") {
   const auto [offer, advice] = GENERATE(table<level_status, std::string>(
       {{level_status{feature_level::v0_3, level_limit::older_release, {2}},
         "member 2 runs an older release; upgrade it"},
        {second_holds, "member 2 has max_level"},
        {second_downgrades, "member 2 has allow_downgrade"},
+       {level_status{feature_level::v0_4, level_limit::older_release, {2}, server_id{3}},
+        "member 3 is absent"},
        {third_is_absent, "member 3 is absent"}}));
   const auto take_lease = [](decision_tree& view) {
     view.require_level(feature_level::v0_4, "a lease");
@@ -85,7 +102,8 @@ TEST_CASE("feature level: the stored codes are those of the formats", "[level]")
   const auto [level, code] = GENERATE(table<feature_level, int>({{feature_level::none, 0},
                                                                  {feature_level::v0_3, 1},
                                                                  {feature_level::v0_2, 2},
-                                                                 {feature_level::v0_4, 4}}));
+                                                                 {feature_level::v0_4, 4},
+                                                                 {feature_level::v0_5, 5}}));
   CHECK(int{codec::code_of_level(level)} == code);
   CHECK(codec::level_of_code(static_cast<std::uint16_t>(code)) == level);
   txn newer;

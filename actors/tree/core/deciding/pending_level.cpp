@@ -19,6 +19,8 @@ feature_level pending_level::decide() const noexcept {
 level_status pending_level::status() const noexcept {
   auto status = offer_;
   status.level = std::max(decide(), feature_level::v0_2);
+  // Every connected member offers more, so only the absent member prevents the next rise.
+  if (status.level < offer_.level) status.limit = level_limit::none;
   return status;
 }
 
