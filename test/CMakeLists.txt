@@ -30,21 +30,44 @@ endfunction()
 # For programs and plugins whose speed no test needs: they compile faster without optimisation.
 function(troupe_do_not_optimise)
   foreach(target IN LISTS ARGN)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0> $<$<CONFIG:Release>:-g0>)
+    target_compile_options(${target} PRIVATE ${TROUPE_UNOPTIMISED})
   endforeach()
 endfunction()
 
-# troupe_process_test(LABEL:NAME SCRIPT TIMEOUT_S [SERIAL] [ARGUMENTS ...] [ENVIRONMENT ...])
+# troupe_process_test(LABEL:NAME SCRIPT TIMEOUT_S [TIER TIER] [SPLIT TIER CASE...] [BUSY | SERIAL]
+#                     [ARGUMENTS ...] [ENVIRONMENT ...])
 #
-# SERIAL is for a test whose short timeouts a busy neighbour could exceed. The timeout is also the
-# cost, so long tests start first.
+# TIER is default, integration or long. SPLIT moves the named classes or methods to another tier, as
+# the entry LABEL:NAME:TIER; all other cases stay. README.md describes the tiers.
+#
+# BUSY is for a suite that keeps a processor busy, which every long one is taken to do. SERIAL is for
+# a suite whose short timeouts a busy neighbour could exceed. The timeout is also the cost, so slow
+# suites start first.
 function(troupe_process_test name script timeout_s)
-  cmake_parse_arguments(PARSE_ARGV 3 arg SERIAL "" "ARGUMENTS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 3 arg "BUSY;SERIAL" TIER "SPLIT;ARGUMENTS;ENVIRONMENT")
+  if(NOT arg_TIER)
+    set(arg_TIER default)
+  endif()
+  if(arg_SPLIT)
+    list(POP_FRONT arg_SPLIT split_tier)
+    list(JOIN arg_SPLIT " " cases)
+    _troupe_process_entry("${name}" ${arg_TIER} "TROUPE_EXCEPT_CASES=${cases}")
+    _troupe_process_entry("${name}:${split_tier}" ${split_tier} "TROUPE_ONLY_CASES=${cases}")
+  else()
+    _troupe_process_entry("${name}" ${arg_TIER})
+  endif()
+endfunction()
+
+# Adds one entry of the calling troupe_process_test. Further arguments go to its environment.
+function(_troupe_process_entry name tier)
+  if(NOT tier MATCHES "^(default|integration|long)$")
+    message(FATAL_ERROR "${name}: unknown tier ${tier}; there are default, integration and long")
+  endif()
   cmake_path(ABSOLUTE_PATH script)
   cmake_path(GET script PARENT_PATH folder)
   string(REGEX REPLACE ":.*" "" label "${name}")
   set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/test" PYTHONDONTWRITEBYTECODE=1
-                  "TROUPE_SUITE=${name}" ${TROUPE_TEST_ENVIRONMENT} ${arg_ENVIRONMENT})
+                  "TROUPE_SUITE=${name}" ${TROUPE_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} ${ARGN})
   if(TARGET troupe_program)
     list(APPEND environment "TROUPE_PROGRAM=$<TARGET_FILE:troupe_program>")
   endif()
@@ -56,6 +79,12 @@ function(troupe_process_test name script timeout_s)
   set_tests_properties(
     "${name}" PROPERTIES LABELS ${label} TIMEOUT ${timeout_s} COST ${timeout_s} SKIP_RETURN_CODE 77
                          RUN_SERIAL ${arg_SERIAL} ENVIRONMENT "${environment}")
+  if(NOT tier STREQUAL "default")
+    set_property(TEST "${name}" APPEND PROPERTY LABELS ${tier})
+  endif()
+  if(arg_BUSY OR tier STREQUAL "long")
+    set_property(TEST "${name}" PROPERTY PROCESSORS 2)
+  endif()
 endfunction()
 
 if(TROUPE_FUZZ)

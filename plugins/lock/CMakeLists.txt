@@ -111,5 +111,6 @@ if(TARGET plugin_lock_tests) # simulated servers load the library
   target_compile_definitions(plugin_lock_tests PRIVATE "LOCK_PLUGIN=\"$<TARGET_FILE:plugin_lock>\"")
   add_dependencies(plugin_lock_tests plugin_lock)
   add_test(NAME plugin:lock:all_orders COMMAND plugin_lock_tests "[all_orders]")
-  set_tests_properties(plugin:lock:all_orders PROPERTIES LABELS exhaustive TIMEOUT 3600 COST 1000)
+  set_tests_properties(plugin:lock:all_orders PROPERTIES LABELS "exhaustive;long" TIMEOUT 3600
+                                                         COST 1000 PROCESSORS 2)
 endif()

@@ -23,6 +23,10 @@ if(NOT result MATCHES "^[0-9]+$" OR names STREQUAL "")
   message(FATAL_ERROR "${PROGRAM} lists no test cases (result: ${result})\n${errors}")
 endif()
 
+# A case with the tag [long] also gets the label `long`.
+execute_process(COMMAND "${PROGRAM}" ${list_names} "[long]" WORKING_DIRECTORY "${FOLDER}"
+                OUTPUT_VARIABLE long_names ERROR_QUIET)
+
 # Sets VARIABLE to TEXT as a quoted CMake argument.
 function(quote variable text)
   string(REGEX REPLACE "([\\\"$])" "\\\\\\1" text "${text}")
@@ -41,6 +45,7 @@ set(script "")
 while(names MATCHES "^([^\n]*)\n(.*)$")
   set(name "${CMAKE_MATCH_1}")
   set(names "${CMAKE_MATCH_2}")
+  string(FIND "\n${long_names}" "\n${name}\n" long_position)
   if(name MATCHES "^\"(#.*)\"$") # Catch2 quotes a name that starts with #.
     set(name "${CMAKE_MATCH_1}")
   endif()
@@ -50,5 +55,8 @@ while(names MATCHES "^([^\n]*)\n(.*)$")
   quote(entry "${PREFIX}${name}")
   string(APPEND script "add_test(${entry} ${program} ${filter} ${strict})\n"
                        "set_tests_properties(${entry} PROPERTIES ${properties})\n")
+  if(long_position GREATER -1) # In ctest's scripts, labels add up.
+    string(APPEND script "set_tests_properties(${entry} PROPERTIES LABELS long)\n")
+  endif()
 endwhile()
 file(WRITE "${OUTPUT}" "${script}")

@@ -60,7 +60,7 @@ command_applications() {
     [[ " ${all[*]} " == *" $name "* ]] || die "there is no application $name; there are ${all[*]}"
   done
   (($# > 0)) || set -- "${all[@]}"
-  install_missing "${test_packages[@]:?}"
+  install_missing "${test_packages[@]:?}" "${client_packages[@]:?}"
   build_program program_and_plugins
   for name in "$@"; do
     log=$root/build/applications-$name.log

@@ -1,5 +1,8 @@
 # shellcheck shell=bash
-# Part of ./dev: installs Debian packages.
+# shellcheck disable=SC2034  # The other parts of ./dev use the lists.
+# Part of ./dev: lists and installs Debian packages.
+#
+# The entry 'a|b' means the first of these packages that apt has. 'a|' is an optional package.
 
 # The Debian packages that the build needs, each with a program or a header that it provides.
 declare -A build_needs=(
@@ -17,19 +20,48 @@ declare -A build_needs=(
   [libmimalloc-dev]='<mimalloc.h>' [libsimdjson-dev]='<simdjson.h>'
   [libboost-dev]='<boost/beast/http/basic_parser.hpp>'
 )
-# Debian 13 has moved time zones such as US/Eastern to this package.
-if grep -qs '^VERSION_ID="13"$' /etc/os-release; then
-  build_needs+=([tzdata-legacy]='')
-fi
+# Without clang-19, g++ builds. Newer systems have zones such as US/Eastern in tzdata-legacy.
+build_packages=("${!build_needs[@]}" 'clang-19|' 'tzdata-legacy|')
+cpp_test_packages=(catch2 librapidcheck-dev)
+quick_test_packages=("${cpp_test_packages[@]}" git libsasl2-modules)
+test_packages=(
+  "${quick_test_packages[@]}" python3-{kazoo,pure-sasl,cryptography,yaml}
+  curl groff-base iproute2 openssl procps strace
+)
+java_packages=(
+  default-jdk-headless libzookeeper-java libcurator-{recipes,discovery}-java
+  libjackson2-databind-java
+)
+pip_packages=(python3-{pip,setuptools,wheel})
+# ZooKeeper, its clients, and the tools that install Troupe's client libraries.
+client_packages=(
+  "${java_packages[@]}" "${pip_packages[@]}" zookeeper libzookeeper-mt-dev libnetty-java
+  maven libsurefire-java libmaven-{compiler,install,jar,resources}-plugin-java
+  golang-go golang-github-samuel-go-zookeeper-dev
+)
+integration_packages=(
+  "${test_packages[@]}" "${client_packages[@]}" python3-pytest libfaketime
+  chromium chromium-driver python3-selenium bind9-dnsutils haproxy nginx prometheus unbound
+  krb5-{user,kdc,admin-server} libsasl2-modules-gssapi-mit python3-kerberos
+)
+lint_packages=(
+  "${cpp_test_packages[@]}" "${java_packages[@]}" git golang-go shellcheck
+  clang-format-19 'clang-tidy-22|clang-tidy-21|clang-tidy-20|clang-tidy-19'
+  flake8 mypy python3-{pytest,kazoo} nodejs node-typescript eslint
+)
+package_packages=(dpkg-dev file patchelf "${pip_packages[@]}")
+long_test_packages=(
+  "${integration_packages[@]}" "${lint_packages[@]}" "${package_packages[@]}" lintian patch systemd
+)
+# Debian 12's default clang, 14, lacks parts of C++20 that Troupe uses.
+fuzz_packages=(clang-19 libclang-rt-19-dev)
 
-missing_packages() {
-  local package
-  for package in "$@"; do
-    if [[ $(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) != installed ]]; then
-      printf '%s\n' "$package"
-    fi
-  done
-}
+# Debian enables these services when it installs their packages. Tests start their own servers.
+declare -A package_services=(
+  [haproxy]=haproxy [nginx]=nginx [prometheus]=prometheus [unbound]=unbound [krb5-kdc]=krb5-kdc
+  [krb5-admin-server]=krb5-admin-server [etcd-server]=etcd [redis-server]=redis-server
+  [nats-server]=nats-server
+)
 
 as_root() {
   if [[ $(id -u) == 0 ]]; then
@@ -63,39 +95,98 @@ warn_of_missing() {
   done
 }
 
-# Installs those of the given packages that are missing.
+installed_packages() {
+  dpkg-query -W -f='${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p'
+}
+
+# offered_packages PACKAGE...: prints those that apt's present lists have. This needs no root.
+offered_packages() {
+  LC_ALL=C apt-cache policy "$@" |
+    awk -F : '/^[^ ]/ { name = $1 } /^  Candidate: [^(]/ { print name }'
+}
+
+# first_choice ENTRY LINES: prints the entry's first package that is one of LINES, or fails.
+first_choice() {
+  local package
+  for package in ${1//|/ }; do
+    if [[ $'\n'$2$'\n' == *$'\n'"$package"$'\n'* ]]; then
+      printf '%s\n' "$package"
+      return
+    fi
+  done
+  return 1
+}
+
+# packages_to_install ENTRY...: prints each entry's best package that apt has, unless installed.
+packages_to_install() {
+  local installed offered entry package names
+  installed=$(installed_packages)
+  IFS='| ' read -ra names <<<"$*"
+  offered=$(offered_packages "${names[@]}")
+  for entry in "$@"; do
+    package=$(first_choice "$entry" "$offered") || continue
+    first_choice "$package" "$installed" >/dev/null || printf '%s\n' "$package"
+  done | sort -u
+}
+
+# unmet_entries ENTRY...: prints the required entries that the system lacks. A build dependency may
+# have been installed from its source.
+unmet_entries() {
+  local installed entry proof
+  installed=$(installed_packages)
+  for entry in "$@"; do
+    if [[ $entry != *'|' ]] && ! first_choice "$entry" "$installed" >/dev/null; then
+      proof=${build_needs[$entry]:-}
+      { [[ -n $proof ]] && provides "$proof"; } || printf '%s\n' "$entry"
+    fi
+  done | sort -u
+}
+
+disable_services() {
+  local package service
+  command -v systemctl >/dev/null || return 0
+  for package in "$@"; do
+    service=${package_services[$package]:-}
+    [[ -n $service ]] || continue
+    as_root systemctl disable "$service.service" >&2
+    if [[ -d /run/systemd/system ]]; then
+      as_root systemctl stop "$service.service"
+    fi
+  done
+}
+
+# install_missing ENTRY...
 install_missing() {
   if ! has_apt; then
     warn_of_missing "$@"
     return
   fi
-  local missing
-  mapfile -t missing < <(missing_packages "$@")
-  if ((${#missing[@]} == 0)); then
+  local packages unmet
+  mapfile -t packages < <(packages_to_install "$@")
+  mapfile -t unmet < <(unmet_entries "$@")
+  if ((${#packages[@]} + ${#unmet[@]} == 0)); then
     say "setup: all packages present"
     return
   fi
-  say "setup: installing ${missing[*]}"
   if [[ $(id -u) != 0 ]] && ! command -v sudo >/dev/null; then
-    die "installing needs root or sudo, and there is neither. As root, run:
-  apt-get update && apt-get install --no-install-recommends ${missing[*]}"
+    ((${#unmet[@]} == 0)) || die "installing needs root or sudo, and there is neither. As root, run:
+  apt-get update && apt-get install --no-install-recommends ${unmet[*]##*|}"
+    say "setup: continuing without ${packages[*]}, because installing needs root or sudo"
+    return
   fi
   as_root apt-get update -q >&2 || die "apt-get update failed; see above"
-  as_root apt-get install -q -y --no-install-recommends "${missing[@]}" >&2 ||
-    die "apt-get could not install the packages; see above"
-  say "setup: done"
-}
-
-# install_server_packages SERVER_PACKAGE SERVICE PACKAGE...: Debian starts a server as a service when
-# it installs the package. Tests and benchmarks start their own.
-install_server_packages() {
-  local service=$2 server_was_missing
-  has_apt || return 0
-  server_was_missing=$(missing_packages "$1")
-  install_missing "${@:3}"
-  [[ -n $server_was_missing ]] || return 0
-  as_root systemctl disable "$service" >&2
-  if [[ -d /run/systemd/system ]]; then
-    as_root systemctl stop "$service"
+  mapfile -t packages < <(packages_to_install "$@")
+  if ((${#packages[@]} > 0)); then
+    say "setup: installing ${packages[*]}"
+    as_root apt-get install -q -y --no-install-recommends "${packages[@]}" >&2 ||
+      die "apt-get could not install the packages; see above"
+    disable_services "${packages[@]}"
   fi
+  mapfile -t unmet < <(unmet_entries "$@")
+  ((${#unmet[@]} == 0)) || die "this system's apt sources lack: ${unmet[*]//|/ or }
+Troupe is tested on Debian 12 and 13. Do one of these, and repeat the command:
+  - add an apt source that has the package;
+  - for a library of the server, such as prometheus-cpp, install it from source into /usr/local;
+  - work in a minimal Debian below build/, for example: ./dev in-debian 12 ./dev run"
+  say "setup: done"
 }

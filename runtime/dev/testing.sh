@@ -6,27 +6,6 @@ passed=0
 failed=0
 skipped=0
 failures=() # The lines of the closing report.
-# These take minutes to build or run, so `./dev long-test` runs them instead of CI.
-# The patterns have no parentheses: ctest ignores an expression with over nine pairs.
-long_test_names=(
-  'bench:.*' 'machines:.*' 'simulation:.*planted in ensembles.*'
-  cmake:subproject compat:installed_api embedded:installed lint:finds_violations package:install
-  clients:{access_commands,access_file,generator,libraries,python_aio,python_fork,python_install}
-  conformance:{follow,migrate_command,migration}
-  console:{access_page,demo,job_repairs,recipe_pages,server_pages}
-  docs:production
-  install:{component_guide,cpp_client,example,faulty_plugin,guide,headers}
-  plugin:lock:all_orders
-  recipes:{expensive_handlers,handler_faults,lifecycle,mixed_locks,parcels,quarantine,recipe_costs}
-  recipes:{stray_znodes,typed_jobs}
-  robustness:{disks,isolation,load_generator}
-  server:{access_recovery,composition,configs,ensemble_configs,ensemble_plugins,export_protection}
-  server:{fanout,foreign_member,hostile_pace,import,import_gaps,inspect,load_balancing}
-  server:{many_children,migrate,older_history,quotas,read_only,secure_deployment,session_renewal}
-  server:{tree_limit,two_teams,user_names,zoo_cfg_security,zookeeper_package}
-)
-long_tests=$(printf '^%s$|' "${long_test_names[@]}")
-long_tests=${long_tests%|}
 
 # record_failure NAME LOG: counts a failed step, and keeps its last lines for the closing report.
 record_failure() {
@@ -59,12 +38,13 @@ run_ctest() {
   rm -f "$junit"
   say "test: running preset $preset"
   : >"$skips"
-  # Some tests build a project of their own. These settings make its compiler as fast as ours.
-  CXXFLAGS=--param=ggc-min-heapsize=1048576 CMAKE_CXX_COMPILER_LAUNCHER="env;$huge_pages" \
+  # The launcher is for tests that build a project of their own. Each job has two slots: a busy test
+  # takes both, and a suite that mostly waits takes one.
+  CMAKE_CXX_COMPILER_LAUNCHER="env;$huge_pages" \
     RC_PARAMS=${RC_PARAMS:-seed=20261122} TROUPE_SEEDS=${TROUPE_SEEDS:-$seeds} \
     TROUPE_SKIP_LOG=$skips ctest --test-dir "$root/build/$preset" --output-on-failure \
     --output-junit "$junit" --test-output-truncation head \
-    --no-tests=error --parallel "$jobs" "$@" 2>&1 | tee "$log" || true
+    --no-tests=error --parallel "$((2 * jobs))" "$@" 2>&1 | tee "$log" || true
   count_results "$log"
   if [[ -f $junit ]]; then
     mapfile -t -O "${#failures[@]}" failures \
@@ -92,68 +72,97 @@ run_linters() {
     --build "$root/build/release" --jobs "$jobs" "$@"
 }
 
-# in_idle_time LOG COMMAND...: starts COMMAND in the background, where it gets only the processor
-# time that nothing else wants. Many tests wait for servers and leave the processors idle.
-in_idle_time() {
-  (
-    chrt --idle --pid 0 "$BASHPID" || renice -n 19 -p "$BASHPID"
-    "${@:2}"
-  ) >"$1" 2>&1 </dev/null &
-}
-
-# await PID LOG: shows the log of a background command until it ends, and returns its exit code.
-await() {
-  tail -n +1 -f --pid="$1" "$2" >&2
-  wait "$1"
-}
-
-# setup_beside_build TARGET: on a fresh machine, apt needs minutes, and uses at most one processor.
-# The caller builds again, which reports a failure, and adds the tests that need the new packages.
-setup_beside_build() {
-  if has_apt && [[ -n $(missing_packages "${test_packages[@]:?}") ]]; then
-    install_missing "${build_packages[@]:?}" catch2 librapidcheck-dev
+# prepare_tests TARGET PACKAGE...: installs the packages and builds the target. On a fresh machine,
+# apt needs minutes and at most one processor, so the build starts beside it. The second build
+# reports a failure, and adds the programs that need the new packages.
+prepare_tests() {
+  local target=$1
+  shift
+  install_missing "${build_packages[@]:?}" "${cpp_test_packages[@]:?}"
+  if has_apt && [[ -n $(unmet_entries "$@") ]]; then
     # Unlike a background job, both sides of a pipeline end at Ctrl-C, and sudo can prompt.
     # shellcheck disable=SC2260
-    command_setup >&2 | build_tests release "$1" || true
+    install_missing "$@" >&2 | build_tests release "$target" || true
   fi
-  command_setup
+  install_missing "$@"
+  must "the release build" "$root/build/release.log" build_tests release "$target"
 }
 
-test_quickly() {
-  setup_beside_build cpp_tests
-  must "the release build" "$root/build/release.log" build_tests release cpp_tests || return 0
-  run_ctest release 50 -L '^(unit|simulation|fuzz|tidy)$'
+# tests_of_tier TIER: prints the names of its ctest entries.
+tests_of_tier() {
+  ctest --test-dir "$root/build/release" --show-only -L "^$1\$" | sed -n 's/^ *Test *#[0-9]*: //p'
 }
 
-test_everything() {
-  local lint_log=$root/build/lint.log linter
-  setup_beside_build all
-  must "the release build" "$root/build/release.log" build_tests release all || return 0
-  in_idle_time "$lint_log" run_linters
-  linter=$!
-  # A background job ignores Ctrl-C.
-  # shellcheck disable=SC2064
-  trap "pkill -TERM -P $linter; exit 130" INT TERM
-  run_ctest release 50 -E "$long_tests"
-  must lint "$lint_log" await "$linter" "$lint_log" && passed=$((passed + 1))
-  trap - INT TERM
+describe_other_tiers() {
+  echo "Left to ./dev long-test: $(tests_of_tier long | wc -l) slow tests."
+  echo "Left to ./dev test --integration, which installs Java, Go, ZooKeeper, Chromium and servers:"
+  tests_of_tier integration | sort | paste -s -d ' ' | fold -s -w 98 | sed 's/^/  /; s/ $//'
+}
+
+command_setup() {
+  case $* in
+    '') install_missing "${build_packages[@]}" "${long_test_packages[@]:?}" ;;
+    --ci) prepare_tests all "${integration_packages[@]:?}" "${lint_packages[@]:?}" ;;
+    *) die "usage: ./dev setup [--ci]" ;;
+  esac
+}
+
+command_test() {
+  local option tier=default prepare=prepare_tests note=
+  for option in "$@"; do
+    case $tier:$option in
+      default:--quick | default:--integration) tier=${option#--} ;;
+      *:--no-build) prepare=true ;;
+      *) die "unexpected $option; usage: ./dev test [--quick | --integration] [--no-build]" ;;
+    esac
+  done
+  case $tier in
+    quick)
+      $prepare cpp_tests "${quick_test_packages[@]:?}" &&
+        run_ctest release 50 -L '^(unit|simulation|fuzz|tidy)$' -LE '^long$'
+      ;;
+    default)
+      $prepare all "${test_packages[@]:?}" && note=$(describe_other_tiers) &&
+        run_ctest release 50 -LE '^(integration|long)$'
+      ;;
+    integration)
+      $prepare all "${integration_packages[@]}" && run_ctest release 50 -L '^integration$'
+      ;;
+  esac
+  report_results "$note"
 }
 
 command_long_test() {
   (($# <= 1)) || die "usage: ./dev long-test [PATTERN]"
-  command_setup
+  local selection=(-L '^long$')
+  (($# == 0)) || selection=(-R "$1")
+  install_missing "${build_packages[@]}" "${long_test_packages[@]}"
   if must "the release build" "$root/build/release.log" \
     build_tests release all bench_programs cpp_driver; then
-    run_ctest release 100 -R "${1:-$long_tests}"
+    run_ctest release 100 "${selection[@]}"
   fi
   report_results
 }
 
-# Prints the closing report, and fails unless tests ran and none failed.
+command_lint() {
+  local clean=true
+  if [[ ${1:-} == --no-build ]]; then
+    shift
+  else
+    prepare_tests all "${lint_packages[@]}"
+  fi
+  /usr/bin/python3 -B "$root/test/lint/tidy/tidy.py" "$root" || clean=false
+  run_linters "$@" || clean=false
+  $clean || die "lint found the problems above"
+  say "lint: clean"
+}
+
+# report_results [NOTE]: prints the closing report, and fails unless tests ran and none failed.
 report_results() {
   if ((${#failures[@]} > 0)); then
     printf '%s\n' '' "${failures[@]}" ''
   fi
+  [[ -z ${1:-} ]] || printf '%s\n' "$1"
   printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
   ((failed == 0 && passed > 0))
 }

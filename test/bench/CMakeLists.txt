@@ -73,7 +73,8 @@ endif()
 
 # Adds ctest entry bench:NAME, which runs function test_NAME of test_mode.py.
 function(troupe_bench_test name timeout_s)
-  troupe_process_test(bench:${name} test_mode.py ${timeout_s} ARGUMENTS ${name}
+  troupe_process_test(bench:${name} test_mode.py ${timeout_s} TIER long
+                      ARGUMENTS ${name}
                       ENVIRONMENT "TROUPE_BENCH_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endfunction()
 

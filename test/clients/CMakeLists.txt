@@ -56,28 +56,35 @@ if(TARGET plugin_scheduler)
                       ARGUMENTS -k all_recipes
                       ENVIRONMENT "STRUCTS_CLIENT_PROGRAM=$<TARGET_FILE:structs_client>")
   if(NOT TROUPE_SANITIZE) # A sanitized package does not link into a plain program.
-    troupe_process_test(install:cpp_client native/test_structs.py 300
+    troupe_process_test(install:cpp_client native/test_structs.py 300 TIER long
                         ARGUMENTS -k installed_package
                         ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   endif()
 endif()
 
 if(TARGET plugin_scheduler)
-  troupe_process_test(clients:access_commands shell/test_access_commands.py 120)
-  troupe_process_test(clients:access_file shell/test_access_file.py 120)
+  troupe_process_test(clients:access_commands shell/test_access_commands.py 120 TIER long)
+  troupe_process_test(clients:access_file shell/test_access_file.py 120 TIER long)
   troupe_process_test(clients:tokens native/test_tokens.py 120
                       ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
   troupe_process_test(clients:unknown_outcomes http/test_unknown_outcomes.py 120)
-  troupe_process_test(clients:python_aio python/test_python_aio.py 180)
+  troupe_process_test(clients:python_aio python/test_python_aio.py 180 TIER long
+                      SPLIT default test_znodes_and_errors test_a_granted_acquire_leaves_no_lock
+                            test_a_consumer_acknowledges_a_finished_message)
   troupe_process_test(clients:python_aio_http python/test_python_aio_http.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)
-  troupe_process_test(clients:python_failover python/test_python_failover.py 180 SERIAL)
-  troupe_process_test(clients:python_fork python/test_python_fork.py 120)
-  troupe_process_test(clients:python_helpers python/test_python_helpers.py 120)
-  troupe_process_test(clients:python_install python/test_python_install.py 120)
+  troupe_process_test(clients:python_failover python/test_python_failover.py 180 BUSY)
+  troupe_process_test(clients:python_fork python/test_python_fork.py 120 TIER long
+                      SPLIT default test_children_read_their_own_znodes_in_their_own_sessions
+                            test_an_exit_leaves_locks_and_sessions_to_the_parent Asyncio)
+  troupe_process_test(clients:python_helpers python/test_python_helpers.py 120
+                      SPLIT integration test_a_path_prefix_behind_nginx)
+  troupe_process_test(clients:python_install python/test_python_install.py 120 TIER long
+                      SPLIT integration test_git_url)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
-  troupe_process_test(clients:generator generator/test_generator.py 600)
-  troupe_process_test(clients:libraries libraries/run_all.py 1200)
+  troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
+  troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long
+                      SPLIT integration Conformance.test_leader_kill)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
   # For `./dev abandon-test` and `./dev long-test`.
@@ -87,12 +94,12 @@ if(TARGET plugin_scheduler)
   troupe_do_not_optimise(cpp_driver)
 endif()
 
-# The web console in headless Chromium. Every test_NAME.py becomes the entry console:NAME.
+# The web console. All suites but console:routes use headless Chromium.
 if(TARGET plugin_scheduler)
-  file(GLOB scripts CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/console/test_*.py")
-  foreach(script IN LISTS scripts)
-    string(REGEX REPLACE ".*/test_(.*)\\.py$" "console:\\1" name "${script}")
-    troupe_process_test("${name}" "${script}" 300
+  troupe_process_test(console:routes console/test_routes.py 300)
+  troupe_process_test(console:proxy console/test_proxy.py 300 BUSY TIER integration)
+  foreach(name access_page demo job_repairs recipe_pages server_pages)
+    troupe_process_test(console:${name} console/test_${name}.py 300 TIER long
                         ENVIRONMENT "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>")
   endforeach()
 endif()

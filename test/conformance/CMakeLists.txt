@@ -39,21 +39,25 @@ if(GO_PROGRAM AND GO_CLIENT_SOURCES)
   set(go_client_variable "GO_CLIENT_PROGRAM=${go_client}")
 endif()
 
-troupe_process_test(conformance:back_to_back back_to_back.py 300
+troupe_process_test(conformance:back_to_back back_to_back.py 300 TIER integration
                     ARGUMENTS --left zookeeper --right troupe)
-troupe_process_test(conformance:follow test_follow.py 600)
+troupe_process_test(conformance:follow test_follow.py 600 BUSY TIER long
+                    SPLIT integration test_a_trial_serves_the_tree_of_zookeeper)
 troupe_process_test(conformance:four_letter_words test_four_letter_words.py 120)
-troupe_process_test(conformance:http_commands test_http_commands.py 180)
-troupe_process_test(conformance:java_shell test_java_shell.py 180)
+troupe_process_test(conformance:http_commands test_http_commands.py 180
+                    SPLIT integration BesideZooKeeper)
+troupe_process_test(conformance:java_shell test_java_shell.py 180 TIER integration)
 troupe_process_test(conformance:kazoo_basic test_kazoo_basic.py 180)
 troupe_process_test(conformance:kazoo_recipes test_kazoo_recipes.py 240)
 troupe_process_test(conformance:kazoo_watchers test_kazoo_watchers.py 240)
 troupe_process_test(conformance:keeper_extensions test_keeper_extensions.py 120)
-troupe_process_test(conformance:migrate_command test_migrate_command.py 240)
-troupe_process_test(conformance:migration test_migration.py 300)
+troupe_process_test(conformance:migrate_command test_migrate_command.py 240 TIER long)
+troupe_process_test(conformance:migration test_migration.py 300 BUSY TIER integration)
 troupe_process_test(conformance:rules test_rules.py 120)
-troupe_process_test(conformance:sasl test_sasl.py 180)
+troupe_process_test(conformance:sasl test_sasl.py 180 BUSY TIER integration)
 troupe_process_test(conformance:unsupported test_unsupported.py 60)
 # These two report a skip when a missing package kept their client from being built.
-troupe_process_test(conformance:c_client test_c_client.py 180 ENVIRONMENT ${c_client_variable})
-troupe_process_test(conformance:go_client test_go_client.py 120 ENVIRONMENT ${go_client_variable})
+troupe_process_test(conformance:c_client test_c_client.py 180 TIER integration
+                    ENVIRONMENT ${c_client_variable})
+troupe_process_test(conformance:go_client test_go_client.py 120 TIER integration
+                    ENVIRONMENT ${go_client_variable})

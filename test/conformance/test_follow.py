@@ -148,6 +148,17 @@ class EnsembleCase(unittest.TestCase):
 
 
 class Plain(EnsembleCase):
+    def test_a_trial_serves_the_tree_of_zookeeper(self):
+        self.start_zookeeper()
+        self.write_each_kind(self.members[0], "/before")
+        self.trial = self.new_trial("trial", self.members[0].config).start()
+        self.write_each_kind(self.trial, "/through")
+        self.move_a_session()
+        self.compare_trees(self.trial)
+        status = self.trial.status()
+        self.assertEqual(status["mismatches"], "0")
+        self.assertGreater(int(status["verified"]), 0)
+
     def test_from_the_trial_to_the_migration(self):
         self.start_zookeeper()
         self.direct = self.kazoo(self.hosts, auth_data=[("digest", SUPER_LOGIN)])

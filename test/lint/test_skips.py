@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -27,17 +28,17 @@ class Skips(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.log = self.folder / "skips.log"
 
-    def run_script(self, text, ci="false"):
+    def run_script(self, text, ci="false", **variables):
         script = self.folder / "sample.py"
         script.write_text(text)
         environment = {**os.environ, "CI": ci, "TROUPE_SUITE": "a:suite",
-                       "TROUPE_SKIP_LOG": str(self.log)}
+                       "TROUPE_SKIP_LOG": str(self.log), **variables}
         return subprocess.run([sys.executable, "-B", script], env=environment, text=True,
                               capture_output=True, timeout=60, check=False)
 
-    def run_suite(self, body, ci="false"):
+    def run_suite(self, body, ci="false", **variables):
         return self.run_script("import unittest\nfrom support.case import main\n"
-                               f"class Sample(unittest.TestCase):\n{body}main()\n", ci)
+                               f"class Sample(unittest.TestCase):\n{body}main()\n", ci, **variables)
 
     def test_a_suite_without_skips_passes_and_logs_nothing(self):
         self.assertEqual(self.run_suite(PASSES, ci="true").returncode, 0)
@@ -78,6 +79,18 @@ class Skips(unittest.TestCase):
     def test_a_missing_privilege_remains_a_skip_in_ci(self):
         self.assertEqual(self.run_suite(NEEDS_ROOT, ci="true").returncode, 77)
         self.assertEqual(self.run_suite(PASSES + NEEDS_ROOT, ci="true").returncode, 0)
+
+    def test_each_case_of_a_split_suite_runs_in_one_tier(self):
+        body = PASSES + PASSES.replace("passes", "passes_too")
+        for kind, ran in (("ONLY", ["test_passes"]), ("EXCEPT", ["test_passes_too"])):
+            done = self.run_suite(body, **{f"TROUPE_{kind}_CASES": "test_passes"})
+            self.assertEqual((done.returncode, re.findall(r"(?m)^test_\w+", done.stderr)), (0, ran))
+
+    def test_a_split_that_names_no_case_fails_in_both_tiers(self):
+        for kind in ("ONLY", "EXCEPT"):
+            done = self.run_suite(PASSES, **{f"TROUPE_{kind}_CASES": "Sample test_renamed"})
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("a:suite has no case test_renamed", done.stderr)
 
     def test_a_script_without_unittest_follows_the_same_rules(self):
         script = "from support import skips\nskips.skip_suite('go_client is not built')\n"

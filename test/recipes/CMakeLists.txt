@@ -47,36 +47,39 @@ troupe_process_test(recipes:member_reports test_member_reports.py 180
 
 troupe_process_test(recipes:abandoned_calls test_abandoned_calls.py 120)
 troupe_process_test(recipes:configuration test_configuration.py 120)
-troupe_process_test(recipes:discovery test_discovery.py 120)
-troupe_process_test(recipes:expensive_handlers test_expensive_handlers.py 120 SERIAL
+troupe_process_test(recipes:discovery test_discovery.py 120
+                    SPLIT integration test_curator_and_native_clients_see_each_other)
+troupe_process_test(recipes:expensive_handlers test_expensive_handlers.py 120 SERIAL TIER long
                     ENVIRONMENT ${unstable_plugins})
-troupe_process_test(recipes:groups test_groups.py 120)
-troupe_process_test(recipes:handler_faults test_handler_faults.py 120
+troupe_process_test(recipes:groups test_groups.py 120
+                    SPLIT integration test_curator_in_both_directions)
+troupe_process_test(recipes:handler_faults test_handler_faults.py 120 TIER long
                     ENVIRONMENT ${unstable_plugins})
 troupe_process_test(recipes:locks test_locks.py 120)
-troupe_process_test(recipes:messaging_failover test_messaging_failover.py 240 SERIAL)
-troupe_process_test(recipes:mixed_http_locks test_mixed_http_locks.py 180)
-troupe_process_test(recipes:mixed_locks test_mixed_locks.py 180 SERIAL
+troupe_process_test(recipes:messaging_failover test_messaging_failover.py 240 BUSY)
+troupe_process_test(recipes:mixed_http_locks test_mixed_http_locks.py 180 BUSY TIER integration)
+troupe_process_test(recipes:mixed_locks test_mixed_locks.py 180 SERIAL TIER long
                     ENVIRONMENT "NATIVE_TURNS_PROGRAM=$<TARGET_FILE:native_turns>")
-troupe_process_test(recipes:quarantine test_quarantine.py 120 SERIAL
+troupe_process_test(recipes:quarantine test_quarantine.py 120 SERIAL TIER long
+                    SPLIT default test_two_crashes_quarantine_a_method_until_a_resume
                     ENVIRONMENT ${unstable_plugins})
-troupe_process_test(recipes:queues test_queues.py 180)
+troupe_process_test(recipes:queues test_queues.py 180 SPLIT integration Curator)
 troupe_process_test(recipes:queue_batches test_queue_batches.py 120)
 troupe_process_test(recipes:queue_consume test_queue_consume.py 120)
-troupe_process_test(recipes:recipe_costs test_recipe_costs.py 120)
-troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120)
-troupe_process_test(recipes:sync test_sync.py 120)
+troupe_process_test(recipes:recipe_costs test_recipe_costs.py 120 TIER long)
+troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120 TIER long)
+troupe_process_test(recipes:sync test_sync.py 120 SPLIT integration Curator)
 troupe_process_test(recipes:topics test_topics.py 120)
 if(TARGET plugin_scheduler)
   troupe_process_test(recipes:apply test_apply.py 60)
   troupe_process_test(recipes:closed_objects test_closed_objects.py 120)
-  troupe_process_test(recipes:crowded_locks test_crowded_locks.py 60)
+  troupe_process_test(recipes:crowded_locks test_crowded_locks.py 60 BUSY)
   troupe_process_test(recipes:inbox test_inbox.py 180)
   troupe_process_test(recipes:recipe_verbs test_recipe_verbs.py 120)
   troupe_process_test(recipes:job_commands test_job_commands.py 120)
-  troupe_process_test(recipes:large_runs test_large_runs.py 240)
-  troupe_process_test(recipes:lifecycle test_lifecycle.py 240 SERIAL)
-  troupe_process_test(recipes:parcels test_parcels.py 120
+  troupe_process_test(recipes:large_runs test_large_runs.py 240 BUSY)
+  troupe_process_test(recipes:lifecycle test_lifecycle.py 240 SERIAL TIER long)
+  troupe_process_test(recipes:parcels test_parcels.py 120 TIER long
                       ENVIRONMENT "PARCELS_PROGRAM=$<TARGET_FILE:parcels>")
   troupe_process_test(recipes:recipe_acls test_recipe_acls.py 120)
   troupe_process_test(recipes:recipe_grants test_recipe_grants.py 120)
@@ -84,7 +87,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:run_outcomes test_run_outcomes.py 120)
   troupe_process_test(recipes:job_failures test_job_failures.py 120)
   troupe_process_test(recipes:triggers test_triggers.py 120)
-  troupe_process_test(recipes:typed_jobs test_typed_jobs.py 120)
+  troupe_process_test(recipes:typed_jobs test_typed_jobs.py 120 TIER long)
   troupe_process_test(recipes:worker test_worker.py 240)
   troupe_process_test(recipes:task_logs test_task_logs.py 120)
 endif()

@@ -27,7 +27,7 @@ add_subdirectory("${PROJECT_SOURCE_DIR}/configs/embedded"
 troupe_do_not_optimise(orders bookkeeper)
 function(troupe_example_test name case)
   troupe_process_test(
-    embedded:${name} embedded/test_examples.py 300 ARGUMENTS ${case}
+    embedded:${name} embedded/test_examples.py 300 ${ARGN} ARGUMENTS ${case}
     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}" "EXAMPLE_PROGRAMS=$<TARGET_FILE_DIR:orders>")
 endfunction()
 troupe_example_test(orders Orders)
@@ -45,7 +45,7 @@ if(TARGET plugin_scheduler)
        "${PROJECT_SOURCE_DIR}/docs/*/*.md")
   # This page needs hosts.
   list(REMOVE_ITEM pages docs/operate/production.md)
-  troupe_process_test(docs:production docs/test_production.py 300)
+  troupe_process_test(docs:production docs/test_production.py 300 TIER long)
   foreach(page README.md ${pages})
     file(STRINGS "${PROJECT_SOURCE_DIR}/${page}" markers REGEX "^ *<!-- *test:" LIMIT_COUNT 1)
     if(markers)
@@ -61,23 +61,25 @@ if(TROUPE_SANITIZE)
   return()
 endif()
 
-troupe_example_test(installed Installed)
+troupe_example_test(installed Installed TIER long)
 foreach(part headers example)
-  troupe_process_test(install:${part} plugins/test_install.py 600
+  troupe_process_test(install:${part} plugins/test_install.py 600 TIER long
                       ARGUMENTS ${part} "${CMAKE_BINARY_DIR}")
 endforeach()
-troupe_process_test(install:guide plugins/test_guide.py 600 ARGUMENTS "${CMAKE_BINARY_DIR}")
-troupe_process_test(install:component_guide plugins/test_component_guide.py 600
+troupe_process_test(install:guide plugins/test_guide.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
-foreach(part subproject case_names)
-  troupe_process_test(cmake:${part} plugins/test_${part}.py 3600)
-endforeach()
-troupe_process_test(package:install package/test_package.py 600 ARGUMENTS "${CMAKE_BINARY_DIR}")
+troupe_process_test(install:component_guide plugins/test_component_guide.py 600 TIER long
+                    ARGUMENTS "${CMAKE_BINARY_DIR}")
+troupe_process_test(cmake:subproject plugins/test_subproject.py 3600 TIER long)
+troupe_process_test(cmake:case_names plugins/test_case_names.py 300 BUSY)
+troupe_process_test(package:install package/test_package.py 600 TIER long
+                    ARGUMENTS "${CMAKE_BINARY_DIR}")
 
-troupe_process_test(compat:installed_api compat/test_installed_api.py 300
-                    ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+troupe_process_test(compat:installed_api compat/test_installed_api.py 900 BUSY TIER integration
+                    ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}"
+                                "TROUPE_COMPILER_ID=${CMAKE_CXX_COMPILER_ID}")
 if(TARGET plugin_scheduler)
-  troupe_process_test(install:faulty_plugin plugins/test_faulty_plugin.py 600
+  troupe_process_test(install:faulty_plugin plugins/test_faulty_plugin.py 600 TIER long
                       ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(compat:stored_state compat/test_stored_state.py 120)
   troupe_process_test(compat:stored_histories compat/test_stored_histories.py 120)

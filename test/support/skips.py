@@ -6,6 +6,9 @@
 * With CI=true, a skip for a missing package or program fails the suite. The reason of such a skip
   must contain the words "not installed" or "not built". Other skips, such as those for a missing
   privilege, remain skips.
+
+A suite that is split between two tiers gets the same names of classes or methods twice: in
+TROUPE_ONLY_CASES and in TROUPE_EXCEPT_CASES. Each case therefore runs in exactly one tier.
 """
 
 import logging
@@ -66,8 +69,30 @@ class _Result(unittest.TextTestResult):
         super().addSubTest(test, subtest, err)
 
 
+def _cases(suite):
+    for test in suite:
+        yield from _cases(test) if isinstance(test, unittest.TestSuite) else [test]
+
+
+def _part_for_tier(suite):
+    # A script that a case starts must not inherit the selection.
+    only, excepted = (os.environ.pop(f"TROUPE_{kind}_CASES", "") for kind in ("ONLY", "EXCEPT"))
+    cases, named = list(_cases(suite)), set()
+    for name in (only or excepted).split():
+        matches = {case.id() for case in cases if f".{name}." in f".{case.id()}."}
+        if not matches:
+            sys.exit(f"FAILED: {suite_name()} has no case {name}; correct SPLIT in CMakeLists.txt")
+        named |= matches
+    return unittest.TestSuite(case for case in cases if (case.id() in named) == bool(only))
+
+
 class _Runner(unittest.TextTestRunner):
     resultclass = _Result
+
+    def run(self, test):
+        result = super().run(_part_for_tier(test))
+        self.stream.writeln(f"Processor time, with ended children: {sum(os.times()[:4]):.1f} s")
+        return result
 
 
 def main():

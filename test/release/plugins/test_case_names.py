@@ -38,8 +38,8 @@ class CaseNames(unittest.TestCase):
     def test_each_entry_runs_its_own_case(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "CMakeLists.txt").write_text(PROJECT)
-        cases = (f'TEST_CASE(R"name({name})name") {{ std::puts("ran {number}"); }}\n'
-                 for number, name in enumerate(NAMES))
+        cases = (f'TEST_CASE(R"name({name})name", "[{"long" if number % 2 else "other"}]") '
+                 f'{{ std::puts("ran {number}"); }}\n' for number, name in enumerate(NAMES))
         (self.folder / "cases.cpp").write_text(
             "#include <catch2/catch.hpp>\n#include <cstdio>\n" + "".join(cases), "utf-8")
         self.output_of("cmake", "-G", "Ninja", ".")
@@ -49,6 +49,9 @@ class CaseNames(unittest.TestCase):
         output = self.output_of("ctest", "--verbose", "--parallel", "1", "-L", "unit")
         self.assertEqual(re.findall(r"^(\d+): ran (\d+)$", output, re.MULTILINE),
                          [(str(number + 1), str(number)) for number in range(len(NAMES))])
+        tagged = json.loads(self.output_of("ctest", "--show-only=json-v1", "-L", "long"))["tests"]
+        self.assertEqual([entry["name"] for entry in tagged],
+                         [f"plugin:{name}" for name in NAMES[1::2]])
 
 
 if __name__ == "__main__":

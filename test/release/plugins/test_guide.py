@@ -27,7 +27,7 @@ EXAMPLE = ROOT / "plugins" / "example"
 PROJECT = "barrier"
 ANYTHING = "…"
 NEW_FILE = re.compile(r"\*\*(\S+)\*\*, a new file:")
-FASTER_COMPILER = ("CXXFLAGS", "CMAKE_CXX_COMPILER_LAUNCHER")  # set by ./dev test
+FASTER_COMPILER = ("CMAKE_CXX_COMPILER_LAUNCHER",)  # set by ./dev test
 END = "@@end of a command@@"
 
 

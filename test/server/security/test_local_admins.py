@@ -59,7 +59,7 @@ class LocalAdmins(unittest.TestCase):
         self.assertIn(f"user id {pwd.getpwnam(USER).pw_uid}".encode(), response.body)
 
     @programs.needs("nginx")
-    def test_nginx_with_http_1_1_and_no_forwarding_header_passes_no_privilege_on(self):
+    def test_nginx_with_http_1_1_and_no_forwarding_header_gives_no_privilege(self):
         self.start()
         proxy = Api(free_port())
         programs.start_nginx(self, proxy.port, f"""

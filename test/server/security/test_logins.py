@@ -92,6 +92,7 @@ class Members(LoginCase):
         self.wait_for_calls(member, 1)
         return take
 
+    @unittest.skipUnless(servers.ZooKeeper.installed(), "the package zookeeper is not installed")
     def test_kazoo_and_java_work_with_a_token_until_it_is_revoked(self):
         token = self.team("shop")
         hosts = [self.ensemble.hosts_of(member) for member in self.members]

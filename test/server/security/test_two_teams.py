@@ -402,7 +402,7 @@ class TwoTeams(unittest.TestCase):
                 cleanup.callback(waiting.close)
         return floods
 
-    def test_9_team_a_gets_no_error_beside_a_team_that_fills_its_quotas_and_floods(self):
+    def test_9_team_a_gets_no_error_beside_team_bs_floods_and_full_quotas(self):
         self.ensemble.wait()
         patterns = ["/beta*", "/troupe/queues/beta*", "/troupe/topics/beta*"]
         for pattern in patterns:

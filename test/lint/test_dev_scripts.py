@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+"""How ./dev chooses packages, and how .ci/run counts."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from support.case import main
+from support.servers import ROOT
+
+# apt and dpkg may write only to the test's folder, so `as_root` needs no privilege.
+INSTALL = """
+set -euo pipefail
+source "$0"
+say() { echo "$*" >&2; }
+die() { say "$*"; exit 1; }
+sudo() { false; }
+as_root() { echo "$2"; "$@" >&2; } >>root-calls
+build_needs[sample-dev]='<troupe_sample.h>'
+install_missing "$@"
+"""
+
+
+@unittest.skipUnless(shutil.which("apt-get"), "this system has no apt")
+class Packages(unittest.TestCase):
+    """The real apt and dpkg, with a private root and a repository of empty packages."""
+
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("etc/apt/apt.conf.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial",
+                       "var/cache/apt/archives/partial", "var/lib/dpkg", "var/log/apt", "pool"):
+            (self.root / folder).mkdir(parents=True)
+        database = self.root / "var/lib/dpkg"
+        (database / "status").touch()
+        (self.root / "etc/apt/sources.list").write_text(
+            f"deb [trusted=yes] copy:{self.root}/pool ./\n")
+        (self.root / "apt.conf").write_text(
+            f'Dir "{self.root}"; Dir::State::status "{database}/status";\n'
+            f'DPkg::Options {{ "--root={self.root}"; "--force-not-root"; "--log=/dev/null"; }};\n')
+        self.environment = {**os.environ, "APT_CONFIG": self.root / "apt.conf",
+                            "DPKG_ADMINDIR": database, "CPATH": self.root}
+
+    def offer(self, *names):
+        index = ""
+        for name in names:
+            control = (f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: Test\n"
+                       "Description: empty\n")
+            source, package = self.root / "pool" / name, self.root / "pool" / f"{name}.deb"
+            (source / "DEBIAN").mkdir(parents=True)
+            (source / "DEBIAN/control").write_text(control)
+            subprocess.run(["dpkg-deb", "--nocheck", "--build", source, package], check=True,
+                           capture_output=True)
+            digest = subprocess.check_output(["sha256sum", package], text=True).split()[0]
+            index += (f"{control}Filename: {package.name}\nSize: {package.stat().st_size}\n"
+                      f"SHA256: {digest}\n\n")
+        (self.root / "pool/Packages").write_text(index)
+
+    def install(self, *entries, code=0):
+        """Returns the verbs of apt-get that needed root."""
+        calls = self.root / "root-calls"
+        calls.write_text("")
+        done = subprocess.run(["bash", "-c", INSTALL, ROOT / "runtime/dev/packages.sh", *entries],
+                              cwd=self.root, env=self.environment, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.messages = done.stderr
+        return calls.read_text().split()
+
+    def installed(self):
+        return subprocess.check_output(["dpkg-query", "-W", "-f=${Package} "], text=True,
+                                       env=self.environment).split()
+
+    def test_the_first_choice_that_exists_is_installed_once(self):
+        self.offer("tidy-19", "tidy-20", "zones", "x++")
+        entries = ("tidy-22|tidy-20|tidy-19", "zones|", "compiler|", "x++")
+        self.assertEqual(self.install(*entries), ["update", "install"])
+        self.assertEqual(self.installed(), ["tidy-20", "x++", "zones"])
+        self.assertEqual(self.install(*entries), [])
+
+    def test_an_optional_or_better_package_is_added_later(self):
+        self.offer("tidy-19", "tidy-22", "compiler")
+        self.install("tidy-19")
+        self.install("tidy-22|tidy-19", "compiler|")
+        self.assertEqual(self.installed(), ["compiler", "tidy-19", "tidy-22"])
+
+    def test_a_library_that_apt_lacks_can_come_from_source(self):
+        self.offer("zones")
+        self.install("zones", "sample-dev", code=1)
+        self.assertRegex(self.messages, r"(?s)apt sources lack: sample-dev\n.*from source")
+        (self.root / "troupe_sample.h").touch()
+        self.assertEqual(self.install("zones", "sample-dev"), [])
+
+
+class ContinuousIntegration(unittest.TestCase):
+    """.ci/run with a ./dev whose steps are given as shell commands."""
+
+    def outcome(self, setup=":", test="echo 100 passed, 0 failed, 3 skipped",
+                integration="echo 20 passed, 0 failed, 1 skipped", lint="echo 5 passed, 0 failed"):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(ROOT / ".ci", root / ".ci")
+        (root / "dev").write_text(f"#!/bin/sh\ncase $* in setup*) {setup};; lint*) {lint};;\n"
+                                  f"*--integration*) {integration};; *) {test};; esac\n")
+        (root / "dev").chmod(0o755)
+        done = subprocess.run([root / ".ci/run"], capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout.splitlines()[-1]
+
+    def test_the_counts_add_up(self):
+        self.assertEqual(self.outcome(), (0, "125 passed, 0 failed, 4 skipped"))
+
+    def test_the_other_steps_run_after_a_failure(self):
+        self.assertEqual(self.outcome(test="echo 98 passed, 2 failed, 3 skipped; false"),
+                         (1, "123 passed, 2 failed, 4 skipped"))
+
+    def test_a_failure_without_a_count_is_counted(self):
+        self.assertEqual(self.outcome(integration="false", lint="echo 5 passed, 0 failed; false"),
+                         (1, "105 passed, 2 failed, 3 skipped"))
+        self.assertEqual(self.outcome(setup="false"), (1, "0 passed, 1 failed, 0 skipped"))
+
+
+if __name__ == "__main__":
+    main()
