@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 
 #include <troupe/base/check.hpp>
 
@@ -100,6 +101,11 @@ private:
   void on_chunk_header_impl(std::uint64_t /*size*/, beast::string_view /*extensions*/,
                             beast::error_code& /*error*/) override {}
   void on_finish_impl(beast::error_code& /*error*/) override {}
+#if BOOST_VERSION >= 109000
+  /// Beast receives no trailers, because `take_chunk_byte` skips them.
+  void on_trailer_field_impl(beast::http::field /*field*/, beast::string_view /*name*/,
+                             beast::string_view /*value*/, beast::error_code& /*error*/) override {}
+#endif
 
   const bool is_normal_form_;
   const char* input_end_ = nullptr;
