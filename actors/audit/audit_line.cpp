@@ -3,13 +3,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdio>
-#include <ctime>
 #include <utility>
 
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/client_info.hpp>
+
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::audit {
 namespace {
@@ -27,13 +28,9 @@ constexpr std::pair<permission, char> permission_letters[] = {{permission_create
                                                               {permission_admin, 'a'}};
 
 std::string timestamp(wall_time time) {
-  const std::time_t seconds = time.ms / 1000;
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::array<char, 48> text{};
-  const auto size = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &utc);
-  std::snprintf(text.data() + size, text.size() - size, ".%03dZ", static_cast<int>(time.ms % 1000));
-  return text.data();
+  std::array<char, 16> fraction{};
+  std::snprintf(fraction.data(), fraction.size(), ".%03dZ", static_cast<int>(time.ms % 1000));
+  return internal::format_utc("%Y-%m-%dT%H:%M:%S", time.ms / 1000) + fraction.data();
 }
 
 const char* outcome_name(error_code error) {

@@ -6,10 +6,11 @@
 #include <cstdint>
 #include <iterator>
 #include <span>
-#include <sstream>
 #include <vector>
 
 #include <troupe/sdk/replace_file.hpp>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::broadcast {
 namespace {
@@ -58,7 +59,7 @@ std::string note_of(const quorum_system& voters) {
 
 std::optional<std::string> objection_to(const std::string& note, const quorum_system& now) {
   if (note.empty() || note == note_of(now)) return {};
-  std::istringstream words{note};
+  internal::text_input words{note};
   std::string how;
   words >> how;
   std::vector<server_id> before, changed;

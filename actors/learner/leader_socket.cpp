@@ -4,6 +4,8 @@
 #include <span>
 #include <utility>
 
+#include "runtime/internal/numbers.hpp"
+
 namespace troupe::zk_learner {
 namespace {
 
@@ -106,7 +108,7 @@ void leader_socket::finish_connecting() {
     core_.link_lost(error, error.starts_with("TLS: "));
   if (dialed_.get() == nullptr) return;
   stream_ = sdk::make_byte_stream(ports_, kj::mv(dialed_), *this);
-  if (login_) login_->client_nonce = to_hex(ports_.entropy.secret(16));
+  if (login_) login_->client_nonce = internal::hex_bytes(ports_.entropy.secret(16));
   codec_.emplace(core_, copy_, login_);
 }
 

@@ -5,7 +5,6 @@
 #include <cerrno>
 #include <chrono>
 #include <span>
-#include <sstream>
 #include <utility>
 
 #include <caf/system_messages.hpp>
@@ -15,6 +14,7 @@
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::zk_learner {
 namespace {
@@ -155,7 +155,7 @@ void observer_actor::load_backoff() {
   std::array<char, 64> text{};
   const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
   if (!size) return;
-  std::istringstream fields{std::string{text.data(), *size}};
+  internal::text_input fields{std::string{text.data(), *size}};
   std::int64_t began_ms = 0;
   std::uint32_t wait_ms = 0;
   if (!(fields >> began_ms >> wait_ms) || began_ms < 0) return;

@@ -1,8 +1,8 @@
 #include "actors/peer/fault_exchange.hpp"
 
-#include <sstream>
-
 #include <troupe/sdk/log.hpp>
+
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::peer {
 
@@ -24,8 +24,7 @@ void fault_exchange::receive(server_id sender, std::string_view notice) {
     return;
   }
   if (!board_ || !board_->add(*fault)) return;
-  std::ostringstream id;
-  id << "0x" << std::hex << fault->id;
+  const auto id = "0x" + internal::hex_number(fault->id);
   sdk::log::warning("recipe_fault_received", {{"server", sender.value},
                                               {"outcome", sdk::name_of(fault->outcome)},
                                               {"plugin", fault->plugin},
@@ -34,7 +33,7 @@ void fault_exchange::receive(server_id sender, std::string_view notice) {
                                               {"kind", sdk::name_of(fault->kind)},
                                               {"handler", fault->name},
                                               {"cause", fault->cause},
-                                              {"notice", id.str()},
+                                              {"notice", id},
                                               {"do", "read that server's log"}});
 }
 

@@ -1,12 +1,12 @@
 #include "methods.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <vector>
 
 #include <capnp/schema.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
@@ -32,7 +32,7 @@ void expect(bool holds, const char* advice) {
 
 bool consists_of(std::string_view text, std::string_view punctuation) {
   return std::ranges::all_of(text, [&](char character) {
-    return std::isalnum(static_cast<unsigned char>(character)) != 0 ||
+    return troupe::ascii::is_alnum(character) ||
            punctuation.find(character) != std::string_view::npos;
   });
 }

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/discovery/znodes.hpp>
 
@@ -58,7 +58,7 @@ std::string ip_bytes(const std::string& address) {
 
 std::string lower_case(std::string text) {
   for (auto& character : text)
-    character = static_cast<char>(std::tolower(static_cast<unsigned char>(character)));
+    character = troupe::ascii::to_lower(character);
   return text;
 }
 

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <locale>
 #include <sstream>
 #include <stdexcept>
 
@@ -18,6 +19,7 @@ constexpr const char* key_hint =
 
 troupe::result<std::string> parse_key(std::istream& input, const std::string& file) {
   std::string key;
+  input.imbue(std::locale::classic());
   input >> key;
   if (key.size() >= min_key_characters) return key;
   if (input.bad()) return troupe::failure{"cannot read " + file + ": " + std::strerror(errno)};

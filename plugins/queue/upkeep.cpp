@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <locale>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -125,7 +126,9 @@ void resume_purge(sdk::txn& txn, const settings& options, const std::string& key
   const auto [name, rest] = split_key(key);
   const auto [numbers, after] = split_key(rest);
   purge_position at{.after = after};
-  std::istringstream{numbers} >> at.cutoff >> at.stage;
+  std::istringstream fields{numbers};
+  fields.imbue(std::locale::classic());
+  fields >> at.cutoff >> at.stage;
   queue_store queue{txn, options, name};
   continue_purge(txn, queue, at);
 }

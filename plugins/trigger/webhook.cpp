@@ -1,11 +1,11 @@
 #include "webhook.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include <kj/compat/url.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -17,7 +17,7 @@ constexpr std::size_t max_url_bytes = 2048;
 /// In lower case, and without port 80.
 std::string canonical_host(std::string host) {
   for (auto& character : host)
-    character = static_cast<char>(std::tolower(static_cast<unsigned char>(character)));
+    character = troupe::ascii::to_lower(character);
   if (host.ends_with(":80")) host.resize(host.size() - 3);
   return host;
 }

@@ -1,6 +1,7 @@
 #include "webhook_signer.hpp"
 
 #include <array>
+#include <locale>
 #include <sstream>
 #include <stdexcept>
 
@@ -18,6 +19,7 @@ constexpr std::size_t min_key_bytes = 24, max_key_bytes = 64, max_secrets = 4;
 troupe::result<webhook_signer> webhook_signer::parse(std::string_view text) {
   webhook_signer signer;
   std::istringstream words{std::string{text}};
+  words.imbue(std::locale::classic());
   for (std::string word; words >> word;) {
     const auto encoded = word.starts_with(secret_prefix) ? word.substr(secret_prefix.size()) : "";
     const auto key = kj::decodeBase64(kj::arrayPtr(encoded.data(), encoded.size()));

@@ -1,16 +1,11 @@
 #include <troupe/base/ids.hpp>
 
-#include <array>
-#include <charconv>
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe {
 namespace {
 
-std::string hexadecimal(std::uint64_t value) {
-  std::array<char, 16> digits{};
-  const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), value, 16).ptr;
-  return "0x" + std::string{digits.data(), end};
-}
+std::string hexadecimal(std::uint64_t value) { return "0x" + internal::hex_number(value); }
 
 }  // namespace
 

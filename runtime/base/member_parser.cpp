@@ -82,7 +82,7 @@ member_entry take_address(std::string_view& rest, limit_report& limits) {
     entry.host = take_field(rest, ":");
   }
   const auto is_allowed = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view{".-_:%"}.find(static_cast<char>(c)) < 5;
+    return ascii::is_alnum(c) || std::string_view{".-_:%"}.find(static_cast<char>(c)) < 5;
   };
   const char* const bad_host =
       "the host is not a name or an address; write one such as db-1 or [::1]";
@@ -114,8 +114,7 @@ member_entry server_field(std::string_view value, limit_report& limits) {
     field = take_field(rest, ":");
   }
   std::string role{field};
-  std::transform(role.begin(), role.end(), role.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  std::transform(role.begin(), role.end(), role.begin(), ascii::to_lower);
   entry.observer = role == "observer";
   if (!rest.empty() || !(role.empty() || entry.observer || role == "participant"))
     throw invalid_entry{"the role must be participant or observer; a client port needs a semicolon "

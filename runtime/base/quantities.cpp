@@ -1,13 +1,16 @@
 #include <troupe/base/quantities.hpp>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
 #include <ctime>
 #include <limits>
 #include <span>
+
+#include <troupe/base/text.hpp>
+
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe {
 namespace {
@@ -76,7 +79,7 @@ quantity_error unknown_unit(std::string_view text, std::string_view name,
                             const quantity_syntax& syntax) {
   std::string word;
   for (const char c : name) {
-    if (std::isalpha(static_cast<unsigned char>(c)) == 0) return invalid_quantity(syntax);
+    if (!ascii::is_alpha(c)) return invalid_quantity(syntax);
     word += static_cast<char>(c | 0x20);
   }
   for (const auto& unit : syntax.units) {
@@ -129,7 +132,7 @@ quantity read_quantity(std::string_view text, const quantity_syntax& syntax, bar
   // Scripts compute bare numbers, so the notations of C are accepted too: 1e-05, 0x400.
   const std::string word{text};
   char* end = nullptr;
-  const auto number = std::strtold(word.c_str(), &end);
+  const auto number = ::strtold_l(word.c_str(), &end, internal::c_locale());
   if (word.empty() || end != word.c_str() + word.size() || std::isnan(number))
     return add_terms(text, syntax);
   if (number < 0) return negative();
@@ -171,7 +174,8 @@ result<wall_time, quantity_error> read_time(std::string_view text) {
   const char* const end = word.c_str() + word.size();
   for (const auto* form : {"%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S", "%Y%m%dT%H%M%S"}) {
     std::tm local{}, zone{};
-    const char* const after_seconds = ::strptime(word.c_str(), form, &local);
+    const char* const after_seconds =
+        ::strptime_l(word.c_str(), form, &local, internal::c_locale());
     if (after_seconds == nullptr) continue;
     std::string_view rest{after_seconds, end};
     std::string fraction;
@@ -180,8 +184,8 @@ result<wall_time, quantity_error> read_time(std::string_view text) {
       fraction = take_decimal_digits(rest);
       if (fraction.empty()) return invalid;
     }
-    if (::strptime(rest.data(), "%z", &zone) != end || word.ends_with(':') ||
-        std::abs(zone.tm_gmtoff) >= 86'400)
+    if (::strptime_l(rest.data(), "%z", &zone, internal::c_locale()) != end ||
+        word.ends_with(':') || std::abs(zone.tm_gmtoff) >= 86'400)
       return invalid;
     const int typed_day = local.tm_mday;
     const std::int64_t seconds = ::timegm(&local) - zone.tm_gmtoff;

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
+
+#include <troupe/base/text.hpp>
 
 namespace troupe::cli {
 
@@ -37,7 +38,7 @@ std::string camel_case(std::string_view name) {
   std::string camel;
   bool begins = true;
   for (const char c : name) {
-    if (c != '_') camel += begins ? static_cast<char>(std::toupper(c)) : c;
+    if (c != '_') camel += begins ? ascii::to_upper(c) : c;
     begins = c == '_';
   }
   return camel;

@@ -7,17 +7,18 @@
 
 #include <cstdint>
 #include <optional>
-#include <sstream>
 #include <string>
 
 #include <kj/debug.h>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::client {
 namespace {
 
 /// Returns the first address that KJ would refuse, from a list that KJ has printed.
 std::optional<sockaddr_in> find_reserved_address(const std::string& list) {
-  std::istringstream entries{list};
+  internal::text_input entries{list};
   for (std::string entry; std::getline(entries, entry, ',');) {
     const auto colon = entry.rfind(':');
     sockaddr_in address{};

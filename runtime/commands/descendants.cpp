@@ -7,12 +7,13 @@
 #include <deque>
 #include <filesystem>
 #include <map>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <kj/io.h>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -33,7 +34,7 @@ public:
     std::string line(256, '\0');
     if (file.get() < 0 || ::read(file.get(), line.data(), line.size()) <= 0) return {};
     // "ID (NAME) STATE PARENT …", where the name may be anything.
-    std::istringstream rest{line.substr(line.rfind(')') + 1)};
+    internal::text_input rest{line.substr(line.rfind(')') + 1)};
     std::string state, found;
     rest >> state >> found;
     return found;

@@ -6,12 +6,15 @@
 #include <cerrno>
 #include <cmath>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <ostream>
 
 #include <kj/encoding.h>
 
 #include <troupe/base/check.hpp>
+
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -154,7 +157,7 @@ argument_spec* add_duration(command_spec& command, const std::string& names, dou
                             const std::string& help) {
   return command.add_option(names, seconds, help)->seconds()->check([](const std::string& word) {
     constexpr double ten_years = 10.0 * 365 * 86400;
-    const auto value = std::stod(word);
+    const auto value = ::strtod_l(word.c_str(), nullptr, internal::c_locale());
     return value >= 0 && value <= ten_years ? "" : "write a duration of at most ten years";
   });
 }

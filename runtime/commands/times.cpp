@@ -1,9 +1,10 @@
 #include <troupe/commands/times.hpp>
 
 #include <chrono>
-#include <ctime>
 
 #include <troupe/base/quantities.hpp>
+
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::cli {
 
@@ -13,12 +14,7 @@ std::int64_t wall_clock_ms() {
 }
 
 std::string utc_text(std::int64_t ms) {
-  const auto seconds = static_cast<std::time_t>(ms / 1000);
-  std::tm parts{};
-  char text[32] = "";
-  if (ms != 0 && gmtime_r(&seconds, &parts) != nullptr)
-    std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts);
-  return text;
+  return ms == 0 ? "" : internal::format_utc("%Y-%m-%dT%H:%M:%SZ", ms / 1000);
 }
 
 std::optional<std::int64_t> read_utc(const std::string& text) {

@@ -5,13 +5,13 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 
 #include "runtime/compose/plan_files.hpp"
 #include "runtime/compose/plan_from_tree.hpp"
 #include "runtime/config/home_paths.hpp"
 #include "runtime/config/overlay.hpp"
 #include "runtime/config/pasted_secrets.hpp"
+#include "runtime/internal/classic_stream.hpp"
 #include <troupe/config/yaml_reader.hpp>
 
 namespace troupe::compose {
@@ -86,10 +86,10 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
 
 bool is_zoo_cfg(const std::string& text) {
   bool has_setting = false;
-  std::istringstream lines{text};
+  internal::text_input lines{text};
   for (std::string line; std::getline(lines, line);) {
     std::string key;
-    std::istringstream{line.substr(0, line.find_first_of("=:"))} >> key;
+    internal::text_input{line.substr(0, line.find_first_of("=:"))} >> key;
     if (key == "troupe" || key == "components") return false;
     has_setting = has_setting || key == "tickTime" || key == "dataDir" || key == "clientPort" ||
                   key == "initLimit" || key.starts_with("server.");

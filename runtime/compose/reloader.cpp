@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <exception>
-#include <sstream>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -11,6 +10,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/compose/findings.hpp"
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::compose {
 namespace {
@@ -41,7 +41,7 @@ std::string with_reload_summary(std::string errors) {
 /// An excerpt of the file could put a password into the log.
 std::string without_excerpts(const std::string& diagnostics) {
   std::string kept;
-  std::istringstream lines{diagnostics};
+  internal::text_input lines{diagnostics};
   for (std::string line; std::getline(lines, line);) {
     const auto start = line.find_first_not_of(" 0123456789");
     if (start == std::string::npos || line[start] == '|') continue;

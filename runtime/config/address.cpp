@@ -7,6 +7,8 @@
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/config/scalars.hpp>
 
+#include "runtime/internal/c_locale.hpp"
+
 namespace troupe::config {
 
 namespace {
@@ -84,5 +86,5 @@ bool troupe::sdk::is_loopback(const address& value) {
   if (inet_pton(AF_INET, host, &v4) == 1) return ntohl(v4.s_addr) >> 24U == IN_LOOPBACKNET;
   in6_addr v6{};
   if (inet_pton(AF_INET6, host, &v6) == 1) return IN6_IS_ADDR_LOOPBACK(&v6);
-  return strcasecmp(host, "localhost") == 0;
+  return ::strcasecmp_l(host, "localhost", internal::c_locale()) == 0;
 }

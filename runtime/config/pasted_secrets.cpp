@@ -1,11 +1,11 @@
 #include "runtime/config/pasted_secrets.hpp"
 
 #include <filesystem>
-#include <sstream>
 #include <string>
 
 #include "runtime/base/path_text.hpp"
 #include "runtime/config/secret_values.hpp"
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::config {
 namespace {
@@ -35,7 +35,7 @@ bool names_file_with_secret(const located_value& component, const std::string& o
 
 bool resembles_file_contents(const std::string& option, const std::string& text) {
   if (text.find("-----BEGIN") != std::string::npos) return true;
-  std::istringstream input{text};
+  internal::text_input input{text};
   for (std::string word; input >> word;)
     if (looks_like_key(word)) return true;
   if (text.empty() || text.find('/') != std::string::npos) return false;

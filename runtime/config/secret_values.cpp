@@ -1,8 +1,8 @@
 #include "runtime/config/secret_values.hpp"
 
 #include <algorithm>
-#include <cctype>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 namespace troupe::config {
@@ -17,7 +17,7 @@ constexpr std::string_view key_text_alphabet =
 /// Accepts `secret`, `super_digest` and `password`, their misspellings, and guesses such as
 /// `shared_secret`.
 bool names_secret(std::string key) {
-  std::ranges::transform(key, key.begin(), [](unsigned char c) { return std::tolower(c); });
+  std::ranges::transform(key, key.begin(), ascii::to_lower);
   if (key.ends_with("file") || key.ends_with("path")) return false;
   return key.ends_with("secret") || key.find("passw") != std::string::npos ||
          key.find("pasw") != std::string::npos ||

@@ -1,7 +1,5 @@
 #include <troupe/config/yaml_reader.hpp>
 
-#include <sstream>
-
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
 
@@ -11,6 +9,7 @@
 #include "runtime/config/tree_builder.hpp"
 #include "runtime/config/yaml_causes.hpp"
 #include "runtime/config/yaml_repairs.hpp"
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::config {
 
@@ -88,7 +87,7 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
   }
   tree_builder builder(lines, errors, limits);
   try {
-    std::istringstream stream(repair_for_parser(text));
+    internal::text_input stream(repair_for_parser(text));
     YAML::Parser parser(stream);
     if (!parser.HandleNextDocument(builder)) {
       errors.error({source, 0, 0, 0}, "the file is empty or has only comments",

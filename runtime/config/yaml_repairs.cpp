@@ -1,7 +1,6 @@
 #include "runtime/config/yaml_repairs.hpp"
 
 #include <charconv>
-#include <sstream>
 #include <string_view>
 #include <vector>
 
@@ -9,6 +8,8 @@
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::config {
 namespace {
@@ -78,7 +79,7 @@ void repair_escapes(std::string& text) {
   if (parsable == text && text.find("\\_") == text.npos && text.find("\\N") == text.npos) return;
   scalar_finder finder;
   try {
-    std::istringstream stream{parsable};
+    internal::text_input stream{parsable};
     YAML::Parser{stream}.HandleNextDocument(finder);
   } catch (const YAML::Exception&) {
     text = parsable;  // The caller's parse meets the same error, and reports it.

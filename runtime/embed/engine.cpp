@@ -12,6 +12,7 @@
 
 #include "runtime/client/signals.hpp"
 #include "runtime/compose/file_hashes.hpp"
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::embed {
 
@@ -163,6 +164,7 @@ void engine::work() {
 
 outcome engine::run() {
   try {
+    const internal::server_thread_locale locale;
     std::optional<host> here;
     {
       const keep_sigpipe as_it_is;

@@ -15,6 +15,7 @@
 #include <spdlog/spdlog.h>
 
 #include "runtime/base/log_flush.hpp"
+#include "runtime/internal/classic_stream.hpp"
 #include "runtime/observe/error_output.hpp"
 #include "runtime/observe/raw_log.hpp"
 
@@ -118,6 +119,12 @@ void write(level at, std::string_view event, std::span<const field> fields) {
 }
 
 bool writes(level at) { return sink().should_log(to_spdlog(at)); }
+
+std::string field::decimal_text(long double number) {
+  internal::text_output text;
+  text << std::fixed << number;
+  return text.str();
+}
 
 void set_level(level lowest) { sink().set_level(to_spdlog(lowest)); }
 

@@ -4,7 +4,6 @@
 #include <limits>
 #include <map>
 #include <mutex>
-#include <sstream>
 #include <stdexcept>
 #include <variant>
 
@@ -13,6 +12,8 @@
 #include <prometheus/text_serializer.h>
 
 #include <troupe/sdk/removable_metrics.hpp>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::observe {
 namespace {
@@ -187,7 +188,7 @@ std::string metric_registry::text(const std::vector<sample>& more) const {
     (one.counts ? metric.metric[0].counter.value : metric.metric[0].gauge.value) = one.value;
   }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
-  std::ostringstream text;
+  internal::text_output text;
   prometheus::TextSerializer{}.Serialize(text, all);
   return std::move(text).str();
 }

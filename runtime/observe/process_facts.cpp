@@ -5,9 +5,10 @@
 
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <string>
 
+#include "runtime/internal/classic_stream.hpp"
+#include "runtime/internal/numbers.hpp"
 #include "runtime/observe/error_output.hpp"
 
 namespace troupe::observe {
@@ -16,22 +17,23 @@ namespace {
 /// Fields of /proc/self/stat after the name of the program, which may hold anything but ends at the
 /// last bracket; the first is the state, field 3 of proc(5).
 std::vector<std::string> stat_fields() {
-  std::ifstream file{"/proc/self/stat"};
+  internal::classic_stream<std::ifstream> file{"/proc/self/stat"};
   std::string line;
   std::getline(file, line);
   std::vector<std::string> fields;
   const auto end_of_name = line.rfind(')');
   if (end_of_name == std::string::npos) return fields;
-  std::istringstream rest{line.substr(end_of_name + 1)};
+  internal::text_input rest{line.substr(end_of_name + 1)};
   for (std::string one; rest >> one;)
     fields.push_back(one);
   return fields;
 }
 
 double boot_time() {
-  std::ifstream file{"/proc/stat"};
+  internal::classic_stream<std::ifstream> file{"/proc/stat"};
   for (std::string line; std::getline(file, line);) {
-    if (line.starts_with("btime ")) return std::stod(line.substr(6));
+    if (line.starts_with("btime "))
+      return internal::parse_number<double>(line.substr(6)).value_or(0);
   }
   return 0;
 }
@@ -72,7 +74,9 @@ std::vector<sample> process_facts() {
   constexpr std::size_t threads = 20 - 3, start = 22 - 3, virtual_bytes = 23 - 3, resident = 24 - 3;
   const auto fields = stat_fields();
   if (fields.size() <= resident) return all;
-  const auto number = [&](std::size_t at) { return std::stod(fields[at]); };
+  const auto number = [&](std::size_t at) {
+    return internal::parse_number<double>(fields[at]).value_or(0);
+  };
   all.push_back({"process_threads", "Threads.", false, number(threads)});
   all.push_back({"process_virtual_memory_bytes", "Virtual memory of the process.", false,
                  number(virtual_bytes)});
@@ -85,7 +89,7 @@ std::vector<sample> process_facts() {
 }
 
 std::vector<std::pair<std::string, std::string>> file_status(std::uint64_t usable) {
-  std::ifstream file{"/proc/self/status"};
+  internal::classic_stream<std::ifstream> file{"/proc/self/status"};
   std::string word;
   while (file >> word && word != "FDSize:") {
   }
@@ -96,7 +100,7 @@ std::vector<std::pair<std::string, std::string>> file_status(std::uint64_t usabl
 
 std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std::uint64_t> limit) {
   std::vector<std::pair<std::string, std::string>> status;
-  std::ifstream pages{"/proc/self/statm"};
+  internal::classic_stream<std::ifstream> pages{"/proc/self/statm"};
   if (long mapped = 0, resident = 0; pages >> mapped >> resident) {
     const auto bytes = resident * ::sysconf(_SC_PAGESIZE);
     status.emplace_back("memory_resident_bytes", std::to_string(bytes));

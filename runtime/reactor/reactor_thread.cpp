@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/internal/c_locale.hpp"
+
 namespace troupe::reactor {
 
 reactor_thread::reactor_thread(caf::actor_system& system, sdk::disk& disk,
@@ -11,6 +13,7 @@ reactor_thread::reactor_thread(caf::actor_system& system, sdk::disk& disk,
   std::promise<void> started;
   auto running = started.get_future();
   thread_ = std::thread{[this, &system, &disk, how, promise = std::move(started)]() mutable {
+    const internal::server_thread_locale locale;
     run(system, disk, how, std::move(promise));
   }};
   try {

@@ -11,6 +11,7 @@
 
 #include <troupe/base/check.hpp>
 
+#include "runtime/internal/c_locale.hpp"
 #include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/thread_manners.hpp"
 
@@ -129,6 +130,7 @@ bool worker_threads::poll(std::uint32_t number, nanoseconds limit) {
 }
 
 void worker_threads::work(lane& mine) {
+  const internal::server_thread_locale locale;
   ::pthread_setname_np(::pthread_self(), mine.name.substr(0, 15).c_str());
   set_manners(mine.priority == sdk::priority::low ? manners::gives_way : manners::prompt);
   while (true) {

@@ -4,9 +4,10 @@
 #include <cstddef>
 #include <limits>
 #include <span>
-#include <sstream>
 #include <string>
 #include <string_view>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -27,7 +28,7 @@ std::string read_kernel_file(disk& files, const std::string& path) {
 std::uint64_t number_after(const std::string& text, std::string_view label, std::uint64_t unit) {
   const auto at = text.find(label);
   if (at == std::string::npos) return unlimited;
-  std::istringstream rest{text.substr(at + label.size())};
+  internal::text_input rest{text.substr(at + label.size())};
   std::uint64_t number = 0;
   return rest >> number && number < unlimited / unit ? number * unit : unlimited;
 }
@@ -47,7 +48,7 @@ std::uint64_t limit_along(disk& files, const std::string& root, std::string path
 std::uint64_t cgroup_limit(disk& files) {
   constexpr std::string_view version_2 = "0::", version_1 = ":memory:";
   auto limit = unlimited;
-  std::istringstream lines{read_kernel_file(files, "/proc/self/cgroup")};
+  internal::text_input lines{read_kernel_file(files, "/proc/self/cgroup")};
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with(version_2)) {
       // Above memory.high the kernel throttles the process, which then misses its heartbeats.

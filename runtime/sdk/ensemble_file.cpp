@@ -8,6 +8,8 @@
 
 #include <troupe/sdk/replace_file.hpp>
 
+#include "runtime/internal/grouped_ids.hpp"
+
 namespace troupe::sdk {
 namespace {
 
@@ -18,7 +20,8 @@ std::string ensemble_file_text(const ensemble_tag& tag) {
          (tag.strict ? "1" : "0") + "\n";
 }
 
-std::optional<ensemble_tag> parse_ensemble_file(std::string_view text) {
+std::optional<ensemble_tag> parse_ensemble_file(std::string_view stored) {
+  const auto text = internal::with_ungrouped_ids(stored);
   if (!text.starts_with(before_id)) return std::nullopt;
   ensemble_tag tag{0, text.ends_with("1\n")};
   std::from_chars(text.data() + before_id.size(), text.data() + text.size(), tag.id, 16);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <ctime>
 #include <stdexcept>
 #include <utility>
@@ -16,6 +15,7 @@
 #include <troupe/version.hpp>
 
 #include "runtime/client/host_name.hpp"
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -145,7 +145,7 @@ milliseconds retry_after(const kj::HttpHeaders& response, wall_time now) {
     seconds = 0;
     for (const auto* const format : http_date_formats) {
       std::tm fields{};
-      if (::strptime(text.c_str(), format, &fields) != nullptr)
+      if (::strptime_l(text.c_str(), format, &fields, internal::c_locale()) != nullptr)
         seconds = ::timegm(&fields) - now.ms / 1000;
     }
   }
@@ -153,19 +153,7 @@ milliseconds retry_after(const kj::HttpHeaders& response, wall_time now) {
 }
 
 std::string http_date(std::int64_t unix_seconds) {
-  // strftime would use the locale of an embedding program.
-  constexpr std::array days{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array months{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                              "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const std::time_t time = unix_seconds;
-  std::tm at{};
-  ::gmtime_r(&time, &at);
-  std::array<char, 80> text{};
-  const int size = std::snprintf(text.data(), text.size(), "%s, %02d %s %04d %02d:%02d:%02d GMT",
-                                 days.at(static_cast<std::size_t>(at.tm_wday)), at.tm_mday,
-                                 months.at(static_cast<std::size_t>(at.tm_mon)), at.tm_year + 1900,
-                                 at.tm_hour, at.tm_min, at.tm_sec);
-  return {text.data(), static_cast<std::size_t>(size)};
+  return internal::format_utc("%a, %d %b %04Y %H:%M:%S GMT", unix_seconds);
 }
 
 }  // namespace troupe::sdk

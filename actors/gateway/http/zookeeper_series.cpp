@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <charconv>
 #include <iomanip>
-#include <locale>
-#include <sstream>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::http {
 namespace {
@@ -44,8 +44,7 @@ double total_of(std::string_view series, std::string_view metrics) {
 }  // namespace
 
 std::string zookeeper_series(std::string_view metrics) {
-  std::ostringstream text;
-  text.imbue(std::locale::classic());
+  internal::text_output text;
   text << std::setprecision(15);
   for (const auto& [name, source, factor, help] : all_series) {
     text << "# HELP " << name << ' ' << help << "\n# TYPE " << name << " gauge\n"

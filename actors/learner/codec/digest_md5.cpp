@@ -4,6 +4,8 @@
 
 #include <openssl/evp.h>
 
+#include "runtime/internal/numbers.hpp"
+
 namespace troupe::zk_learner {
 namespace {
 
@@ -64,15 +66,6 @@ std::map<std::string, std::string> directives_of(std::string_view text) {
 
 }  // namespace
 
-std::string to_hex(std::string_view bytes) {
-  std::string text;
-  for (const unsigned char byte : bytes) {
-    text += "0123456789abcdef"[byte >> 4U];
-    text += "0123456789abcdef"[byte & 15U];
-  }
-  return text;
-}
-
 result<digest_response> answer_challenge(const digest_login& login, std::string_view challenge) {
   auto directives = directives_of(challenge);
   const auto& realm = directives["realm"];
@@ -81,10 +74,11 @@ result<digest_response> answer_challenge(const digest_login& login, std::string_
   const auto secret =
       md5_of(narrowed(login.user) + ":" + narrowed(realm) + ":" + narrowed(login.password));
   if (secret.empty()) return failure{"DIGEST-MD5 needs MD5, which this OpenSSL does not offer"};
-  const auto key = to_hex(md5_of(secret + ":" + nonce + ":" + login.client_nonce));
+  const auto key = internal::hex_bytes(md5_of(secret + ":" + nonce + ":" + login.client_nonce));
   const auto proof = [&](const std::string& method) {
-    return to_hex(md5_of(key + ":" + nonce + ":00000001:" + login.client_nonce +
-                         ":auth:" + to_hex(md5_of(method + ":" + login.uri))));
+    return internal::hex_bytes(
+        md5_of(key + ":" + nonce + ":00000001:" + login.client_nonce +
+               ":auth:" + internal::hex_bytes(md5_of(method + ":" + login.uri))));
   };
   return digest_response{"charset=utf-8,username=" + quoted_value(login.user) +
                              ",realm=" + quoted_value(realm) + ",nonce=" + quoted_value(nonce) +

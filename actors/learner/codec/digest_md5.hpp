@@ -20,6 +20,5 @@ struct digest_response {
 };
 
 result<digest_response> answer_challenge(const digest_login& login, std::string_view challenge);
-std::string to_hex(std::string_view bytes);
 
 }  // namespace troupe::zk_learner

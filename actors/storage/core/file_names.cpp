@@ -1,22 +1,14 @@
 #include "actors/storage/core/file_names.hpp"
 
 #include <charconv>
-#include <cinttypes>
-#include <cstdio>
+
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::storage {
 
-std::string hex16(std::uint64_t value) {
-  char text[17];
-  std::snprintf(text, sizeof text, "%016" PRIx64, value);
-  return text;
-}
+std::string hex16(std::uint64_t value) { return internal::hex_number(value, 16); }
 
-std::string to_text(zxid value) {
-  char text[19];
-  std::snprintf(text, sizeof text, "0x%" PRIx64, value.value);
-  return text;
-}
+std::string to_text(zxid value) { return "0x" + internal::hex_number(value.value); }
 
 std::string segment_path(std::uint64_t number) {
   return std::string{log_directory} + "/" + hex16(number) + ".log";

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <optional>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -40,7 +40,7 @@ std::optional<std::int64_t> time_in(const token& field) {
 
 std::string lower_case(std::string text) {
   for (auto& c : text)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    c = ascii::to_lower(c);
   return text;
 }
 

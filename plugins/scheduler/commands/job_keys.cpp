@@ -1,6 +1,6 @@
 #include "commands/job_keys.hpp"
 
-#include <cctype>
+#include <troupe/base/text.hpp>
 
 namespace troupe::cli {
 namespace {
@@ -40,8 +40,8 @@ std::string snake_case(std::string_view field) {
   if (is_duration_field(field)) field.remove_suffix(2);
   std::string key;
   for (const unsigned char c : field) {
-    if (std::isupper(c) != 0) key += '_';
-    key += static_cast<char>(std::tolower(c));
+    if (ascii::is_upper(c)) key += '_';
+    key += ascii::to_lower(c);
   }
   return key;
 }

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <locale>
 #include <system_error>
 
 #include "worker/core/command_output.hpp"
@@ -21,6 +22,7 @@ fs::path temporary_directory() {
 
 void write_input_file(const std::string& path, const std::string& contents) {
   std::ofstream file{path, std::ios::binary};
+  file.imbue(std::locale::classic());
   file << contents;
   file.close();
   if (!file) throw std::system_error(errno, std::generic_category(), "cannot write " + path);

@@ -8,6 +8,8 @@
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
 
+#include "runtime/internal/numbers.hpp"
+
 namespace troupe {
 namespace {
 
@@ -20,17 +22,6 @@ struct permission_word {
 };
 constexpr std::array<permission_word, 3> permission_words{
     {{"read", grant_read}, {"write", grant_write}, {"admin", grant_admin}}};
-
-template <class Bytes>
-std::string as_token_digits(const Bytes& bytes) {
-  std::string text;
-  for (const auto byte : bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    text += token_digits[value / 16];
-    text += token_digits[value % 16];
-  }
-  return text;
-}
 
 }  // namespace
 
@@ -61,7 +52,7 @@ std::string_view to_string(access_mode mode) noexcept {
 
 std::string make_token(std::string_view entropy) {
   TROUPE_CHECK(entropy.size() == token_entropy_bytes, "a token needs all of its random bytes");
-  return std::string{token_prefix} + as_token_digits(entropy);
+  return std::string{token_prefix} + internal::hex_bytes(entropy);
 }
 
 bool is_token(std::string_view text) noexcept {
@@ -83,7 +74,7 @@ std::string token_hash(std::string_view token) {
   const int hashed =
       EVP_Digest(token.data(), token.size(), hash.data(), nullptr, EVP_sha256(), nullptr);
   TROUPE_CHECK(hashed == 1, "OpenSSL must offer SHA-256");
-  return as_token_digits(hash);
+  return internal::hex_bytes(hash);
 }
 
 }  // namespace troupe

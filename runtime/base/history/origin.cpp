@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <iomanip>
-#include <sstream>
+
+#include "runtime/internal/grouped_ids.hpp"
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe {
 namespace {
@@ -27,7 +28,8 @@ std::string encode_origin(const history_origin& origin) {
 }
 
 std::optional<history_origin> decode_origin(std::string_view text) {
-  auto rest = text;
+  const auto plain = internal::with_ungrouped_ids(text);
+  std::string_view rest = plain;
   const auto next_value = [&rest] {
     const auto line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(rest.size(), line.size() + 1));
@@ -49,14 +51,12 @@ std::optional<history_origin> decode_origin(std::string_view text) {
   read_number(origin.import_epoch, 10);
   read_number(origin.replaced_epoch, 10);
   // The comparison also checks the title, the keys and the numbers.
-  if (encode_origin(origin) != text) return std::nullopt;
+  if (encode_origin(origin) != plain) return std::nullopt;
   return origin;
 }
 
 std::string ensemble_id_text(std::uint64_t id) {
-  std::ostringstream text;
-  text << std::hex << std::setfill('0') << std::setw(16) << id;
-  return text.str();
+  return internal::hex_number(id, internal::id_digits);
 }
 
 std::optional<std::uint64_t> parse_ensemble_id(std::string_view text) {

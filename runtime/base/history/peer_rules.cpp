@@ -1,10 +1,9 @@
 // The rules for what a member learns from other servers.
 #include <algorithm>
-#include <array>
-#include <ctime>
 #include <tuple>
 
 #include "runtime/base/history/rules.hpp"
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::history_rules {
 namespace {
@@ -58,11 +57,7 @@ bool are_foreign(const history_info& a, const history_info& b) {
 std::string server_name(server_id server) { return "server " + std::to_string(server.value); }
 
 std::string at_time(wall_time time) {
-  const std::time_t seconds = time.ms / 1000;
-  std::tm parts{};
-  if (time.ms <= 0 || ::gmtime_r(&seconds, &parts) == nullptr) return "";
-  std::array<char, 48> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), " at %Y-%m-%dT%H:%M:%SZ", &parts)};
+  return time.ms <= 0 ? "" : internal::format_utc(" at %Y-%m-%dT%H:%M:%SZ", time.ms / 1000);
 }
 
 std::string describe_id(const history_info& info) {

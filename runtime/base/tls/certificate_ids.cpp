@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "runtime/base/tls/openssl.hpp"
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::tls {
 namespace {
@@ -15,11 +16,7 @@ std::string issuer_prefix(const X509_NAME* issuer) {
 
 std::string serial_text(const ASN1_INTEGER* serial) {
   const auto size = static_cast<std::size_t>(ASN1_STRING_length(serial));
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const auto byte : std::span{ASN1_STRING_get0_data(serial), size})
-    text.append({digits[byte >> 4U], digits[byte & 0xfU]});
-  return text;
+  return internal::hex_bytes(std::span{ASN1_STRING_get0_data(serial), size});
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 #include <ctime>
 #include <span>
 #include <utility>
@@ -9,6 +8,7 @@
 
 #include "runtime/base/tls/cipher_suites.hpp"
 #include "runtime/base/tls/decode.hpp"
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::tls {
 namespace {
@@ -20,11 +20,7 @@ wall_time to_wall_time(const ASN1_TIME* time) {
 }
 
 std::string format_utc(wall_time time) {
-  const auto seconds = static_cast<std::time_t>(time.ms / 1000);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 40> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
+  return internal::format_utc("%Y-%m-%d %H:%M:%S UTC", time.ms / 1000);
 }
 
 /// `end` may be null.

@@ -1,8 +1,9 @@
 #include "runtime/cli/doctor/doctor_command.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <memory>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/doctor/core/diagnosis.hpp"
@@ -13,8 +14,7 @@ namespace {
 
 std::string diagnosis_text(const diagnosis& result) {
   std::string text{name_of(result.level)};
-  std::ranges::transform(text, text.begin(),
-                         [](unsigned char letter) { return std::toupper(letter); });
+  std::ranges::transform(text, text.begin(), ascii::to_upper);
   text += ": " + harmless(result.summary) + "\n";
   // Without findings, the summary has the level.
   if (!result.findings.empty() && !result.level_text.empty())

@@ -1,9 +1,10 @@
 #include "runtime/cli/help/reference.hpp"
 
-#include <cctype>
 #include <sstream>
 #include <string_view>
 #include <vector>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/cli/help/help_files.hpp"
 #include "runtime/cli/help/help_text.hpp"
@@ -15,8 +16,7 @@ namespace {
 std::string markdown_link(const command_path& path) {
   auto anchor = command_name(path);
   for (auto& letter : anchor)
-    letter =
-        letter == ' ' ? '-' : static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    letter = letter == ' ' ? '-' : ascii::to_lower(letter);
   return "[`" + path.back()->name + "`](#" + anchor + ")";
 }
 

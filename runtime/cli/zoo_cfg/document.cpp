@@ -1,11 +1,11 @@
 #include "runtime/cli/zoo_cfg/document.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "runtime/cli/zoo_cfg/text.hpp"
@@ -24,7 +24,7 @@ located_value empty_value(located_value::shape kind, config::place where) {
 
 std::string yaml_scalar(const std::string& text) {
   const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '_' || c == '.' || c == '/' || c == '-';
+    return ascii::is_alnum(c) || c == '_' || c == '.' || c == '/' || c == '-';
   };
   if (!text.empty() && text.front() != '-' && lower_case(text) != "null" &&
       std::ranges::all_of(text, is_plain))

@@ -1,8 +1,9 @@
 #include "runtime/cli/zoo_cfg/jaas.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/cli/zoo_cfg/text.hpp"
 
@@ -94,7 +95,7 @@ private:
 
   static bool is_word_character(char c) {
     const auto byte = static_cast<unsigned char>(c);
-    return byte >= 0x80 || std::isalnum(byte) != 0 ||
+    return byte >= 0x80 || ascii::is_alnum(byte) ||
            std::string_view{"$_-*."}.find(c) != std::string_view::npos;
   }
 

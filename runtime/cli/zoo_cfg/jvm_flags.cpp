@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <optional>
 #include <utility>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/cli/zoo_cfg/text.hpp"
 
@@ -28,9 +29,7 @@ bool is_flag_variable(std::string_view name) {
   return std::ranges::find(flag_variables, name) != flag_variables.end();
 }
 
-bool is_name_character(char c) {
-  return c == '_' || std::isalnum(static_cast<unsigned char>(c)) != 0;
-}
+bool is_name_character(char c) { return c == '_' || ascii::is_alnum(c); }
 
 bool is_one_of(char c, std::string_view set) { return set.find(c) != std::string_view::npos; }
 

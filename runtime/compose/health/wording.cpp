@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
-#include <sstream>
+
+#include "runtime/internal/classic_stream.hpp"
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::health {
 
@@ -14,11 +15,7 @@ std::string text_in(const member_report::values& values, std::string_view name) 
 }
 
 std::optional<std::int64_t> number_in(const member_report::values& values, std::string_view name) {
-  const auto text = text_in(values, name);
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return internal::parse_number<std::int64_t>(text_in(values, name));
 }
 
 std::string size_text(double bytes) {
@@ -26,7 +23,7 @@ std::string size_text(double bytes) {
   std::size_t unit = 0;
   for (; bytes >= 1024 && unit + 1 < units.size(); ++unit)
     bytes /= 1024;
-  std::ostringstream text;
+  internal::text_output text;
   text.precision(unit == 0 ? 0 : 1);
   text << std::fixed << bytes << units[unit];
   return text.str();

@@ -1,9 +1,10 @@
 #include "runtime/sdk/typed/legacy_calls.hpp"
 
 #include <memory>
-#include <sstream>
 #include <string>
 #include <utility>
+
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::sdk::typed::legacy_calls {
 namespace {
@@ -30,7 +31,7 @@ std::optional<generation_info> newest_generation(txn& in) {
   const auto found = in.find(calls_znode(in));
   if (!found) return std::nullopt;
   generation_info newest;
-  std::istringstream{std::string{found->data.view()}} >> newest.number >> newest.bytes;
+  internal::text_input{std::string{found->data.view()}} >> newest.number >> newest.bytes;
   return newest;
 }
 

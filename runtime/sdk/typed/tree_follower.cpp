@@ -1,12 +1,12 @@
 #include "runtime/sdk/typed/tree_follower.hpp"
 
 #include <algorithm>
-#include <sstream>
 #include <stdexcept>
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
 
+#include "runtime/internal/classic_stream.hpp"
 #include "runtime/sdk/typed/private_znodes.hpp"
 
 namespace troupe::sdk::typed {
@@ -32,7 +32,7 @@ std::optional<tree_follower::position> tree_follower::read_cursor(txn& in) {
   const auto found = in.find(tree_cursor(in));
   if (!found) return std::nullopt;
   position stored;
-  std::istringstream{std::string{found->data.view()}} >> stored.after.value >> stored.handled >>
+  internal::text_input{std::string{found->data.view()}} >> stored.after.value >> stored.handled >>
       stored.index;
   return stored;
 }

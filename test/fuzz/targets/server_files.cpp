@@ -8,6 +8,7 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/server_files.hpp"
+#include "runtime/internal/grouped_ids.hpp"
 #include "test/fuzz/script.hpp"
 #include "test/fuzz/targets.hpp"
 
@@ -26,7 +27,8 @@ void round_trip(const std::string& path, std::string_view text, Read read, Write
   }
   TROUPE_CHECK(found->has_value(), "the file is there");
   TROUPE_CHECK(!write(disk, **found), "the disk works");
-  TROUPE_CHECK(disk.content(path) == text, "only what was written by us is read");
+  const auto plain = path == ensemble_file ? internal::with_ungrouped_ids(text) : std::string{text};
+  TROUPE_CHECK(disk.content(path) == plain, "only what was written by us is read");
 }
 
 }  // namespace
@@ -42,7 +44,8 @@ void server_files(std::string_view input) {
   }
   if (which == 'O') {
     const auto origin = decode_origin(text);
-    TROUPE_CHECK(!origin || encode_origin(*origin) == text, "only what was written by us is read");
+    TROUPE_CHECK(!origin || encode_origin(*origin) == internal::with_ungrouped_ids(text),
+                 "only what was written by us is read");
     return;
   }
   if (which % 3 == 0) return round_trip(identity_file, text, read_identity, write_identity);

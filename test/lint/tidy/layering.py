@@ -2,7 +2,10 @@
 
 base <- every core; base, roles and sdk <- rooms and plugins; a room never includes another room;
 runtime/ never includes actors/; generated Cap'n Proto headers only in codec/.
+runtime/internal is for the sources of runtime/ and actors/, and is not installed.
 """
+
+from source_tree import SourceFile
 
 # What decides by itself when and where it runs cannot be part of a pure core.
 IMPURE = ("caf/", "kj/", "capnp/", "spdlog/", "sys/", "CLI/", "yaml-cpp/")
@@ -23,6 +26,9 @@ OFFLINE_MODULES = ("actors/storage/", "actors/tree/", "actors/gateway/zookeeper/
                    "actors/learner/readers/")
 # The one module that the gateways share.
 SESSION_CORE = "actors/gateway/sessions/"
+INTERNAL = "runtime/internal/"
+# These files are installed, and must compile without the source tree.
+INSTALLED = ("runtime/include/", "runtime/cli/skeleton/", "configs/")
 
 
 def room_of(parts):
@@ -38,11 +44,28 @@ def check_layering(file):
     if not file.is_cpp:
         return
     for line, name in file.includes():
-        for rule in (generated_only_in_codec, base_stands_alone, core_is_pure, room_is_closed,
-                     runtime_knows_no_room, plugin_uses_public_headers):
+        rules = (internal_is_private,) if INTERNAL in name else (
+            generated_only_in_codec, base_stands_alone, core_is_pure, room_is_closed,
+            runtime_knows_no_room, plugin_uses_public_headers, internal_is_pure)
+        for rule in rules:
             message = rule(file, name)
             if message:
                 yield line, message
+
+
+def internal_is_private(file: SourceFile, name: str) -> str | None:
+    if file.path.startswith((*INSTALLED, "plugins/")):
+        return f"{name} is not installed; public headers, examples and plugins may not include it"
+    return None
+
+
+def internal_is_pure(file: SourceFile, name: str) -> str | None:
+    """Base and the cores may include every internal header, so each must be as pure as they are."""
+    is_standard = "/" not in name and name not in IMPURE_HEADERS
+    if file.path.startswith(INTERNAL) and not is_standard and not name.startswith("troupe/base/"):
+        return (f"an internal header includes {name}; it may include only troupe/base, other "
+                "internal headers and standard headers without I/O or threads")
+    return None
 
 
 def generated_only_in_codec(file, name):
@@ -84,7 +107,7 @@ def room_is_closed(file, name):
     if file.parts[0] != "actors":
         return None
     if name.startswith("runtime/"):
-        return f"room includes {name}; rooms see only the public headers of the runtime"
+        return f"room includes {name}; rooms see only public headers and runtime/internal"
     room = room_of(file.parts)
     if room is None:
         return None

@@ -7,6 +7,7 @@ import sys
 from caf_adapter import check_caf_internals
 from layering import check_layering
 from links import check_links
+from locales import check_locale
 from recipe_names import check_recipe_names
 from source_tree import read_tree
 
@@ -111,6 +112,7 @@ def check_test_folder(file):
 FILE_RULES = {
     "layering": check_layering,
     "caf-adapter": check_caf_internals,
+    "locale": check_locale,
     "length": check_length,
     "width": check_width,
     "tabs": check_tabs,

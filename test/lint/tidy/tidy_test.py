@@ -9,6 +9,7 @@ import tidy
 from source_tree import SourceFile, read_tree
 
 ONCE = "#pragma once\n"
+INTERNAL = '#include "runtime/internal/numbers.hpp"\n'
 
 # (rule, path, content): exactly this one rule must object, once.
 VIOLATIONS = [
@@ -31,6 +32,27 @@ VIOLATIONS = [
     ("layering", "actors/learner/core/a.cpp", '#include "actors/tree/codec/a.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "actors/tree/core/tree.hpp"\n'),
     ("layering", "plugins/lock/a.cpp", '#include "plugins/queue/queue.hpp"\n'),
+    ("layering", "runtime/include/troupe/sdk/a.hpp", ONCE + INTERNAL),
+    ("layering", "runtime/include/troupe/base/a.hpp", ONCE + INTERNAL),
+    ("layering", "plugins/lock/a.cpp", INTERNAL),
+    ("layering", "plugins/lock/core/a.cpp", INTERNAL),
+    ("layering", "configs/embedded/a.cpp", INTERNAL),
+    ("layering", "runtime/internal/a.hpp", ONCE + "#include <fstream>\n"),
+    ("layering", "runtime/internal/a.hpp", ONCE + "#include <kj/async.h>\n"),
+    ("layering", "runtime/internal/a.hpp", ONCE + "#include <troupe/sdk/log.hpp>\n"),
+    ("layering", "runtime/internal/a.hpp", ONCE + '#include "runtime/reactor/reactor.hpp"\n'),
+    ("locale", "runtime/base/a.cpp", "std::ostringstream text;\nprint(text);\n"),
+    ("locale", "runtime/sdk/a.cpp", "std::ifstream file{path};\nfile >> number;\n"),
+    ("locale", "plugins/lock/a.cpp", "std::istringstream{text} >> number;\n"),
+    ("locale", "actors/tree/a.cpp", 'std::snprintf(text, size,\n"%.2f", ratio);\n'),
+    ("locale", "actors/tree/a.cpp", "auto ratio = std::stod(text);\n"),
+    ("locale", "actors/tree/a.cpp", "auto text = std::to_string(static_cast<double>(a) / b);\n"),
+    ("locale", "actors/tree/a.cpp", "std::strftime(text, size, format, &parts);\n"),
+    ("locale", "actors/tree/a.cpp", "const std::regex pattern{text};\n"),
+    ("locale", "runtime/config/a.cpp", "auto port = YAML::Load(text).as<int>();\n"),
+    ("locale", "runtime/cli/a.cpp", "letter = std::tolower(letter);\n"),
+    ("locale", "runtime/cli/prompt.cpp", 'std::setlocale(LC_ALL, "");\n'),
+    ("locale", "runtime/cli/a.cpp", 'std::locale::global(std::locale{""});\n'),
     ("caf-adapter", "actors/tree/a.cpp", "void run(caf::execution_unit* unit);\n"),
     ("caf-adapter", "runtime/embed/a.cpp", "set_default_handler(drop);\n"),
     ("caf-adapter", "runtime/embed/a.cpp", "#if CAF_MAJOR_VERSION == 0\n"),
@@ -66,6 +88,13 @@ VIOLATIONS = [
 ]
 
 CLEAN = [
+    *((f"{folder}/shared.cpp", INTERNAL)
+      for folder in ("runtime/base", "runtime/cli", "actors/tree", "actors/tree/core")),
+    ("runtime/internal/a.hpp", ONCE + INTERNAL + "#include <troupe/base/text.hpp>\n"),
+    ("plugins/lock/classic.cpp",
+     "std::istringstream in{text};\nin.imbue(std::locale::classic());\nin >> number;\n"),
+    ("runtime/sdk/lines.cpp", 'std::ifstream in{path};\ngetline(in, line);\nprintf("%02x", 1);\n'),
+    ("runtime/cli/prompt.cpp", 'std::setlocale(LC_CTYPE, "");\nstd::ostringstream text;\n'),
     ("runtime/adapter/a.cpp", "#if CAF_MAJOR_VERSION == 0\ncaf::execution_unit* unit;\n"),
     ("runtime/embed/builtins.cpp", '#include "actors/tree/component.hpp"\n'),
     ("actors/builtins.cpp", '#include "actors/tree/component.hpp"\n'),

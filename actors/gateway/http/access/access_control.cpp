@@ -1,7 +1,5 @@
 #include "actors/gateway/http/access/access_control.hpp"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -9,6 +7,7 @@
 #include <absl/strings/escaping.h>
 
 #include <troupe/base/identity_set.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -40,8 +39,7 @@ std::optional<std::string_view> credentials_of(const api_headers& headers,
   if (!headers.authorization) return std::nullopt;
   const std::string_view value = *headers.authorization;
   const auto word = value.substr(0, value.find(' '));
-  if (word.size() != scheme.size() || strncasecmp(word.data(), scheme.data(), word.size()) != 0)
-    return std::nullopt;
+  if (!std::ranges::equal(word, scheme, {}, ascii::to_lower, ascii::to_lower)) return std::nullopt;
   return value.substr(std::min(value.find_first_not_of(' ', word.size()), value.size()));
 }
 

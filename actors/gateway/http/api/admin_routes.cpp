@@ -1,6 +1,5 @@
 // The routes for operators: members, other clients' sessions, and the caller's identity.
 #include <algorithm>
-#include <sstream>
 #include <string>
 #include <utility>
 
@@ -11,6 +10,7 @@
 #include "actors/gateway/http/api/json.hpp"
 #include "actors/gateway/http/api/routes.hpp"
 #include "actors/gateway/sessions/session_json.hpp"
+#include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::http {
 namespace {
@@ -51,7 +51,7 @@ api_response members_response(const role::api::reply& reply) {
   auto members = json::array();
   if (only_result(reply).error == error_code::reconfig_disabled)  // A single server.
     return json_response({{"members", members}});
-  std::istringstream report{leader_answer(only_result(reply))};
+  internal::text_input report{leader_answer(only_result(reply))};
   std::string header;
   std::getline(report, header);
   for (std::string id, role, state, lag, address, client_address;

@@ -1,6 +1,7 @@
 // GET, PUT and DELETE of /v1/tree/PATH.
-#include <cctype>
 #include <utility>
+
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
 #include "actors/gateway/http/api/headers.hpp"
@@ -56,7 +57,7 @@ std::string tree_route_of(std::string_view path) {
   std::string route = "/v1/tree";
   for (const char character : path) {
     const auto byte = static_cast<unsigned char>(character);
-    if ((byte < 0x80 && std::isalnum(byte) != 0) || plain.find(character) != plain.npos)
+    if (ascii::is_alnum(byte) || plain.find(character) != plain.npos)
       route += character;
     else
       route.append({'%', digits[byte / 16], digits[byte % 16]});

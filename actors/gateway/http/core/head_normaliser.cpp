@@ -1,11 +1,12 @@
 #include "actors/gateway/http/core/head_normaliser.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 
 #include <troupe/base/check.hpp>
+
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::http {
 namespace {
@@ -23,10 +24,7 @@ std::optional<std::string_view> take_word(std::string_view& line) {
 }
 
 bool is_decimal_length(std::string_view text) {
-  std::uint64_t length = 0;
-  const auto* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, length);
-  return error == std::errc{} && stop == end;
+  return internal::parse_number<std::uint64_t>(text).has_value();
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <locale>
 #include <regex>
 #include <stdexcept>
 
@@ -52,7 +53,10 @@ std::regex compile_pattern(std::string_view pattern) {
   if (pattern.size() > max_pattern_length)
     throw std::invalid_argument{"has a regular expression of more than 512 characters"};
   try {
-    return std::regex{pattern.begin(), pattern.end()};
+    std::regex compiled;
+    compiled.imbue(std::locale::classic());
+    compiled.assign(pattern.begin(), pattern.end());
+    return compiled;
   } catch (const std::regex_error&) {
     throw std::invalid_argument{"has the invalid regular expression '" + std::string{pattern} +
                                 "'"};

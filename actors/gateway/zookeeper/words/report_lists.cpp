@@ -1,22 +1,16 @@
 // The four-letter words that list sessions, ephemeral nodes and watches.
-#include <array>
-#include <ctime>
 
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/gateway/zookeeper/words/reports.hpp"
+#include "runtime/internal/c_locale.hpp"
 
 namespace troupe::zk {
 namespace {
 
 /// For example "Mon Aug 25 13:31:02 UTC 2025".
 std::string date(wall_time at) {
-  const std::time_t seconds = at.ms / 1000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  std::array<char, 64> text;
-  const auto size = std::strftime(text.data(), text.size(), "%a %b %d %H:%M:%S UTC %Y", &parts);
-  return {text.data(), size};
+  return internal::format_utc("%a %b %d %H:%M:%S UTC %Y", at.ms / 1000);
 }
 
 /// A client can watch any text, so a watched path can contain control characters.

@@ -1,16 +1,9 @@
 #include "actors/gateway/zookeeper/words/reports.hpp"
 
-#include <array>
-#include <charconv>
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::zk {
 namespace {
-
-std::string bare_hex(std::uint64_t value) {
-  std::array<char, 16> digits;
-  const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), value, 16).ptr;
-  return {digits.data(), end};
-}
 
 std::string number(std::uint64_t value) { return std::to_string(value); }
 
@@ -74,7 +67,7 @@ std::string session_part(const connection_facts& one) {
 
 }  // namespace
 
-std::string hex(std::uint64_t value) { return "0x" + bare_hex(value); }
+std::string hex(std::uint64_t value) { return "0x" + internal::hex_number(value); }
 
 std::string render_srvr(const server_facts& server) {
   return version_line(server) + counters(server);
@@ -158,7 +151,7 @@ std::string render_dirs(std::uint64_t data_bytes) {
 }
 
 std::string render_hash(zxid at, std::uint64_t digest) {
-  return bare_hex(at.value) + ": " + number(digest) + "\n";
+  return internal::hex_number(at.value) + ": " + number(digest) + "\n";
 }
 
 }  // namespace troupe::zk

@@ -1,13 +1,14 @@
 #include "actors/tree/core/deciding/script_run.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include <troupe/base/znode_path.hpp>
+
+#include "runtime/internal/numbers.hpp"
 
 namespace troupe::tree {
 namespace {
@@ -22,11 +23,7 @@ overloaded(Fs...) -> overloaded<Fs...>;  // clang 14 does not deduce it by itsel
 /// The number that the data is; nothing if it is none.
 std::optional<std::int64_t> number_in(std::string_view data) {
   if (data.empty()) return 0;
-  std::int64_t number = 0;
-  const auto* const end = data.data() + data.size();
-  const auto [stopped, error] = std::from_chars(data.data(), end, number);
-  if (error != std::errc{} || stopped != end) return std::nullopt;
-  return number;
+  return internal::parse_number<std::int64_t>(data);
 }
 
 /// Whether the znode may be a lock that its first holder has left. The lock recipe creates a lock

@@ -1,21 +1,20 @@
 #include "actors/tree/core/policy/records.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "runtime/internal/numbers.hpp"
+
 namespace troupe::tree {
 namespace {
 
 std::optional<wall_time> parse_record_time(std::string_view text) {
-  wall_time time;
-  const auto* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, time.ms);
-  return error == std::errc{} && stop == end ? std::optional{time} : std::nullopt;
+  const auto ms = internal::parse_number<std::int64_t>(text);
+  return ms ? std::optional{wall_time{*ms}} : std::nullopt;
 }
 
 }  // namespace

@@ -1,7 +1,8 @@
 #include "decisions/calls/overview.hpp"
 
 #include <algorithm>
-#include <cctype>
+
+#include <troupe/base/text.hpp>
 
 #include "core/text.hpp"
 #include "decisions/calls/rights.hpp"
@@ -24,7 +25,7 @@ void require_read(book& with, const std::string& path, const troupe::identities&
 }
 
 bool contains_in_any_case(const std::string& name, const std::string& part) {
-  const auto lower = [](unsigned char character) { return std::tolower(character); };
+  const auto lower = troupe::ascii::to_lower;
   return part.empty() || !std::ranges::search(name, part, {}, lower, lower).empty();
 }
 

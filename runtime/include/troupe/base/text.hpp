@@ -66,4 +66,23 @@ inline std::vector<std::string_view> split(std::string_view text, std::string_vi
   }
 }
 
+/// Replacements for `<cctype>`, which follows the locale of the application that embeds Troupe.
+/// They take a `char` or an `unsigned char`.
+namespace ascii {
+
+constexpr bool is_upper(int byte) noexcept { return byte >= 'A' && byte <= 'Z'; }
+constexpr bool is_lower(int byte) noexcept { return byte >= 'a' && byte <= 'z'; }
+constexpr bool is_alpha(int byte) noexcept { return is_upper(byte) || is_lower(byte); }
+constexpr bool is_alnum(int byte) noexcept {
+  return is_alpha(byte) || (byte >= '0' && byte <= '9');
+}
+constexpr char to_lower(int byte) noexcept {
+  return static_cast<char>(is_upper(byte) ? byte - 'A' + 'a' : byte);
+}
+constexpr char to_upper(int byte) noexcept {
+  return static_cast<char>(is_lower(byte) ? byte - 'a' + 'A' : byte);
+}
+
+}  // namespace ascii
+
 }  // namespace troupe

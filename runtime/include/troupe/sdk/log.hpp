@@ -23,8 +23,15 @@ struct field {
   field(std::string_view k, const std::string& v) : key(k), value(v) {}
   field(std::string_view k, bool v) : key(k), value(v ? "true" : "false") {}
   template <class T>
-  requires std::is_arithmetic_v<T> field(std::string_view k, T v)
+  requires std::is_integral_v<T> field(std::string_view k, T v)
       : key(k), value(std::to_string(v)) {}
+  template <class T>
+  requires std::is_floating_point_v<T> field(std::string_view k, T v)
+      : key(k), value(decimal_text(v)) {}
+
+private:
+  /// Six decimals after a point, under every locale.
+  static std::string decimal_text(long double number);
 };
 
 /// Writes one event: `event` is a fixed name in snake_case, to be searched for; the fields say what

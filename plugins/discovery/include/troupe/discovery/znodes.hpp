@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <cctype>
 #include <cstdint>
 #include <limits>
 #include <set>
@@ -12,6 +11,8 @@
 #include <vector>
 
 #include <nlohmann/json.hpp>
+
+#include <troupe/base/text.hpp>
 
 namespace troupe::discovery {
 
@@ -89,7 +90,7 @@ inline bool is_out_of_service(const json& instance) {
   auto status = text_at(member(member(instance, "payload"), "metadata"), "instance_status");
   std::erase(status, ' ');
   for (auto& character : status)
-    character = static_cast<char>(std::toupper(static_cast<unsigned char>(character)));
+    character = ascii::to_upper(character);
   return !status.empty() && status != "UP";
 }
 
@@ -102,7 +103,7 @@ inline bool is_out_of_service(const json& instance) {
   return !address.empty() && address.size() <= max_name_bytes && !address.starts_with('.') &&
          address.find("..") == std::string_view::npos &&
          std::ranges::all_of(address, [&](unsigned char byte) {
-           return std::isalnum(byte) != 0 ||
+           return ascii::is_alnum(byte) ||
                   punctuation.find(static_cast<char>(byte)) != std::string_view::npos;
          });
 }
