@@ -1,11 +1,15 @@
 #include "runtime/cli/zookeeper_package.hpp"
 
+#include <pwd.h>
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/cli/shell_quote.hpp"
@@ -16,13 +20,31 @@
 namespace troupe::cli {
 namespace {
 
+/// A purge also deletes the home directory of the package's user. Returns the name that `path`
+/// would have in the default home directory, or nothing if it is outside the actual one.
+std::optional<std::string> name_in_zookeeper_home(const std::string& path) {
+  const auto* const user = ::getpwnam(zookeeper_user);
+  if (user == nullptr) return std::nullopt;
+  std::error_code ignored;
+  const auto home = std::filesystem::canonical(user->pw_dir, ignored).string();
+  const auto target = std::filesystem::weakly_canonical(path, ignored).string();
+  if (home.empty() || zoo_cfg::is_package_path(user->pw_dir) ||
+      is_at_or_below(zoo_cfg::state_directory, home) || !is_at_or_below(target, home))
+    return std::nullopt;
+  return "/var/lib/zookeeper" + target.substr(home.size());
+}
+
 /// Returns `path` as an absolute path inside the package's directories, or nothing.
 std::optional<std::string> name_in_package(const std::string& path) {
-  if (!has_zookeeper_package()) return std::nullopt;
-  std::error_code ignored;  // The result is then empty, and so outside the package.
-  const auto absolute = std::filesystem::absolute(path, ignored);
-  for (const auto& name : {absolute, std::filesystem::weakly_canonical(absolute, ignored)})
-    if (zoo_cfg::is_package_path(name.string())) return name.string();
+  if (path.empty()) return std::nullopt;
+  const zoo_cfg::local_machine host{{}};
+  const auto name = host.package_alias(host.absolute(path));
+  const bool is_inside = zoo_cfg::is_package_path(name);
+  if (has_zookeeper_package()) return is_inside ? name : name_in_zookeeper_home(name);
+  // The package may be installed later. But a volume, as in a container, may be the only storage
+  // that lasts, so leaving it would be the greater risk.
+  if (is_inside && name.starts_with("/var/") && share_file_system(name, zoo_cfg::state_directory))
+    return name;
   return std::nullopt;
 }
 
@@ -42,6 +64,16 @@ package_risk risk_of(const char* kind, const std::string& loss, const std::strin
 bool has_zookeeper_package() {
   std::error_code ignored;
   return std::filesystem::exists("/var/lib/dpkg/info/zookeeper.postrm", ignored);
+}
+
+bool share_file_system(const std::string& first, const std::string& second) {
+  const auto device_of = [](std::filesystem::path path) {
+    struct ::stat status{};
+    while (::stat(path.c_str(), &status) != 0 && path.has_relative_path())
+      path = path.parent_path();
+    return status.st_dev;
+  };
+  return device_of(first) == device_of(second);
 }
 
 bool goes_with_package(const std::string& path) { return name_in_package(path).has_value(); }
@@ -71,12 +103,9 @@ std::string move_data_command(const std::string& from, const std::string& to) {
 }
 
 std::vector<package_risk> package_risks(const compose::plan& deployment) {
-  if (!has_zookeeper_package()) return {};
   const zoo_cfg::local_machine host{{}};
   const auto source = host.absolute(deployment.source);
   const auto data_dir = host.absolute(deployment.data_dir);
-  const auto contents = host.read(source);
-  const bool runs_zoo_cfg = contents && compose::is_zoo_cfg(*contents);
 
   std::vector<package_risk> risks;
   std::vector<std::string> losses;
@@ -97,12 +126,16 @@ std::vector<package_risk> package_risks(const compose::plan& deployment) {
         "copy these files to /etc/troupe with `cp -pL`, "
         "correct their paths in the deployment file and the systemd unit, and restart the server");
   }
-  if (runs_as_zookeeper_user()) {
+  if (runs_as_zookeeper_user() && has_zookeeper_package()) {
     add("user", "the service's user",
         std::string{"as root, run `"} + add_surviving_user + "`, set User=" + surviving_user +
             " in the systemd unit, run `systemctl daemon-reload`, and restart the server");
   }
-  if (!runs_zoo_cfg || risks.empty()) return risks;
+  if (risks.empty()) return risks;
+  const auto contents = host.read(source);
+  if (!contents || !compose::is_zoo_cfg(*contents)) return risks;
+  // Such a server needs ZooKeeper's directories anyway, and without the package they stay.
+  if (!has_zookeeper_package()) return {};
   return {risk_of("zoo_cfg", config::all_of(losses),
                   "as root, run `troupe migrate " + shell_quote(source) +
                       " --out /etc/troupe`, and follow the steps that it prints")};

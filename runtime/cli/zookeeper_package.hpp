@@ -23,7 +23,11 @@ inline constexpr const char* add_surviving_user =
 /// Whether the package is installed, or removed but not yet purged.
 bool has_zookeeper_package();
 
-/// Whether `path`, or the target of its symbolic links, goes with this machine's package.
+/// Whether one file system holds both paths, or would hold them.
+bool share_file_system(const std::string& first, const std::string& second);
+
+/// Whether a purge of the package would delete `path`, or a symbolic link on the way to it. While
+/// the package is not installed, only its directories in /var count, unless they are volumes.
 bool goes_with_package(const std::string& path);
 
 /// Returns the place for a data directory that `goes_with_package`, and nothing for another.

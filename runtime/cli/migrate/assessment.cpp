@@ -72,21 +72,20 @@ void check_mode(const compose::plan& deployment, assessment& result) {
 }
 
 /// Returns whether a start would skip the import.
-bool check_earlier_import(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
+bool check_earlier_import(const compose::plan& deployment, const std::string& earlier_dir,
                           assessment& result) {
   const auto holds_data = [](const std::string& directory) {
     return offline::has_identity(offline::system_machine(), directory);
   };
-  const auto& directory = holds_data(deployment.data_dir) ? deployment.data_dir : zoo_cfg_data_dir;
+  const auto& directory = holds_data(deployment.data_dir) ? deployment.data_dir : earlier_dir;
   if (!holds_data(directory)) return false;
   result.imported_dir = directory;
   const auto message = directory + " already holds Troupe's data, so a start imports nothing";
   std::error_code ignored;
-  if (holds_data(zoo_cfg_data_dir) &&
-      !std::filesystem::equivalent(directory, zoo_cfg_data_dir, ignored)) {
+  if (holds_data(earlier_dir) && !std::filesystem::equivalent(directory, earlier_dir, ignored)) {
     result.findings.push_back(
         {severity::error, "already_imported",
-         "both " + directory + " and " + zoo_cfg_data_dir + " hold Troupe's data",
+         "both " + directory + " and " + earlier_dir + " hold Troupe's data",
          "compare them with `troupe inspect`, and move the outdated directory away"});
   } else if (result.jvm) {
     result.findings.push_back(
@@ -288,13 +287,13 @@ void assess_trial(const compose::plan& deployment, const std::optional<sdk::addr
   }
 }
 
-void assess_data(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
+void assess_data(const compose::plan& deployment, const std::string& earlier_dir,
                  assessment& result) {
   if (result.jvm) {
     check_owner(deployment.zookeeper_data_dir, *result.jvm, result);
     check_open_log(deployment, *result.jvm, result);
   }
-  if (check_earlier_import(deployment, zoo_cfg_data_dir, result)) return;
+  if (check_earlier_import(deployment, earlier_dir, result)) return;
   check_new_ports(deployment, result);
   query_client_port(deployment, result);
   check_mode(deployment, result);

@@ -40,8 +40,8 @@ void assess_trial(const compose::plan& deployment, const std::optional<sdk::addr
                   assessment& result);
 
 /// Rehearses the import, and compares the data with the running server and with the deployment.
-/// @param zoo_cfg_data_dir has the data if Troupe already runs from the zoo.cfg.
-void assess_data(const compose::plan& deployment, const std::string& zoo_cfg_data_dir,
+/// @param earlier_dir has the data if Troupe already runs from the zoo.cfg or an earlier output.
+void assess_data(const compose::plan& deployment, const std::string& earlier_dir,
                  assessment& result);
 
 }  // namespace troupe::cli::migrate

@@ -110,9 +110,10 @@ int run_migrate(const migrate_request& request, standalone_workplace& at,
   }
   report.renumbered_ids = config->renumbered_ids;
   assess_trial(config->plan, troupe::config::parse_address(request.trial).value, report.checks);
-  assess_data(config->plan, config->zoo_cfg_data_dir, report.checks);
-  check_placement(*config, request.out ? input.directory : "", report.checks.findings);
+  assess_data(config->plan, config->earlier_dir, report.checks);
   const auto unit = service_for(input, *config, report.checks);
+  check_placement(*config, request.out ? input.directory : "", unit.program,
+                  report.checks.findings);
   check_data_access(unit, config->plan.data_dir, report.checks.findings);
   if (request.out) add_output(input, *config, unit, report);
   print_report(report, at.show);

@@ -20,7 +20,7 @@ namespace {
 constexpr std::string_view id_assignment = "node.id=";
 
 struct adapted_translation : zoo_cfg::translation {
-  std::string zoo_cfg_data_dir;
+  std::string earlier_dir;
 };
 
 /// Returns the translation with the administrator, the data directory and the values of `--set`.
@@ -47,10 +47,13 @@ translate_into(const std::string& directory, const configuration_input& input,
   auto& node = translated->deployment.find("node")->value;
   zoo_cfg::put(node, "zookeeper_has_data", zoo_cfg::scalar("true", node.where));
   auto& data_dir = node.find("data_dir")->value.text;
-  auto zoo_cfg_data_dir = data_dir;
-  data_dir = choose_data_dir(zoo_cfg_data_dir, node.find("zookeeper_data_dir")->value.text);
+  const auto& zookeeper_dir = node.find("zookeeper_data_dir")->value.text;
+  const auto* const log_dir = node.find("zookeeper_log_dir");
+  auto placed = choose_data_dir(data_dir, zookeeper_dir,
+                                log_dir != nullptr ? log_dir->value.text : zookeeper_dir);
+  data_dir = placed.data_dir;
   config::apply_overlays(translated->deployment, overlays, report.errors());
-  return adapted_translation{std::move(*translated), std::move(zoo_cfg_data_dir)};
+  return adapted_translation{std::move(*translated), std::move(placed.earlier_dir)};
 }
 
 /// `--set` gives a list as one text with commas, but a deployment file needs a sequence.
@@ -113,7 +116,7 @@ result<configuration> prepare_configuration(const configuration_input& input,
   auto translated = translate_into(input.directory, input, *contents, host, report);
   if (!translated) return failure{report.errors().text()};
   split_lists(translated->deployment, prepared->plan);
-  prepared->zoo_cfg_data_dir = translated->zoo_cfg_data_dir;
+  prepared->earlier_dir = translated->earlier_dir;
   prepared->krb5_config = around.variables("KRB5_CONFIG");
   if (const auto bad = plan_copies(input.directory, *prepared, translated->deployment))
     return failure{"troupe migrate: " + harmless(bad->message) + '\n'};

@@ -41,8 +41,8 @@ struct configuration {
   std::map<std::string, std::string> secrets;  ///< The contents of password files, by name.
   std::vector<converted_store> stores;
   std::vector<copied_file> copies;
-  std::optional<std::string> krb5_config;  ///< The service's variable KRB5_CONFIG.
-  std::string zoo_cfg_data_dir;            ///< The data directory of `troupe run ZOO_CFG`.
+  std::optional<std::string> krb5_config;               ///< The service's variable KRB5_CONFIG.
+  std::string earlier_dir;                              ///< See `data_placement`.
   std::map<std::int64_t, std::int64_t> renumbered_ids;  ///< From ZooKeeper's id to Troupe's.
 };
 

@@ -1,7 +1,5 @@
 #include "runtime/cli/migrate/placement.hpp"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
@@ -11,18 +9,11 @@
 
 #include "runtime/cli/zoo_cfg/document.hpp"
 #include "runtime/cli/zoo_cfg/local_machine.hpp"
+#include "runtime/cli/zoo_cfg/package_layout.hpp"
 #include "runtime/cli/zookeeper_package.hpp"
 
 namespace troupe::cli::migrate {
 namespace {
-
-/// The file system that holds `path`, or would hold it.
-dev_t device_of(std::filesystem::path path) {
-  struct ::stat status{};
-  while (::stat(path.c_str(), &status) != 0 && path.has_relative_path())
-    path = path.parent_path();
-  return status.st_dev;
-}
 
 std::filesystem::path normal_path(const std::string& path) {
   const auto normal = std::filesystem::path{path}.lexically_normal();
@@ -59,19 +50,24 @@ result<std::string> add_copy(const std::string& source, const std::string& name,
 
 }  // namespace
 
-std::string choose_data_dir(const std::string& zoo_cfg_data_dir,
-                            const std::string& zookeeper_data_dir) {
-  if (const auto place = safe_place_for(zoo_cfg_data_dir)) return *place;
+data_placement choose_data_dir(const std::string& zoo_cfg_data_dir,
+                               const std::string& zookeeper_data_dir,
+                               const std::string& zookeeper_log_dir) {
+  const auto outermost = normal_path(
+      lies_in(zookeeper_log_dir, zookeeper_data_dir) ? zookeeper_data_dir : zookeeper_log_dir);
+  const auto name = std::string{zoo_cfg::sibling_prefix} + outermost.filename().string();
+  const auto beside = (outermost.parent_path() / name).string();
   std::error_code ignored;
-  const auto inside = normal_path(zoo_cfg_data_dir);
-  if (inside.filename() != "troupe" || std::filesystem::exists(inside, ignored))
-    return zoo_cfg_data_dir;
-  const auto outermost = lies_in(zoo_cfg_data_dir, zookeeper_data_dir)
-                             ? normal_path(zookeeper_data_dir)
-                             : inside.parent_path();
-  const auto beside = outermost.parent_path() / ("troupe-" + outermost.filename().string());
+  // An earlier migration has chosen it. Up to release 0.4.0, it can be inside the package.
+  if (std::filesystem::exists(beside + "/identity", ignored) &&
+      !std::filesystem::exists(zoo_cfg_data_dir + "/identity", ignored))
+    return {safe_place_for(beside).value_or(beside), beside};
+  if (const auto place = safe_place_for(zoo_cfg_data_dir)) return {*place, zoo_cfg_data_dir};
   // A log directory is often the mount point of a fast disk, which the data must not leave.
-  return device_of(beside) == device_of(inside) ? beside.string() : zoo_cfg_data_dir;
+  const bool stays = normal_path(zoo_cfg_data_dir).filename() != "troupe" ||
+                     std::filesystem::exists(zoo_cfg_data_dir, ignored) ||
+                     !share_file_system(beside, zoo_cfg_data_dir);
+  return {stays ? zoo_cfg_data_dir : beside, zoo_cfg_data_dir};
 }
 
 std::optional<failure> plan_copies(const std::string& directory, configuration& config,
@@ -101,16 +97,19 @@ std::optional<failure> plan_copies(const std::string& directory, configuration& 
 }
 
 void check_placement(const configuration& config, const std::string& out,
-                     std::vector<finding>& findings) {
+                     const std::string& program, std::vector<finding>& findings) {
   const auto& deployment = config.plan;
   const auto add_removed = [&](severity level, const std::string& path, const char* advice) {
     findings.push_back({level, "removed_with_zookeeper",
                         "removing or purging the package zookeeper would delete " + path, advice});
   };
   if (!out.empty() && goes_with_package(out)) {
-    add_removed(severity::error, out, "name another directory with --out, such as /etc/troupe");
+    add_removed(has_zookeeper_package() ? severity::error : severity::warning, out,
+                "name another directory with --out, such as /etc/troupe");
     return;
   }
+  if (!out.empty() && goes_with_package(program))
+    add_removed(severity::warning, program, "install Troupe elsewhere, and run this command again");
   auto paths = files_in_package(deployment);
   if (goes_with_package(deployment.data_dir)) paths.push_back(deployment.data_dir);
   for (const auto& path : paths)
@@ -119,7 +118,7 @@ void check_placement(const configuration& config, const std::string& out,
   const auto& log_dir = deployment.zookeeper_log_dir.empty() ? deployment.zookeeper_data_dir
                                                              : deployment.zookeeper_log_dir;
   if (safe_place_for(log_dir + "/troupe") != deployment.data_dir ||
-      device_of(deployment.data_dir) == device_of(log_dir))
+      share_file_system(deployment.data_dir, log_dir))
     return;
   findings.push_back({severity::warning, "data_dir_other_disk",
                       "Troupe's data goes to " + deployment.data_dir +

@@ -10,11 +10,17 @@
 
 namespace troupe::cli::migrate {
 
-/// Returns the default of `node.data_dir`.
+struct data_placement {
+  std::string data_dir;     ///< The default of `node.data_dir`.
+  std::string earlier_dir;  ///< Holds the data if Troupe has run before and the data has to move.
+};
+
 /// @param zoo_cfg_data_dir the directory that `troupe run ZOO_CFG` uses.
 /// @param zookeeper_data_dir ZooKeeper's `dataDir`.
-std::string choose_data_dir(const std::string& zoo_cfg_data_dir,
-                            const std::string& zookeeper_data_dir);
+/// @param zookeeper_log_dir its `dataLogDir`, or else `dataDir`.
+data_placement choose_data_dir(const std::string& zoo_cfg_data_dir,
+                               const std::string& zookeeper_data_dir,
+                               const std::string& zookeeper_log_dir);
 
 /// Adds the files that `config` reads from ZooKeeper's directories to its `copies`, and lets
 /// `config` and its `deployment` name the copies in `directory`.
@@ -24,6 +30,6 @@ std::optional<failure> plan_copies(const std::string& directory, configuration& 
 /// Adds findings about a data directory on another disk, and about the paths that the operator has
 /// chosen inside ZooKeeper's package. `out` is empty without `--out`.
 void check_placement(const configuration& config, const std::string& out,
-                     std::vector<finding>& findings);
+                     const std::string& program, std::vector<finding>& findings);
 
 }  // namespace troupe::cli::migrate

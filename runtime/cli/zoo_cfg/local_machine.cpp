@@ -15,6 +15,8 @@
 
 #include <troupe/base/tls.hpp>
 
+#include "runtime/cli/zoo_cfg/package_layout.hpp"
+
 namespace troupe::cli::zoo_cfg {
 
 local_machine::local_machine(config::environment variables, std::optional<std::string> secrets_dir)
@@ -48,6 +50,36 @@ result<std::string> local_machine::read(const std::string& path) const {
   const auto files = tls::read_files({.certificate = path});
   if (!files) return files.error();
   return files->contents.certificate;
+}
+
+std::string local_machine::package_alias(const std::string& path) const {
+  namespace fs = std::filesystem;
+  constexpr int max_links = 40;  // As in the kernel.
+  std::error_code ignored;
+  // Each step counts, because one link may lead into the package and a second one out of it.
+  fs::path reached = "/";
+  std::string rest = path;
+  for (int links = 0; !rest.empty() && links <= max_links;) {
+    const auto end = rest.find('/', 1);
+    const auto next = (reached / fs::path{rest.substr(0, end)}.relative_path()).lexically_normal();
+    rest.erase(0, end);
+    for (const auto directory : package_directories) {
+      // If the directory is itself a link, a purge spares its target.
+      const bool is_same = next == directory || (!fs::is_symlink(directory, ignored) &&
+                                                 fs::equivalent(next, directory, ignored));
+      if (auto alias = std::string{directory} + rest; is_same && is_package_path(alias))
+        return alias;
+    }
+    const auto target = fs::read_symlink(next, ignored);
+    if (target.empty()) {
+      reached = next;
+    } else {
+      ++links;
+      if (target.is_absolute()) reached = "/";
+      rest.insert(0, target.string());
+    }
+  }
+  return path;
 }
 
 bool local_machine::is_dual_stack() const {

@@ -21,6 +21,7 @@ public:
   [[nodiscard]] std::string absolute(const std::string& path) const override;
   [[nodiscard]] bool exists(const std::string& path) const override;
   [[nodiscard]] result<std::string> read(const std::string& path) const override;
+  [[nodiscard]] std::string package_alias(const std::string& path) const override;
   [[nodiscard]] bool is_dual_stack() const override;
   std::string add_secret_file(const std::string& name, const std::string& contents) override;
 

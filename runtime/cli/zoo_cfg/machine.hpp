@@ -19,6 +19,9 @@ public:
   /// False only if the file is known to be missing.
   [[nodiscard]] virtual bool exists(const std::string& path) const = 0;
   [[nodiscard]] virtual result<std::string> read(const std::string& path) const = 0;
+  /// Returns the name that `path` has in a directory of Debian's package `zookeeper`, if a symbolic
+  /// link or a bind mount leads there. Otherwise returns `path`, which is absolute.
+  [[nodiscard]] virtual std::string package_alias(const std::string& path) const { return path; }
   /// Whether other hosts can reach the machine by IPv6, and `[::]` also accepts IPv4.
   [[nodiscard]] virtual bool is_dual_stack() const = 0;
   /// Troupe reads passwords from files of their own. Provides such a file, and returns its path.

@@ -1,6 +1,5 @@
 #include "runtime/cli/zoo_cfg/package_layout.hpp"
 
-#include <array>
 #include <filesystem>
 #include <string_view>
 
@@ -9,11 +8,6 @@
 namespace troupe::cli::zoo_cfg {
 namespace {
 
-constexpr std::array<std::string_view, 6> package_directories{
-    "/etc/zookeeper",     "/var/lib/zookeeper", "/var/log/zookeeper",
-    "/var/run/zookeeper", "/run/zookeeper",     "/usr/share/zookeeper"};
-/// The StateDirectory of runtime/packaging/troupe-zookeeper.service.
-constexpr const char* state_directory = "/var/lib/troupe-zookeeper";
 constexpr std::string_view data_dir_suffix = "/troupe";
 
 /// Returns the rest of `path` after a directory of the package: empty, or with a leading slash.
@@ -33,13 +27,17 @@ std::optional<std::string> replacement_for(const std::string& data_dir) {
   auto rest = part_below_package(data_dir);
   if (!rest) return std::nullopt;
   // The rest keeps several servers on one machine apart.
-  if (rest->ends_with(data_dir_suffix)) rest->resize(rest->size() - data_dir_suffix.size());
+  if (rest->ends_with(data_dir_suffix))
+    rest->resize(rest->size() - data_dir_suffix.size());
+  else if (const auto slash = rest->rfind('/');
+           slash != std::string::npos && rest->substr(slash + 1).starts_with(sibling_prefix))
+    rest->erase(slash + 1, sibling_prefix.size());
   return state_directory + *rest;
 }
 
 std::string data_dir_for(const std::string& parent, const machine& host) {
   auto inside = parent + std::string{data_dir_suffix};
-  const auto outside = replacement_for(inside);
+  const auto outside = replacement_for(host.package_alias(inside));
   if (!outside || host.exists(inside)) return inside;
   if (host.exists(*outside + "/identity")) return *outside;
   // A missing parent may be a missing disk, which the checks at the start must see.

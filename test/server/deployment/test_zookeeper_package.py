@@ -29,6 +29,7 @@ OUT = pathlib.Path("/etc/troupe")
 UNIT = pathlib.Path("/etc/systemd/system/troupe-zookeeper.service")
 SHIPPED_UNIT = servers.ROOT / "runtime/packaging" / UNIT.name
 OLD_DATA, NEW_DATA = "/var/lib/zookeeper/troupe", "/var/lib/troupe-zookeeper"
+POSTRM = pathlib.Path("/var/lib/dpkg/info/zookeeper.postrm")
 
 # The effects of the package's maintainer scripts, and of dpkg's removal of its files.
 INSTALL = """
@@ -152,6 +153,73 @@ class Removal(unittest.TestCase):
         self.write()
         self.assert_purge_is_harmless()
         self.assertTrue(os.path.exists(f"{NEW_DATA}/identity"))
+
+    def use_directory(self, path):
+        self.site.data_dir = self.site.log_dir = pathlib.Path(path)
+        self.site.data_dir.mkdir(parents=True, exist_ok=True)
+        self.set_up_zookeeper()
+
+    def chosen_directory(self, data_dir, log_dir=None):
+        self.site.data_dir, self.site.log_dir = data_dir, log_dir or data_dir
+        history = History()
+        history.snapshot()
+        history.save(pathlib.Path(data_dir), pathlib.Path(self.site.log_dir))
+        self.site.configure()
+        shutil.rmtree(OUT, ignore_errors=True)
+        self.site.write_output()
+        return re.search(r"\bdata_dir: ([^\s,]+)", (OUT / "deployment.yaml").read_text())[1]
+
+    def test_data_from_a_folder_below_the_package_outlives_a_purge(self):
+        self.use_directory("/var/lib/zookeeper/data")
+        self.switch()
+        self.start()
+        self.write()
+        self.assert_purge_is_harmless()
+
+    def test_migrate_avoids_the_package_by_any_name_and_before_its_installation(self):
+        shell("""cd /var/lib; mkdir zookeeper/data zookeeper/log bound elsewhere
+                 ln -s zookeeper link; ln -s /var/lib/elsewhere zookeeper/out
+                 mount --bind zookeeper bound""")
+        for is_installed in (True, False):
+            if not is_installed:
+                POSTRM.unlink()
+            for *names, expected in (("zookeeper/data", "data"), ("link/data/", "data"),
+                                     ("zookeeper/data", "zookeeper/log", "log"),
+                                     ("link/out", "out"), ("bound/data", "data")):
+                with self.subTest(names=names, is_installed=is_installed):
+                    self.assertEqual(self.chosen_directory(*(f"/var/lib/{name}" for name in names)),
+                                     f"{NEW_DATA}/{expected}")
+
+    def test_migrate_avoids_the_home_directory_that_a_purge_deletes(self):
+        shell("mkdir -p /var/lib/zk/data; "
+              "sed -i 's|:/var/lib/zookeeper:|:/var/lib/zk:|' /etc/passwd")
+        self.assertEqual(self.chosen_directory("/var/lib/zk/data"), f"{NEW_DATA}/data")
+
+    def test_without_the_package_the_data_stays_on_its_volume(self):
+        POSTRM.unlink()
+        shell("mount -t tmpfs disk /var/lib/zookeeper")
+        self.assertEqual(self.chosen_directory("/var/lib/zookeeper"), OLD_DATA)
+
+    def test_a_sibling_that_release_0_4_chose_is_reported_and_moved(self):
+        sibling = "/var/lib/zookeeper/troupe-data"
+        self.use_directory("/var/lib/zookeeper/data")
+        self.switch("--set", f"node.data_dir={sibling}")
+        POSTRM.unlink()
+        self.start()
+        self.write()
+        (risk,) = self.risks()
+        self.assertIn(f"mv -T {sibling} {NEW_DATA}/data ", risk["advice"])
+        POSTRM.touch()
+        shutil.rmtree(OUT)
+        self.switch()
+        self.start()
+        self.assert_purge_is_harmless()
+
+    def test_the_shipped_unit_follows_a_link_into_the_package(self):
+        shell("ln -s zookeeper /var/lib/link")
+        self.use_directory("/var/lib/link/data")
+        self.start(SHIPPED_UNIT, *self.listen)
+        self.assertTrue(os.path.exists(f"{NEW_DATA}/data/identity"))
 
     def test_a_server_that_runs_from_zoo_cfg_keeps_its_directory_until_it_is_moved(self):
         self.set_up_zookeeper()
