@@ -24,8 +24,14 @@ class Part:
     arguments: tuple[str, ...]  # of ./dev
     environment: Mapping[str, str] = field(default_factory=dict)
     repeat: tuple[str, ...] = ()  # A command that takes a pattern of ctest's names.
+    further: tuple[tuple[str, ...], ...] = ()  # More commands, which also run after a failure.
+
+    @property
+    def commands(self) -> list[tuple[str, ...]]:
+        return [self.arguments, *self.further]
 
 
+IN_DEBIAN_13 = ("in-debian", "13", "./dev")
 # The parts that need no second build come first.
 PARTS = {
     "long-tests": Part(("long-test",), repeat=("long-test",)),
@@ -35,12 +41,13 @@ PARTS = {
     "archive": Part(("archive-test",)),
     "chart-objects": Part(("chart-check",)),
     "chart": Part(("chart-test",)),
+    "upgrade-0.4.0": Part(("upgrade-test", "0.4.0")),
     "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
     "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),
     "fuzz": Part(("fuzz", "20")),
     "sanitizers": Part(("sanitize",), repeat=("sanitize",)),
-    "debian-13": Part(("in-debian", "13", "./dev", "test"),
-                      repeat=("in-debian", "13", "./dev", "long-test")),
+    "debian-13": Part((*IN_DEBIAN_13, "test"), repeat=(*IN_DEBIAN_13, "long-test"),
+                      further=((*IN_DEBIAN_13, "test", "--integration"), (*IN_DEBIAN_13, "lint"))),
 }
 
 
@@ -63,10 +70,10 @@ def ctest_summary(log: str) -> tuple[int, list[str]]:
             re.findall(r"^\t *\d+ - (.*) \([\w ]+\)[\w ]*$", failures, re.MULTILINE))
 
 
-def only_tests_failed(log: str, names: Sequence[str]) -> bool:
-    """The closing report of ./dev also counts other steps, such as the linters."""
+def only_tests_failed(log: str) -> bool:
+    """The closing report of ./dev also counts other steps, such as the build."""
     counts = re.findall(r"^\d+ passed, (\d+) failed, \d+ skipped$", log, re.MULTILINE)
-    return bool(counts) and int(counts[-1]) == len(names)
+    return bool(counts) and 0 < int(counts[-1]) == len(ctest_summary(log)[1])
 
 
 def ctest_pattern(names: Sequence[str]) -> str:
@@ -102,6 +109,16 @@ class Checkout:
         in_history = self.git("merge-base", "--is-ancestor", result.commit, "HEAD") is not None
         return result if in_history and result.version == self.version() else None
 
+    def call_dev(self, name: str, arguments: Sequence[str]) -> tuple[bool, str]:
+        """Appends to the part's log. Returns whether the command passed, and its output."""
+        with self.log(name).open("ab") as log:
+            start = log.tell()
+            # With CI=true, a test that is skipped for a missing package fails.
+            done = subprocess.run([self.root / "dev", *arguments], cwd=self.root, check=False,
+                                  env={**os.environ, "CI": "true", **PARTS[name].environment},
+                                  stdout=log, stderr=subprocess.STDOUT)
+        return done.returncode == 0, self.log(name).read_bytes()[start:].decode("utf-8", "replace")
+
     def run(self, name: str) -> None:
         """Runs a part, or its failed tests. An interrupted run of a whole part has no result."""
         part, record = PARTS[name], self.folder / f"{name}.json"
@@ -114,17 +131,15 @@ class Checkout:
         modified = bool(self.git("status", "--porcelain"))
         subject = f"the {len(selected)} failed tests of {name}" if selected else name
         print(f"release-check: running {subject}; the output is in {self.log(name)}", flush=True)
-        arguments = [*part.repeat, ctest_pattern(selected)] if selected else part.arguments
-        with self.log(name).open("wb") as log:
-            # With CI=true, a test that is skipped for a missing package fails.
-            done = subprocess.run([self.root / "dev", *arguments], cwd=self.root, check=False,
-                                  env={**os.environ, "CI": "true", **part.environment},
-                                  stdout=log, stderr=subprocess.STDOUT)
+        commands = [(*part.repeat, ctest_pattern(selected))] if selected else part.commands
+        self.log(name).write_bytes(b"")
+        calls = [self.call_dev(name, command) for command in commands]
         modified = modified or self.git("rev-parse", "HEAD") != commit
-        output = self.log(name).read_text("utf-8", "replace")
-        total, failed = ctest_summary(output)
-        repeatable = failed if part.repeat and only_tests_failed(output, failed) else ()
-        result = Result(done.returncode == 0, self.version(), commit, modified,
+        total = sum(ctest_summary(output)[0] for _, output in calls)
+        failures = [output for passed, output in calls if not passed]
+        failed = sorted({test for output in failures for test in ctest_summary(output)[1]})
+        repeatable = failed if part.repeat and all(map(only_tests_failed, failures)) else ()
+        result = Result(not failures, self.version(), commit, modified,
                         round(time.monotonic() - start), repeatable)
         if earlier and selected:
             if modified or total != len(selected):
@@ -162,7 +177,7 @@ def main(root: Path, arguments: Sequence[str]) -> int:
         "results of all. The exit code is 0 once every part has passed on committed code.",
         epilog="parts:\n" + table([[f"  {name}", " ".join(
             [*(f"{key}={value}" for key, value in part.environment.items()), "./dev",
-             *part.arguments])] for name, part in PARTS.items()]))
+             *command])] for name, part in PARTS.items() for command in part.commands]))
     parser.add_argument("parts", nargs="*", metavar="PART", help="run it, even if it has passed")
     parser.add_argument("--table", action="store_true", help="only print the results")
     options = parser.parse_args(arguments)
