@@ -19,7 +19,7 @@ constexpr std::size_t most_entries = 2'000;
 constexpr milliseconds compact_every{60'000};
 constexpr milliseconds preempt_every{1'000};
 constexpr milliseconds measure_every{10'000};
-constexpr milliseconds retry_delay{200};
+constexpr milliseconds lead_retry_delay{200};
 
 }  // namespace
 
@@ -71,7 +71,7 @@ void scheduler_actor::begin() {
           return find_jobs();
         }
         complain("scheduler_cannot_begin", outcome.error, outcome.why);
-        retry_ = after(retry_delay, [this] { begin(); });
+        retry_ = after(lead_retry_delay, [this] { begin(); });
       });
 }
 
@@ -82,7 +82,7 @@ void scheduler_actor::find_jobs() {
       [this](const troupe::sdk::decided<std::vector<std::string>>& outcome) {
         if (outcome.value == nullptr) {
           complain("scheduler_cannot_begin", outcome.error, outcome.why);
-          retry_ = after(retry_delay, [this] { find_jobs(); });
+          retry_ = after(lead_retry_delay, [this] { find_jobs(); });
           return;
         }
         for (const auto& job : *outcome.value)
@@ -112,7 +112,7 @@ void scheduler_actor::read_zones(std::vector<std::string> jobs) {
       [this, jobs](const troupe::sdk::decided<schedule_zones>& outcome) {
         if (outcome.value == nullptr) {
           complain("scheduler_cannot_begin", outcome.error, outcome.why);
-          retry_ = after(retry_delay, [this, jobs] { read_zones(jobs); });
+          retry_ = after(lead_retry_delay, [this, jobs] { read_zones(jobs); });
           return;
         }
         fire_.insert(outcome.value->to_fire.begin(), outcome.value->to_fire.end());
@@ -146,7 +146,7 @@ void scheduler_actor::review_schedules(const std::string& after_job) {
       [this](const troupe::sdk::decided<reviewed_page>& outcome) {
         if (outcome.value == nullptr) {
           // From the start, because this timer may replace that of another review.
-          reviewing_ = after(retry_delay, [this] { review_schedules({}); });
+          reviewing_ = after(lead_retry_delay, [this] { review_schedules({}); });
           return;
         }
         const auto& page = *outcome.value;
@@ -166,7 +166,7 @@ void scheduler_actor::look_into(std::shared_ptr<const std::vector<std::string>> 
       },
       [this, inboxes, from](const troupe::sdk::decided<held>& outcome) {
         if (outcome.value == nullptr) {
-          looking_ = after(retry_delay, [this, inboxes, from] { look_into(inboxes, from); });
+          looking_ = after(lead_retry_delay, [this, inboxes, from] { look_into(inboxes, from); });
           return;
         }
         const auto& found = *outcome.value;
@@ -184,7 +184,7 @@ void scheduler_actor::look_into_all_inboxes() {
       [path = paths_.folder("inbox")](troupe::decision_tree& tree) { return tree.children(path); },
       [this](const troupe::sdk::decided<std::vector<std::string>>& outcome) {
         if (outcome.value == nullptr) {
-          looking_ = after(retry_delay, [this] { look_into_all_inboxes(); });
+          looking_ = after(lead_retry_delay, [this] { look_into_all_inboxes(); });
           return;
         }
         look_into(std::make_shared<const std::vector<std::string>>(*outcome.value), {});

@@ -9,12 +9,12 @@
 namespace troupe {
 namespace {
 
-constexpr std::size_t max_shown_bytes = 100;
+constexpr std::size_t max_shown_info_bytes = 100;
 
 }  // namespace
 
 std::string shown_client_name(std::string_view name) {
-  std::string shown{name.substr(0, max_shown_bytes)};
+  std::string shown{name.substr(0, max_shown_info_bytes)};
   std::ranges::replace_if(shown, [](char byte) { return byte < ' ' || byte > '~'; }, '?');
   return shown;
 }
@@ -42,7 +42,8 @@ std::string shown_user(const std::vector<identity>& caller) {
         scheme == certificate_scheme)
       continue;
     const auto name = scheme == "digest" ? digest_user(subject.id) : subject.id;
-    return subject.scheme + ":" + (find_token(name).empty() ? name.substr(0, max_shown_bytes) : "");
+    return subject.scheme + ":" +
+           (find_token(name).empty() ? name.substr(0, max_shown_info_bytes) : "");
   }
   return {};
 }

@@ -13,15 +13,16 @@ namespace troupe::config {
 
 namespace {
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
+bool is_address_digit(char c) { return c >= '0' && c <= '9'; }
 
 bool is_host_character(char c) {
-  return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' || c == '-' ||
-         c == '_';
+  return is_address_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' ||
+         c == '-' || c == '_';
 }
 
 bool is_v6_character(char c) {
-  return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F') || c == ':' || c == '.';
+  return is_address_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F') || c == ':' ||
+         c == '.';
 }
 
 bool is_host(std::string_view host) {
@@ -42,7 +43,7 @@ complaint no_address(std::string_view text) {
     return {quoted(text) + " is not an address",
             "write IPv6 addresses in brackets and quotes: \"[::1]:2181\""};
   }
-  if (!text.empty() && std::all_of(text.begin(), text.end(), is_digit)) {
+  if (!text.empty() && std::all_of(text.begin(), text.end(), is_address_digit)) {
     return {quoted(text) + " is not an address: the host is missing",
             "write host:port; to listen on all interfaces, use the host 0.0.0.0"};
   }

@@ -12,7 +12,7 @@ namespace troupe::plugin {
 namespace {
 
 constexpr std::size_t max_entries = 1024;
-constexpr std::size_t max_name = 256;
+constexpr std::size_t max_library_name = 256;
 
 /// Where in the file an address of the loaded library is, or 0.
 std::uint64_t offset_of(std::uint64_t address, const std::vector<Elf64_Phdr>& segments) {
@@ -25,7 +25,7 @@ std::uint64_t offset_of(std::uint64_t address, const std::vector<Elf64_Phdr>& se
 }
 
 std::string name_at(std::istream& file, std::uint64_t offset) {
-  const auto bytes = read_values<char>(file, offset, max_name);
+  const auto bytes = read_values<char>(file, offset, max_library_name);
   return {bytes.begin(), std::find(bytes.begin(), bytes.end(), '\0')};
 }
 

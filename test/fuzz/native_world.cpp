@@ -14,11 +14,11 @@
 namespace troupe::fuzz {
 namespace {
 
-constexpr std::uint32_t lane = 3;
-constexpr std::uint64_t number = 1;
+constexpr std::uint32_t native_lane = 3;
+constexpr std::uint64_t link_number = 1;
 
 /// Small, so that fuzzed conversations come to all of them.
-rpc::link_limits small_limits() {
+rpc::link_limits small_link_limits() {
   rpc::link_limits limits;
   limits.message_bytes = 4096;
   limits.batch_operations = 16;
@@ -49,7 +49,7 @@ struct native_world::clock final : sdk::clock {
   monotonic_time at{std::chrono::seconds{100}};
 };
 struct native_world::entropy final : sdk::entropy {
-  std::uint64_t number() override { return ++last; }
+  std::uint64_t link_number() override { return ++last; }
   std::string secret(std::size_t size) override { return std::string(size, 's'); }
   std::uint64_t last = 0;
 };
@@ -76,13 +76,13 @@ struct native_world::network final : kj::Network {
 native_world::native_world()
     : clock_(std::make_unique<clock>()), entropy_(std::make_unique<entropy>()),
       timers_(std::make_unique<timers>()), workers_(std::make_unique<workers>()),
-      network_(std::make_unique<network>()), ports_{*clock_, *entropy_, *timers_, *workers_,
-                                                    disk_,   *network_, kj_timer_},
-      tree_(small_window()), limits_(small_limits()),
-      desk_({lane, limits_.reply_bytes, limits_.stream_bytes}, 1, [] {}) {
+      network_(std::make_unique<network>()),
+      ports_{*clock_, *entropy_, *timers_, *workers_, disk_, *network_, kj_timer_},
+      tree_(small_window()), limits_(small_link_limits()),
+      desk_({native_lane, limits_.reply_bytes, limits_.stream_bytes}, 1, [] {}) {
   tree_.set_server({1}, 1);
   tree_.lead(1, "a secret of the deployment");
-  tree_.lane_began(lane);
+  tree_.lane_began(native_lane);
   role::broadcast::serving_changed serving;
   serving.serving = serving.leading = serving.writable = true;
   serving.mode = role::broadcast::server_mode::standalone;
@@ -93,8 +93,8 @@ native_world::native_world()
   auto pipe = kj::newTwoWayPipe();
   client_ = kj::mv(pipe.ends[0]);
   auto recipes = std::make_shared<rpc::call_router>(rpc::call_router::ports{});
-  link_ = rpc::new_link(ports_, kj::mv(pipe.ends[1]), {number, "10.0.0.7:5", "10.0.0.7"}, desk_,
-                        std::move(recipes), limits_, static_cast<rpc::link_owner&>(*this));
+  link_ = rpc::new_link(ports_, kj::mv(pipe.ends[1]), {link_number, "10.0.0.7:5", "10.0.0.7"},
+                        desk_, std::move(recipes), limits_, static_cast<rpc::link_owner&>(*this));
   reading_ = listen().eagerlyEvaluate([](kj::Exception&&) { /* the link is gone */ });
   link_->advance();
 }
@@ -147,8 +147,8 @@ void native_world::turn() {
 void native_world::carry_out(rpc::desk_turn&& turn) {
   if (turn.admission_due) desk_.admit_backlog();
   for (auto& one : turn.reads.requests)
-    tree_.read(lane, {one.sequence, one.after, one.connection, one.session, std::move(one.who),
-                      std::move(one.op)});
+    tree_.read(native_lane, {one.sequence, one.after, one.connection, one.session,
+                             std::move(one.who), std::move(one.op)});
   for (const auto& one : turn.identities)
     tree_.watcher_identities(one.watcher, one.who);
   hand_over();
@@ -179,7 +179,7 @@ void native_world::write(std::uint64_t sequence, session_id of, identities who,
                          std::uint64_t request_id, write_op op) {
   ++wall_.ms;
   auto outcome = tree_.preparing().prepare(
-      {{{1}, 1, lane, sequence}, of, std::move(who), request_id, std::move(op)}, wall_);
+      {{{1}, 1, native_lane, sequence}, of, std::move(who), request_id, std::move(op)}, wall_);
   if (auto* refusal = std::get_if<verdict>(&outcome)) {
     tree_.deliver(std::move(*refusal));
   } else {
@@ -231,7 +231,7 @@ void native_world::finish() {
   TROUPE_CHECK(desk_.sessions() == 0, "no session is in a connection that is gone");
   TROUPE_CHECK(desk_.totals().outstanding == 0, "what is outstanding is counted");
   TROUPE_CHECK(desk_.following().size() == 0, "no stream outlives its connection");
-  TROUPE_CHECK(desk_.following().held(number) == 0, "what is held is counted");
+  TROUPE_CHECK(desk_.following().held(link_number) == 0, "what is held is counted");
   const auto& state = tree_.committed();
   TROUPE_CHECK(state.digest() == state.recomputed_digest(), "the digest follows every change");
   TROUPE_CHECK(tree_.watches().size() == 0, "watches go with their connection");

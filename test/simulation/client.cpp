@@ -6,14 +6,6 @@ namespace troupe::test {
 
 using namespace std::chrono_literals;
 
-namespace {
-
-constexpr std::int32_t create_type = 1, remove_type = 2, exists_type = 3, get_type = 4,
-                       set_type = 5, sync_type = 9, ping_type = 11, children_type = 12,
-                       multi_type = 14, create2_type = 15, close_type = -11;
-
-}  // namespace
-
 struct client_link {
   client_link(sim_client& owner, kj::Own<kj::AsyncIoStream> connected)
       : client(owner), stream(kj::mv(connected)), reading(nullptr), writing(kj::READY_NOW) {}

@@ -161,4 +161,8 @@ private:
   std::uint64_t trace_ = 1469598103934665603U;
 };
 
+inline constexpr std::int32_t create_type = 1, remove_type = 2, exists_type = 3, get_type = 4,
+                              set_type = 5, sync_type = 9, ping_type = 11, children_type = 12,
+                              multi_type = 14, create2_type = 15, close_type = -11;
+
 }  // namespace troupe::test

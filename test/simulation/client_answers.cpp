@@ -9,7 +9,6 @@ namespace troupe::test {
 namespace {
 
 constexpr std::int32_t no_node = -101, node_exists = -110, timed_out = -7;
-constexpr std::int32_t exists_type = 3, get_type = 4, sync_type = 9;
 
 stat read_stat(wire_reader& in) {
   stat s;

@@ -22,7 +22,7 @@ namespace {
 using namespace std::chrono_literals;
 namespace coordinator = role::coordinator;
 
-constexpr auto deployment_text = R"(
+constexpr auto decisions_deployment = R"(
 troupe: 1
 node: { id: 1, data_dir: data }
 components:
@@ -173,7 +173,7 @@ struct three_members {
     types.add(std::move(type));
     for (int id = 1; id <= 3; ++id) {
       auto loaded = compose::load_text(
-          "three.yaml", deployment_text, {"node.id=" + std::to_string(id)},
+          "three.yaml", decisions_deployment, {"node.id=" + std::to_string(id)},
           [](const std::string&) { return std::optional<std::string>{}; }, types);
       INFO(loaded.errors);
       REQUIRE(loaded.value);

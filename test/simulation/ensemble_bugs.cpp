@@ -300,7 +300,7 @@ private:
 };
 
 template <class Proxy, class... Args>
-auto behind(Args... args) {
+auto behind_member(Args... args) {
   return [args...](sdk::component_context& context, const sdk::component_factory& real) {
     auto inner = real(context).actor;
     return sdk::component_instance{
@@ -317,8 +317,8 @@ auto inventing(inventive_broadcast::choice invents) {
   return [invents] {
     auto all = std::make_shared<all_under_way>();
     return std::vector<planted_bug>{
-        {"", "broadcast.zab", "", behind<inventive_broadcast>(all, invents)},
-        {"", "tree.znode", "", behind<counting_tree>(all)}};
+        {"", "broadcast.zab", "", behind_member<inventive_broadcast>(all, invents)},
+        {"", "tree.znode", "", behind_member<counting_tree>(all)}};
   };
 }
 
@@ -333,14 +333,14 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
   static const std::vector<ensemble_bug> all{
       {"ack_before_sync",
        {"is lost", "two histories", "contradicts", "left out"},
-       only("storage.wal", behind<hasty_storage>())},
+       only("storage.wal", behind_member<hasty_storage>())},
       {"reply_before_commit",
        {"is lost", "are different", "not linearizable"},
-       only("tree.znode", behind<eager_tree>())},
+       only("tree.znode", behind_member<eager_tree>())},
       {"serves_before_synchronised",
        {"older than what was known"},
        only("broadcast.zab",
-            behind<spoilt_broadcast>(spoilt_broadcast::announce{serves_always}, true))},
+            behind_member<spoilt_broadcast>(spoilt_broadcast::announce{serves_always}, true))},
       {"sync_answered_locally",
        {"not linearizable", "older than what somebody"},
        inventing(is_sync)},
@@ -348,28 +348,29 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
       {"expiry_by_a_follower",
        {"session expired"},
        only("broadcast.zab",
-            behind<spoilt_broadcast>(spoilt_broadcast::announce{everybody_expires}, true))},
+            behind_member<spoilt_broadcast>(spoilt_broadcast::announce{everybody_expires}, true))},
       {"touches_not_forwarded",
        {"session expired"},
-       only("broadcast.zab", behind<spoilt_broadcast>(spoilt_broadcast::announce{}, false))},
+       only("broadcast.zab", behind_member<spoilt_broadcast>(spoilt_broadcast::announce{}, false))},
       {"promise_not_written",
        {"which no quorum has promised"},
-       only("storage.wal", behind<forgetful_storage>())},
+       only("storage.wal", behind_member<forgetful_storage>())},
       {"uncommitted_applied",
        {"two histories", "contradicts", "are different", "left out", "stopped by itself"},
        only("storage.wal",
-            behind<spoilt_storage>(log_filter::changes{all_is_committed, {}, {}, {}}))},
+            behind_member<spoilt_storage>(log_filter::changes{all_is_committed, {}, {}, {}}))},
       {"stale_record_accepted",
        {"two histories", "contradicts", "are different", "stopped by itself"},
-       only("storage.wal", behind<spoilt_storage>(log_filter::changes{stale_end, {}, {}, {}}))},
+       only("storage.wal",
+            behind_member<spoilt_storage>(log_filter::changes{stale_end, {}, {}, {}}))},
       {"damaged_one_votes",
        {"is lost", "two histories", "contradicts", "left out"},
        only("storage.wal",
-            behind<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
+            behind_member<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
        558},
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},
-       only("tree.znode", behind<different_tree>())}};
+       only("tree.znode", behind_member<different_tree>())}};
   return all;
 }
 

@@ -18,7 +18,7 @@ using namespace troupe;
 
 namespace {
 
-constexpr int steps = 14;
+constexpr int planted_steps = 14;
 constexpr std::uint64_t within = 1000;
 
 /// The first of its violations that gives the bug away; empty if there is none.
@@ -53,7 +53,7 @@ std::string in_child(const std::function<std::string()>& run) {
 
 }  // namespace
 
-TEST_CASE("simulation: bugs planted in ensembles are found") {
+TEST_CASE("simulation: bugs planted in ensembles are found", "[long]") {
   for (const auto& bug : test::ensemble_bugs()) {
     DYNAMIC_SECTION(bug.name) {
       std::uint64_t found_by = 0;
@@ -66,7 +66,7 @@ TEST_CASE("simulation: bugs planted in ensembles are found") {
         // assertion of the member ends the run before the checkers see anything.
         what = in_child([&] {
           test::ensemble_world world{seed, {.full_disks = false}, types};
-          return found(bug, world.run(steps));
+          return found(bug, world.run(planted_steps));
         });
         if (!what.empty()) found_by = seed;
       }

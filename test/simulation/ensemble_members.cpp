@@ -11,7 +11,7 @@
 namespace troupe::test {
 namespace {
 
-constexpr auto deployment_text = R"(
+constexpr auto member_deployment = R"(
 troupe: 1
 node: { id: 1, data_dir: data }
 components:
@@ -98,7 +98,7 @@ compose::plan plan_of(std::size_t index, const ensemble_options& options,
     const auto id = std::to_string(i);
     members += (i == 1 ? "" : ", ") + id + ": \"name" + id + ":2888\"";
   }
-  std::string text = deployment_text;
+  std::string text = member_deployment;
   text.replace(text.find("MEMBERS"), 7, members + " }" + facts.more);
   text.replace(text.find("SNAPSHOT"), 8, options.snapshots ? "150" : "100000");
   text.replace(text.find("LEASE"), 5, options.leases ? "300ms" : "0s");

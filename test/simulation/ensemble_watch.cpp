@@ -10,7 +10,7 @@
 namespace troupe::test {
 namespace {
 
-std::string hex(zxid z) {
+std::string zxid_text(zxid z) {
   std::ostringstream out;
   out << "0x" << std::hex << z.value;
   return out.str();
@@ -38,7 +38,8 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
   auto& mine = members_[who];
   const link made{std::hash<std::string_view>{}(txn.body.view()), mine.last};
   if (txn.zxid <= mine.last) {
-    facts_.violation(name(who) + " applies " + hex(txn.zxid) + " after " + hex(mine.last));
+    facts_.violation(name(who) + " applies " + zxid_text(txn.zxid) + " after " +
+                     zxid_text(mine.last));
   }
   mine.last = txn.zxid;
   if (history_.empty() || txn.zxid > history_.rbegin()->first) {
@@ -51,13 +52,15 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
       members_changed_(txn.zxid, parse_members(*text).value());
     const auto next = std::next(found);
     if (next != history_.end()) {
-      facts_.violation(name(who) + " applies " + hex(txn.zxid) + ", which others have left out");
+      facts_.violation(name(who) + " applies " + zxid_text(txn.zxid) +
+                       ", which others have left out");
     }
   } else if (other.hash != made.hash) {
-    facts_.violation("two histories: " + name(who) + " has another " + hex(txn.zxid));
+    facts_.violation("two histories: " + name(who) + " has another " + zxid_text(txn.zxid));
   } else if (other.before != made.before) {
-    facts_.violation("two histories: " + hex(txn.zxid) + " follows " + hex(made.before) + " on " +
-                     name(who) + " and " + hex(other.before) + " on others");
+    facts_.violation("two histories: " + zxid_text(txn.zxid) + " follows " +
+                     zxid_text(made.before) + " on " + name(who) + " and " +
+                     zxid_text(other.before) + " on others");
   }
 }
 
@@ -94,9 +97,9 @@ void ensemble_watch::check_age(server_id who, zxid shown, monotonic_time sent) {
     least = at;
   }
   if (shown >= least) return;
-  facts_.violation(name(who) + " answers a read with " + hex(shown) +
+  facts_.violation(name(who) + " answers a read with " + zxid_text(shown) +
                    ", which is older than what was known " + std::to_string(oldest_state.count()) +
-                   " ms before, " + hex(least));
+                   " ms before, " + zxid_text(least));
 }
 
 // ------------------------------------------------------------------ sessions
@@ -179,7 +182,7 @@ std::optional<bool> ensemble_watch::all_equal() {
       equal = false;
     } else if (mine.digest != first->digest || mine.node_count != first->node_count) {
       facts_.violation("the trees of " + name(first_id) + " and " + name(id) +
-                       " are different at " + hex(mine.applied));
+                       " are different at " + zxid_text(mine.applied));
     }
   }
   return equal;

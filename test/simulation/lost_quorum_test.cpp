@@ -134,9 +134,9 @@ private:
 using outcome = zookeeper_client::outcome;
 
 /// Three members, of which one, the `victim_`, has clients and loses the others.
-class scenario {
+class quorum_scenario {
 public:
-  explicit scenario(std::uint64_t seed)
+  explicit quorum_scenario(std::uint64_t seed)
       : ensemble_(seed, {.components = "  clients: { type: gateway.zookeeper, read_only_mode: true,"
                                        " listen: \"0.0.0.0:2181\" }\n"}) {
     ensure(ensemble_.start(), "the ensemble does not start");
@@ -215,12 +215,12 @@ private:
   zookeeper_client writer_{ensemble_, false};
 };
 
-void run_seeds(std::uint64_t count, void (scenario::*steps)()) {
+void run_seeds(std::uint64_t count, void (quorum_scenario::*steps)()) {
   if (!only_seed()) sdk::log::set_level(sdk::log::level::none);
   KJ_DEFER(sdk::log::set_level(sdk::log::level::info));
   for_each_seed(count, [steps](std::uint64_t seed) -> std::vector<std::string> {
     try {
-      (scenario{seed}.*steps)();
+      (quorum_scenario{seed}.*steps)();
     } catch (const std::exception& violation) {
       return {violation.what()};
     }
@@ -232,12 +232,12 @@ void run_seeds(std::uint64_t count, void (scenario::*steps)()) {
 
 TEST_CASE("simulation: read-only mode serves committed data, and no owner of a lock",
           "[simulation][lost_quorum]") {
-  run_seeds(40, &scenario::read_without_quorum);
+  run_seeds(40, &quorum_scenario::read_without_quorum);
 }
 
 TEST_CASE("simulation: a member without a quorum stops without waiting for its writes",
           "[simulation][lost_quorum]") {
-  run_seeds(30, &scenario::stop_without_quorum);
+  run_seeds(30, &quorum_scenario::stop_without_quorum);
 }
 
 }  // namespace troupe::test::lost_quorum

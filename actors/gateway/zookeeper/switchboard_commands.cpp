@@ -10,7 +10,7 @@
 namespace troupe::zk {
 namespace {
 
-constexpr std::string_view not_serving =
+constexpr std::string_view not_serving_line =
     "This ZooKeeper instance is not currently serving requests\n";
 
 std::string_view mode_name(role::broadcast::server_mode mode) {
@@ -87,7 +87,7 @@ void switchboard::command(connection& from, std::string_view word, std::string_v
   }
   if (needs_admin) admin_uses_.note(access(), from.who());
   if (const auto text = answer_at_once(word, argument)) return from.report(*text);
-  if (!core_.server().serving && !read_only()) return from.report(not_serving);
+  if (!core_.server().serving && !read_only()) return from.report(not_serving_line);
   ask(from, word);
 }
 

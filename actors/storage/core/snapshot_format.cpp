@@ -6,15 +6,15 @@
 namespace troupe::storage {
 namespace {
 
-constexpr std::string_view magic = "troupesn";
-constexpr std::size_t header_crc = 8, header_checked = 12, header_codec = 48;
+constexpr std::string_view snapshot_magic = "troupesn";
+constexpr std::size_t head_crc = 8, head_checked = 12, header_codec = 48;
 constexpr std::uint32_t codec_zstd = 1;
 constexpr std::size_t block_checked = 4;
 
 }  // namespace
 
 std::string encode(const snapshot_header& header) {
-  std::string out{magic};
+  std::string out{snapshot_magic};
   append(out, std::uint32_t{0});
   append(out, header.encrypted ? encrypted_snapshot_version : snapshot_version);
   append(out, header.instance);
@@ -24,18 +24,18 @@ std::string encode(const snapshot_header& header) {
   append(out, codec_zstd);
   append(out, static_cast<std::uint32_t>(header.stamp.time.ms / 1000));
   append(out, header.stamp.ensemble);
-  put(out.data() + header_crc, crc32c(std::string_view{out}.substr(header_checked)));
+  put(out.data() + head_crc, crc32c(std::string_view{out}.substr(head_checked)));
   return out;
 }
 
 decoded_snapshot_header decode_snapshot_header(std::string_view bytes) {
   if (bytes.size() < snapshot_header_size) return {{}, "the header is incomplete"};
   bytes = bytes.substr(0, snapshot_header_size);
-  if (!bytes.starts_with(magic)) return {{}, "this is not a snapshot"};
-  if (crc32c(bytes.substr(header_checked)) != get<std::uint32_t>(bytes, header_crc)) {
+  if (!bytes.starts_with(snapshot_magic)) return {{}, "this is not a snapshot"};
+  if (crc32c(bytes.substr(head_checked)) != get<std::uint32_t>(bytes, head_crc)) {
     return {{}, "the header's checksum does not match"};
   }
-  const auto version = get<std::uint32_t>(bytes, header_checked);
+  const auto version = get<std::uint32_t>(bytes, head_checked);
   if ((version != snapshot_version && version != encrypted_snapshot_version) ||
       get<std::uint32_t>(bytes, header_codec) != codec_zstd) {
     return {{}, "a newer release of Troupe wrote it (use that release)"};

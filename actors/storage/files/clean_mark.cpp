@@ -8,7 +8,7 @@
 namespace troupe::storage {
 namespace {
 
-constexpr const char* title = "troupe-clean";
+constexpr const char* clean_title = "troupe-clean";
 
 std::vector<fact> facts_of(const clean_mark& mark) {
   return {{"segment", mark.end.segment},
@@ -21,7 +21,7 @@ std::vector<fact> facts_of(const clean_mark& mark) {
 }  // namespace
 
 sdk::io_status write_clean_mark(sdk::disk& disk, const clean_mark& mark) {
-  return sdk::replace_file(disk, clean_file, encode_facts(title, facts_of(mark)));
+  return sdk::replace_file(disk, clean_file, encode_facts(clean_title, facts_of(mark)));
 }
 
 result<std::optional<clean_mark>, start_failure> read_clean_mark(sdk::disk& disk) {
@@ -29,7 +29,7 @@ result<std::optional<clean_mark>, start_failure> read_clean_mark(sdk::disk& disk
   if (!text) return start_failure{failure{text.error().message}};
   if (!*text) return std::optional<clean_mark>{};
   auto facts = facts_of({});
-  if (const auto bad = decode_facts(**text, title, facts)) {
+  if (const auto bad = decode_facts(**text, clean_title, facts)) {
     return start_failure::of_damage(
         disk.full_path(clean_file) + ": the mark of the last clean shutdown is corrupt: " + *bad,
         std::string{". Choices: "} + usual_choices +

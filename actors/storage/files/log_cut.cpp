@@ -18,7 +18,7 @@
 namespace troupe::storage {
 namespace {
 
-constexpr const char* title = "troupe-cut";
+constexpr const char* cut_title = "troupe-cut";
 
 std::vector<fact> facts_of(const log_place& place) {
   return {{"segment", place.at.segment},
@@ -124,7 +124,7 @@ sdk::io_result<log_place> cut_log_after(sdk::disk& disk, std::uint64_t instance,
 sdk::io_status cut_log(sdk::disk& disk, std::uint64_t instance, const log_place& place,
                        std::uint64_t newest) {
   TROUPE_CHECK(place.index == 0, "the log is truncated between two records");
-  if (auto bad = sdk::replace_file(disk, cut_file, encode_facts(title, facts_of(place))))
+  if (auto bad = sdk::replace_file(disk, cut_file, encode_facts(cut_title, facts_of(place))))
     return bad;
   return carry_out(disk, instance, place, newest);
 }
@@ -136,7 +136,7 @@ result<bool, start_failure> finish_cut(sdk::disk& disk, std::uint64_t instance) 
   const auto inside = read_batch_cut(disk);
   if (!inside) return start_failure{failure{inside.error().message}};
   auto facts = facts_of(*inside ? log_place{(*inside)->at, (*inside)->last} : log_place{});
-  if (const auto bad = *inside ? std::nullopt : decode_facts(**text, title, facts)) {
+  if (const auto bad = *inside ? std::nullopt : decode_facts(**text, cut_title, facts)) {
     return start_failure::of_damage(
         disk.full_path(cut_file) +
             ": the record of an unfinished log truncation is corrupt: " + *bad,

@@ -11,14 +11,14 @@
 namespace troupe::storage {
 namespace {
 
-constexpr const char* title = "troupe-damaged";
+constexpr const char* damaged_title = "troupe-damaged";
 
-std::vector<fact> facts_of(const loss& one) {
+std::vector<fact> loss_facts(const loss& one) {
   return {{"evidence", one.evidence}, {"moved", one.moved ? 1U : 0U}};
 }
 
 sdk::io_status write_loss(sdk::disk& disk, const loss& one) {
-  return sdk::replace_file(disk, damaged_file, encode_facts(title, facts_of(one)));
+  return sdk::replace_file(disk, damaged_file, encode_facts(damaged_title, loss_facts(one)));
 }
 
 sdk::io_status move_all(sdk::disk& disk, const std::string& from, const std::string& to) {
@@ -63,8 +63,8 @@ result<std::optional<loss>> read_loss(sdk::disk& disk) {
   const auto text = read_small_file(disk, damaged_file);
   if (!text) return failure{text.error().message};
   if (!*text) return std::optional<loss>{};
-  auto facts = facts_of({});
-  auto bad = decode_facts(**text, title, facts);
+  auto facts = loss_facts({});
+  auto bad = decode_facts(**text, damaged_title, facts);
   if (!bad && (facts[0].value > UINT32_MAX || facts[1].value > 1)) bad = "a value is too large";
   if (bad) {
     return failure{disk.full_path(damaged_file) +

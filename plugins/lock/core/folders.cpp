@@ -44,4 +44,12 @@ std::optional<refusal> site_check::cannot_use(std::string_view path) {
   return std::nullopt;
 }
 
+void remove(troupe::decision_tree& tree, const std::string& path) {
+  const auto error = tree.remove(path, troupe::any_version);
+  if (error != troupe::error_code::ok)
+    throw troupe::decision_refused(error,
+                                   path + " cannot be deleted: " + std::string{to_string(error)} +
+                                       "; delete its child znodes, or report a bug if it has none");
+}
+
 }  // namespace locks

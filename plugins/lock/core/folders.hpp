@@ -39,4 +39,7 @@ private:
   std::set<std::string, std::less<>> passed_;  ///< folders: one call may want many locks of one
 };
 
+/// Deletes a znode that must exist. A failure refuses the decision.
+void remove(troupe::decision_tree& tree, const std::string& path);
+
 }  // namespace locks

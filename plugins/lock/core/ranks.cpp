@@ -4,20 +4,13 @@
 
 #include <troupe/base/znode_path.hpp>
 
+#include "core/folders.hpp"
 #include "core/release.hpp"
 #include "core/sharing.hpp"
 
 namespace locks {
 
 namespace {
-
-void remove(troupe::decision_tree& tree, const std::string& node) {
-  const auto error = tree.remove(node, troupe::any_version);
-  if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(
-        error, node + " cannot be deleted: " + std::string{to_string(error)} +
-                   "; delete its child znodes, or report a bug if it has none");
-}
 
 void note(troupe::decision_tree& tree, const std::string& path, std::int32_t place,
           std::int32_t priority) {

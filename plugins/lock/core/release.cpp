@@ -6,20 +6,13 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
+#include "core/folders.hpp"
 #include "core/request_records.hpp"
 #include "core/sharing.hpp"
 
 namespace locks {
 
 namespace {
-
-void remove(troupe::decision_tree& tree, const std::string& path) {
-  const auto error = tree.remove(path, troupe::any_version);
-  if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(
-        error, path + " cannot be deleted: " + std::string{to_string(error)} +
-                   "; delete its child znodes, or report a bug if it has none");
-}
 
 refusal not_held(const std::string& path, troupe::zxid token) {
   return {refusal_kind::not_held,

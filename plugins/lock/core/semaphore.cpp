@@ -118,15 +118,6 @@ bool is_empty(troupe::tree_view& tree, const std::string& line) {
   return !node || node->stat.num_children == 0;
 }
 
-/// Deletes what must be there.
-void remove(troupe::decision_tree& tree, const std::string& path) {
-  const auto error = tree.remove(path, troupe::any_version);
-  if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(
-        error, path + " cannot be deleted: " + std::string{to_string(error)} +
-                   "; delete its child znodes, or report a bug if it has none");
-}
-
 permits_taken take(troupe::decision_tree& tree, const mount_rules& rules, const permits_ask& ask,
                    std::int32_t permits) {
   const auto where = layout_of(rules.how, ask.path);

@@ -13,7 +13,7 @@ namespace locks {
 
 namespace {
 
-constexpr std::string_view mark = "troupe token floor ";
+constexpr std::string_view floor_mark = "troupe token floor ";
 
 bool is_below(troupe::tree_view& tree, const std::string& path, const token_floor& floor,
               const claim& one) {
@@ -66,13 +66,13 @@ bool somebody_waits(const claims& queue) {
 }  // namespace
 
 std::string to_text(const token_floor& what) {
-  return std::string{mark} + to_string(what.token) + " behind " + std::to_string(what.place);
+  return std::string{floor_mark} + to_string(what.token) + " behind " + std::to_string(what.place);
 }
 
 std::optional<token_floor> parse_floor(std::string_view text) {
   constexpr std::string_view hexadecimal = "0x", behind = " behind ";
-  if (!text.starts_with(mark)) return std::nullopt;
-  text.remove_prefix(mark.size());
+  if (!text.starts_with(floor_mark)) return std::nullopt;
+  text.remove_prefix(floor_mark.size());
   if (!text.starts_with(hexadecimal)) return std::nullopt;
   text.remove_prefix(hexadecimal.size());
   token_floor what;

@@ -15,7 +15,7 @@ using namespace locks::test;
 
 namespace {
 
-struct campaign : desk_driver {
+struct ranked_campaign : desk_driver {
   party party_of_new_session() { return {tree.open(), ""}; }
   bool leads(call_number call) { return granted(call) != nullptr; }
   taken office_of(call_number call) { return granted(call)->front(); }
@@ -45,7 +45,7 @@ struct campaign : desk_driver {
 constexpr const char* plain = "/locks/a/_c_6a2f1c0e-7d57-4a8e-9a52-2f0a3f3d9b11-latch-";
 
 TEST_CASE("the best candidate leads next, of equal ones who came first", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session(), low = c.party_of_new_session();
   const auto high = c.party_of_new_session(), late = c.party_of_new_session();
   const auto first = c.stand(one, {1});
@@ -73,7 +73,7 @@ TEST_CASE("the best candidate leads next, of equal ones who came first", "[ranks
 }
 
 TEST_CASE("an election gets its priorities with the first candidate that has one", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session(), two = c.party_of_new_session();
   const auto high = c.party_of_new_session();
   const auto first = c.stand(one, {}), second = c.stand(two, {}), third = c.stand(high, {-1});
@@ -85,7 +85,7 @@ TEST_CASE("an election gets its priorities with the first candidate that has one
 }
 
 TEST_CASE("priorities may come while those who wait are to get newer tokens", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session(), heir = c.party_of_new_session();
   const auto first = c.stand(one, {}), second = c.stand(c.party_of_new_session(), {});
   const auto had = c.office_of(first);
@@ -101,7 +101,7 @@ TEST_CASE("priorities may come while those who wait are to get newer tokens", "[
 }
 
 TEST_CASE("who leads stays, but is asked to give up for one who preempts", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session(), two = c.party_of_new_session();
   const auto first = c.stand(one, {3});
   c.stand(two, {9});
@@ -114,7 +114,7 @@ TEST_CASE("who leads stays, but is asked to give up for one who preempts", "[ran
 }
 
 TEST_CASE("a candidate is not elected while its znode is missing", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session(), two = c.party_of_new_session();
   const auto first = c.stand(one, {9, false, "/healthy/one"});
   CHECK_FALSE(c.leads(first));
@@ -136,7 +136,7 @@ TEST_CASE("a candidate is not elected while its znode is missing", "[ranks]") {
 }
 
 TEST_CASE("a znode is looked for also after a release that was refused", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto call = c.stand(c.party_of_new_session(), {1, false, "/healthy"});
   c.tree.put("/healthy");
   c.desk.expect("/locks/a");
@@ -149,7 +149,7 @@ TEST_CASE("a znode is looked for also after a release that was refused", "[ranks
 }
 
 TEST_CASE("a candidate that gives up leaves nothing, whoever may lead", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto call = c.stand(c.party_of_new_session(), {1, false, "/missing"});
   c.desk.time_out(call);
   c.pump();
@@ -159,7 +159,7 @@ TEST_CASE("a candidate that gives up leaves nothing, whoever may lead", "[ranks]
 }
 
 TEST_CASE("who is first in the line without being elected holds nothing", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session();
   c.stand(one, {1, false, "/missing"});
   const auto node = below("/locks/a", c.tree.children("/locks/a").front());
@@ -175,7 +175,7 @@ TEST_CASE("who is first in the line without being elected holds nothing", "[rank
 }
 
 TEST_CASE("a candidate that asks again finds its place, or that it leads", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const auto one = c.party_of_new_session(), two = c.party_of_new_session();
   const auto first = c.stand(one, {1});
   c.stand(two, {2});
@@ -191,7 +191,7 @@ TEST_CASE("a candidate that asks again finds its place, or that it leads", "[ran
 }
 
 TEST_CASE("clients that know no priorities keep their turn, or stay away", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   const dialect_guard guard{c.rules};
   const auto other = c.tree.open();
   const auto joins = [&] {
@@ -219,7 +219,7 @@ TEST_CASE("clients that know no priorities keep their turn, or stay away", "[ran
 }
 
 TEST_CASE("an election in which a plain client waits gets no priorities", "[ranks]") {
-  campaign c;
+  ranked_campaign c;
   c.stand(c.party_of_new_session(), {});
   c.tree.put_sequential(plain, c.tree.open());
   const auto call = c.stand(c.party_of_new_session(), {2});

@@ -18,6 +18,7 @@ namespace scheduler {
 using instant = std::int64_t;
 /// Milliseconds.
 using duration = std::int64_t;
+inline constexpr duration one_day = 86'400'000;
 /// An upper bound for every length of time: ten years.
 inline constexpr duration max_duration = std::int64_t{3653} * 86'400'000;
 

@@ -15,7 +15,7 @@ using namespace scheduler;
 namespace {
 
 /// Tasks and workers from chance; what tasks ask for lives here.
-struct problem {
+struct assignment_problem {
   std::vector<open_task> tasks;
   std::vector<open_worker> workers;
   std::list<demand> demands;
@@ -33,8 +33,8 @@ std::size_t how_many(std::size_t least, std::size_t most) {
   return *rc::gen::resize(rc::kNominalSize, rc::gen::inRange(least, most + 1));
 }
 
-problem arbitrary(const shape& form) {
-  problem made;
+assignment_problem arbitrary(const shape& form) {
+  assignment_problem made;
   const std::vector<std::string> labels = {"cold", "gpu"};
   const auto workers = how_many(1, form.most_workers);
   for (std::size_t i = 0; i < workers; ++i) {
@@ -67,7 +67,7 @@ problem arbitrary(const shape& form) {
   return made;
 }
 
-bool is_possible(const problem& what, const assignment& given) {
+bool is_possible(const assignment_problem& what, const assignment& given) {
   auto now = what.workers;
   for (std::size_t i = 0; i < given.size(); ++i) {
     if (!given[i]) continue;
@@ -77,7 +77,7 @@ bool is_possible(const problem& what, const assignment& given) {
   return true;
 }
 
-std::int64_t placed_importance(const problem& what, const assignment& given) {
+std::int64_t placed_importance(const assignment_problem& what, const assignment& given) {
   std::int64_t sum = 0;
   for (std::size_t i = 0; i < given.size(); ++i)
     if (given[i]) sum += 1 + what.tasks[i].matters;
@@ -86,7 +86,7 @@ std::int64_t placed_importance(const problem& what, const assignment& given) {
 
 /// The most importance placed, and the least objective with that, by trying everything.
 template <class Cost>
-std::pair<std::int64_t, std::int64_t> by_brute_force(const problem& what, Cost cost) {
+std::pair<std::int64_t, std::int64_t> by_brute_force(const assignment_problem& what, Cost cost) {
   std::pair<std::int64_t, std::int64_t> best{-1, 0};
   assignment given(what.tasks.size());
   const auto try_all = [&](auto&& self, std::size_t task, std::vector<open_worker> now) -> void {
@@ -110,7 +110,7 @@ std::pair<std::int64_t, std::int64_t> by_brute_force(const problem& what, Cost c
   return {best.first, -best.second};
 }
 
-auto by_objective(const problem& what) {
+auto by_objective(const assignment_problem& what) {
   return [&what](const assignment& given) { return objective(what.tasks, what.workers, given); };
 }
 

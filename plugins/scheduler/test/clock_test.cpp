@@ -20,7 +20,7 @@ using scheduler_tests::simulated::task;
 
 namespace {
 
-const layout paths{"/tasks"};
+const layout clock_paths{"/tasks"};
 
 /// Of Berlin.
 const instant midnight = at(2026, 10, 24, 22) * 1'000;
@@ -44,9 +44,9 @@ void leave_a_trace(troupe::testing::sim_client& client, const std::string& assig
                            assignment, said));
 }
 
-struct world : scheduler_tests::simulated::world {
+struct clock_world : scheduler_tests::simulated::world {
   /// Runs become history soon, so that no node of theirs keeps them from beginning again.
-  explicit world(std::uint64_t seed)
+  explicit clock_world(std::uint64_t seed)
       : scheduler_tests::simulated::world(seed, 3, ", keep_runs: 1s"),
         farthest(seed % 2 == 0 ? 30'000 : 7'200'000) {
     set_clocks(midnight + 1'000 - follow_time);
@@ -91,7 +91,7 @@ struct world : scheduler_tests::simulated::world {
 
   /// All instants of the day were dealt with, and no run of them is active.
   bool is_over(const std::string& job) {
-    const auto bytes = ensemble.client(1).get(paths.trigger(job));
+    const auto bytes = ensemble.client(1).get(clock_paths.trigger(job));
     trigger_record trigger;
     return bytes && decode(*bytes, trigger) && trigger.last >= next_midnight &&
            std::none_of(trigger.active.begin(), trigger.active.end(),
@@ -151,7 +151,7 @@ void check_often(const std::vector<instant>& done, const dropped_record& dropped
 
 void live_through_the_day(std::uint64_t seed) {
   CAPTURE(seed);
-  world w{seed};
+  clock_world w{seed};
   w.ensemble.disturb(30s);
   for (int i = 0; i < 10; ++i)
     w.work_with_a_wrong_clock(3);
@@ -162,7 +162,7 @@ void live_through_the_day(std::uint64_t seed) {
     w.work_for(1);
   REQUIRE(is_over());
   dropped_record dropped;
-  const auto bytes = w.ensemble.client(1).get(paths.dropped("often"));
+  const auto bytes = w.ensemble.client(1).get(clock_paths.dropped("often"));
   REQUIRE((bytes && decode(*bytes, dropped)));
   for (const char* each : {"a", "b"}) {
     CAPTURE(each);
@@ -178,10 +178,10 @@ TEST_CASE("leaders are lost while clocks jump: every instant is one run, every t
 }
 
 TEST_CASE("sleeping schedules go on after a step forwards and a step back", "[simulation][clock]") {
-  world w{1};
+  clock_world w{1};
   const auto next_of = [&](const std::string& job) {
     trigger_record trigger;
-    REQUIRE(decode(w.ensemble.client(1).get(paths.trigger(job)).value(), trigger));
+    REQUIRE(decode(w.ensemble.client(1).get(clock_paths.trigger(job)).value(), trigger));
     return trigger.next;
   };
   for (const auto time : {midnight + 30 * 48 * half_an_hour, midnight + 10 * half_an_hour}) {

@@ -12,14 +12,15 @@ using scheduler_tests::simulated::world;
 
 namespace {
 
-const layout paths{"/tasks"};
+const layout crowd_paths{"/tasks"};
 
 /// They sort as their numbers do.
 std::string name_of(std::size_t worker) { return "w" + std::to_string(10'000 + worker); }
 
 /// Workers with one slot, and their names as labels.
-struct crowd : world {
-  explicit crowd(std::size_t workers, const std::string& options = "") : world(40, 1, options) {
+struct worker_crowd : world {
+  explicit worker_crowd(std::size_t workers, const std::string& options = "")
+      : world(40, 1, options) {
     REQUIRE(client().open(600s));
     for (std::size_t next = 0; next < workers;) {
       troupe::script_op some;
@@ -27,13 +28,13 @@ struct crowd : world {
         some.steps.push_back({node_of(name_of(next++))});
       REQUIRE(client().write(std::move(some)));
     }
-    REQUIRE(client().children(paths.folder("workers")).size() == workers);
+    REQUIRE(client().children(crowd_paths.folder("workers")).size() == workers);
     ensemble.run_for(1s);
   }
 
   static troupe::create_op node_of(const std::string& worker) {
     troupe::create_op node;
-    node.path = paths.worker(worker);
+    node.path = crowd_paths.worker(worker);
     node.data = troupe::blob{"slots: 1\nlabels: " + worker};
     node.acl = {{troupe::permission_all, {"world", "anyone"}}};
     node.kind = troupe::node_kind::ephemeral;
@@ -54,18 +55,19 @@ struct crowd : world {
     ensemble.run_for(1s);
   }
   bool has(std::size_t worker, const std::string& job) {
-    return client().get(paths.assignment(name_of(worker), {job, "k-1", "a"})).has_value();
+    return client().get(crowd_paths.assignment(name_of(worker), {job, "k-1", "a"})).has_value();
   }
   std::string obstacle() {
-    const auto classes = client().children(paths.folder("ready"));
+    const auto classes = client().children(crowd_paths.folder("ready"));
     REQUIRE(classes.size() == 1);
-    return decode_class(client().get(paths.folder("ready") + "/" + classes[0]).value())->obstacle;
+    return decode_class(client().get(crowd_paths.folder("ready") + "/" + classes[0]).value())
+        ->obstacle;
   }
 };
 
 TEST_CASE("a task that waits for one of many workers keeps its reason, and nobody busy",
           "[simulation]") {
-  crowd w{512};
+  worker_crowd w{512};
   const std::size_t worker = GENERATE(0, 511);
   w.send("first", worker);
   w.send("second", worker);
@@ -83,7 +85,7 @@ TEST_CASE("a task that waits for one of many workers keeps its reason, and nobod
 
 TEST_CASE("a task finds the only one that it fits among as many workers as there may be",
           "[simulation]") {
-  crowd w{5'000};
+  worker_crowd w{5'000};
   // Wherever the search begins, some of these come late in it.
   for (std::size_t worker = 0; worker < 5'000; worker += 625) {
     w.send(name_of(worker), worker);
@@ -92,7 +94,7 @@ TEST_CASE("a task finds the only one that it fits among as many workers as there
 }
 
 TEST_CASE("each of many kinds of tasks meets each of many workers", "[simulation]") {
-  crowd w{512};
+  worker_crowd w{512};
   job_definition job;
   job.name = "j";
   for (std::uint32_t i = 0; i < 511; ++i) {
@@ -108,7 +110,7 @@ TEST_CASE("each of many kinds of tasks meets each of many workers", "[simulation
 }
 
 TEST_CASE("a task gives way at any of many workers", "[simulation]") {
-  crowd w{512, ", preempt: true"};
+  worker_crowd w{512, ", preempt: true"};
   const std::size_t worker = GENERATE(0, 511);
   w.send("low", worker);
   w.send("high", worker, 9);

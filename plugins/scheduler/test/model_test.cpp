@@ -30,9 +30,9 @@ struct belief {
   std::uint64_t fence = 0;
 };
 
-class world {
+class model_world {
 public:
-  explicit world(std::uint64_t seed) : chance_(seed) {
+  explicit model_world(std::uint64_t seed) : chance_(seed) {
     auto list = task("list");
     auto each = task("each", {"list"});
     each.each_of = "list";
@@ -391,7 +391,7 @@ TEST_CASE("whatever happens: no task is lost or done twice, and there is one liv
           "[model]") {
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     CAPTURE(seed);
-    world{seed}.run();
+    model_world{seed}.run();
   }
 }
 

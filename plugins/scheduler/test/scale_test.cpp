@@ -14,8 +14,8 @@ using scheduler_tests::task;
 
 namespace {
 
-struct crowd : desk {
-  explicit crowd(std::size_t runs) {
+struct scaled_desk : desk {
+  explicit scaled_desk(std::size_t runs) {
     job_definition what = job("j", {});
     for (int i = 0; i < 1000; ++i) {
       what.tasks.push_back(task("t" + std::to_string(i)));
@@ -59,7 +59,7 @@ private:
 };
 
 TEST_CASE("100,000 tasks wait: every decision stays within the budget", "[scale]") {
-  crowd f{100};
+  scaled_desk f{100};
   CHECK(f.tree.stats.max_accesses < 20'000);
   std::size_t done = 0;
   f.tree.stats.max_accesses = 0;
@@ -116,7 +116,7 @@ TEST_CASE("large payloads are given out as far as a decision may write", "[scale
 
 /// For people: what the decisions cost. Not a test, because nothing is asserted about time.
 TEST_CASE("transitions per second of processor time", "[.measure]") {
-  crowd f{20};
+  scaled_desk f{20};
   for (const std::size_t at_a_time : {1, 16, 64}) {
     const auto changes = f.tree.stats.changes;
     const auto begin = std::clock();

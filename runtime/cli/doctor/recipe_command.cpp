@@ -48,7 +48,7 @@ std::vector<std::string> recipe_cells(const recipe_row& row, bool knows_quaranti
   return {row.mount, row.name, row.type, plugin + versions_text(row), stored, quarantines};
 }
 
-int list_recipes(standalone_workplace& at) {
+int list_member_recipes(standalone_workplace& at) {
   const auto [state, mounts] = examine(at.connection());
   if (state.session_gap && state.members.empty()) {
     const auto text = harmless(state.session_gap->reason) + "; `troupe doctor` says what to do";
@@ -132,7 +132,7 @@ void declare_recipe(command_host& host) {
   group.require_subcommand();
   group.add_subcommand("list", "Show each mount's plugin versions, size and quarantines")
       ->example("recipe list")
-      ->callback([take = host.take_standalone] { take(list_recipes); });
+      ->callback([take = host.take_standalone] { take(list_member_recipes); });
 
   const auto options = std::make_shared<resume_options>();
   auto& resume = *group.add_subcommand("resume", "End the quarantines of a recipe on all members");

@@ -19,9 +19,6 @@
 namespace troupe::client::codec {
 namespace {
 
-capnp::Data::Reader bytes_of(std::string_view text) {
-  return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
-}
 std::string text_of(capnp::Data::Reader data) {
   return {reinterpret_cast<const char*>(data.begin()), data.size()};
 }

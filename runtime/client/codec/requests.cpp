@@ -10,9 +10,6 @@ namespace {
 
 using builder = api::Operation::Builder;
 
-capnp::Data::Reader bytes_of(std::string_view text) {
-  return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
-}
 capnp::Text::Reader text_of(const std::string& text) { return {text.c_str(), text.size()}; }
 
 template <class Builder>

@@ -16,4 +16,8 @@ void encode(api::Operation::Builder into, const operation& what, const freshness
             std::uint64_t request_id);
 void encode(api::Credential::Builder into, const credential& from);
 
+inline capnp::Data::Reader bytes_of(std::string_view text) {
+  return {reinterpret_cast<const kj::byte*>(text.data()), text.size()};
+}
+
 }  // namespace troupe::client::codec

@@ -18,8 +18,6 @@ constexpr std::size_t handshakes_at_a_time = 64;
 constexpr std::uint64_t second_ns = 1'000'000'000;
 constexpr std::uint64_t longest_wait_ns = second_ns / 10;
 
-std::uint64_t nanoseconds(double seconds) { return static_cast<std::uint64_t>(seconds * 1e9); }
-
 }  // namespace
 
 engine::engine(const options& wishes, const std::vector<endpoint>& servers, workload& load)

@@ -99,4 +99,8 @@ private:
   bool closing_ = false;
 };
 
+inline std::uint64_t nanoseconds(double seconds) {
+  return static_cast<std::uint64_t>(seconds * 1e9);
+}
+
 }  // namespace bench

@@ -34,8 +34,6 @@ double own_processor_s() {
   return seconds(use.ru_utime) + seconds(use.ru_stime);
 }
 
-std::uint64_t nanoseconds(double seconds) { return static_cast<std::uint64_t>(seconds * 1e9); }
-
 void find_server(const options& wishes, report& result) {
   result.server_pids = wishes.pids;
   if (result.server_pids.empty()) {

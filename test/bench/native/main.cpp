@@ -23,17 +23,6 @@ namespace {
 
 namespace client = troupe::client;
 
-constexpr std::size_t data_bytes = 128;
-
-double cpu_seconds() {
-  rusage used{};
-  getrusage(RUSAGE_SELF, &used);
-  const auto seconds = [](const timeval& t) {
-    return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6;
-  };
-  return seconds(used.ru_utime) + seconds(used.ru_stime);
-}
-
 /// One connection, which asks again whenever it is answered.
 class worker {
 public:

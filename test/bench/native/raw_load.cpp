@@ -32,16 +32,6 @@ using capnp::rpc::Message;
 constexpr std::uint32_t bootstrap_question = 0, open_question = 1, first_call = 2;
 constexpr std::uint64_t coordination_id = capnp::typeId<api::Coordination>();
 constexpr std::uint64_t session_id = capnp::typeId<api::Session>();
-constexpr std::size_t data_bytes = 128;
-
-double cpu_seconds() {
-  rusage used{};
-  getrusage(RUSAGE_SELF, &used);
-  const auto seconds = [](const timeval& t) {
-    return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6;
-  };
-  return seconds(used.ru_utime) + seconds(used.ru_stime);
-}
 
 std::string bytes_of(capnp::MessageBuilder& message) {
   const auto words = capnp::messageToFlatArray(message);

@@ -227,7 +227,7 @@ std::string next(script& in) {
 }
 
 /// What a client receives can be read by it.
-void check_messages(const std::string& output) {
+void check_rpc_messages(const std::string& output) {
   auto words = kj::heapArray<capnp::word>(output.size() / sizeof(capnp::word));
   TROUPE_CHECK(output.size() % sizeof(capnp::word) == 0, "messages are whole");
   std::memcpy(words.begin(), output.data(), output.size());
@@ -258,7 +258,7 @@ void native(std::string_view input) {
     world.turn();
   if ((mode & 0x20) != 0) world.end_input();
   world.finish();
-  check_messages(world.output());
+  check_rpc_messages(world.output());
 }
 
 }  // namespace troupe::fuzz

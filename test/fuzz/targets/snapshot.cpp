@@ -21,7 +21,7 @@ namespace troupe::fuzz {
 namespace {
 
 constexpr zxid at = zxid::of(1, 3);
-constexpr std::uint64_t instance = 77;
+constexpr std::uint64_t snapshot_instance = 77;
 
 /// A load: what it came to, and the tree.
 struct loaded {
@@ -100,7 +100,7 @@ std::string packed(std::string_view plain) {
 
 /// A snapshot file as the script says, with sound checksums or without.
 std::string file_of(script& in) {
-  storage::snapshot_header header{instance, at, in.u8(), in.u8()};
+  storage::snapshot_header header{snapshot_instance, at, in.u8(), in.u8()};
   auto bytes = storage::encode(header);
   const storage::block_codec codec{header};
   std::uint32_t number = 0;
@@ -128,10 +128,10 @@ std::string file_of(script& in) {
 void file(script& in) {
   testing::sim_disk disk{1};
   disk.put(storage::snapshot_path(at), file_of(in));
-  auto reader = storage::snapshot_reader::open(disk, instance, at);
+  auto reader = storage::snapshot_reader::open(disk, snapshot_instance, at);
   TROUPE_CHECK(reader || !reader.error().message.empty(), "a refusal says why");
   if (!reader || (*reader)->verify()) return;
-  reader = storage::snapshot_reader::open(disk, instance, at);
+  reader = storage::snapshot_reader::open(disk, snapshot_instance, at);
   TROUPE_CHECK(reader, "it was opened before");
   loaded result;
   tree::snapshot_loader loader{*result.into, at, (*reader)->header().tree_digest};

@@ -9,9 +9,9 @@
 namespace troupe::broadcast::zab {
 namespace {
 
-constexpr server_id four{4};
+constexpr server_id fourth{4};
 
-verdict refusal(zxid after = {}) {
+verdict late_refusal(zxid after = {}) {
   verdict no;
   no.after = after;
   return no;
@@ -109,23 +109,23 @@ TEST_CASE("zab: ZOOKEEPER-2959 who is no voter counts nowhere") {
   it.core.start();
   it.core.elected(one);
   it.core.link_up(two);
-  it.core.link_up(four);
+  it.core.link_up(fourth);
   it.does();
-  CHECK(it.hears(four, join{9, 1, {}, true, false, true}).empty());
+  CHECK(it.hears(fourth, join{9, 1, {}, true, false, true}).empty());
   CHECK(it.hears(two, join{1, 1, {}, true, false, true}) == "write 10/1");
   CHECK(it.writes({10, 1, true, true}) == "new epoch to 2, new epoch to 4");
-  CHECK(it.hears(four, epoch_promised{10, false, 1, {}, {}, {}}).empty());
+  CHECK(it.hears(fourth, epoch_promised{10, false, 1, {}, {}, {}}).empty());
   CHECK(it.hears(two, epoch_promised{10, false, 1, {}, {}, {}}) == "write 10/10");
   it.writes({10, 10, true, true});
-  CHECK(it.hears(four, leader_accepted{10}).empty());
+  CHECK(it.hears(fourth, leader_accepted{10}).empty());
   CHECK(it.hears(two, leader_accepted{10}) ==
         "lead, serve, commit to 2, commit to 4, ping to 2, ping to 4");
-  it.core.proposed(10, {txn(10, 1), refusal(zxid::of(10, 1))});
+  it.core.proposed(10, {txn(10, 1), late_refusal(zxid::of(10, 1))});
   it.does();
   it.persists(zxid::of(10, 1));
-  CHECK(it.hears(four, pong{1}) == "ping to 2, ping to 4");
-  CHECK(it.hears(four, pong{2}).empty());
-  CHECK(it.hears(four, durable{zxid::of(10, 1)}).empty());
+  CHECK(it.hears(fourth, pong{1}) == "ping to 2, ping to 4");
+  CHECK(it.hears(fourth, pong{2}).empty());
+  CHECK(it.hears(fourth, durable{zxid::of(10, 1)}).empty());
   CHECK(it.hears(two, durable{zxid::of(10, 1)}) == "commit to 2, commit to 4, deliver");
   CHECK(it.hears(two, pong{2}) == "deliver");  // the refusal
 }
@@ -181,7 +181,7 @@ TEST_CASE("zab: ZOOKEEPER-1675, 2136, 3600 a leader that is cut off answers no s
   script it{one};
   it.leads();
   // An answer to a sync is a refusal of the kind "ok": both say how things are now.
-  it.core.proposed(2, {refusal()});
+  it.core.proposed(2, {late_refusal()});
   CHECK(it.does() == "ping to 2");
   it.core.link_down(two);
   CHECK(it.does().empty());

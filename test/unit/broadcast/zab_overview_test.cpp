@@ -25,8 +25,8 @@ encoded_txn txn(std::uint32_t epoch, std::uint32_t counter) {
 }
 
 /// A leader in epoch 2 with follower 2; its history begins with that epoch.
-struct leading {
-  leading()
+struct overview_leader {
+  overview_leader()
       : core{fixed_for(one), history{zxid{}, 1 << 20}, {1, 1, true, true}, monotonic_time{1s}} {
     core.start();
     core.elected(one);
@@ -70,7 +70,7 @@ TEST_CASE("zab overview: who looks for a leader has none") {
 }
 
 TEST_CASE("zab overview: a leader knows its learners, and what each of them lacks") {
-  leading it;
+  overview_leader it;
   it.core.proposed(2, {txn(2, 1), txn(2, 2), txn(2, 3)});
   it.core.received(two, {7, durable{zxid::of(2, 1)}});
   it.core.at(monotonic_time{3s});
@@ -96,7 +96,7 @@ TEST_CASE("zab overview: a leader knows its learners, and what each of them lack
 }
 
 TEST_CASE("zab overview: a learner counts as back when it has told whom it heard of meanwhile") {
-  leading it;
+  overview_leader it;
   it.core.at(monotonic_time{5s});
   CHECK(it.core.look_around().learners[0].synced);
   CHECK(it.core.look_around().learners[0].synced_for == 0s);

@@ -6,7 +6,7 @@
 namespace troupe::broadcast::zab {
 namespace {
 
-const session_claims claims{{{1, {7}, milliseconds{4000}}}};
+const session_claims sample_claims{{{1, {7}, milliseconds{4000}}}};
 const session_answers answers{{{1, true, milliseconds{4000}}}};
 const sessions_moved moved{{session_id{7}}};
 
@@ -16,24 +16,24 @@ TEST_CASE("zab: a learner asks its leader about sessions while it serves") {
   script it{two};
   it.core.start();
   it.core.link_up(one);
-  it.core.ask_claims(claims.claims);
+  it.core.ask_claims(sample_claims.claims);
   it.core.elected(one);
-  it.core.ask_claims(claims.claims);
+  it.core.ask_claims(sample_claims.claims);
   CHECK(it.does() == "look, join to 1");
   it.hears(one, new_epoch{2, false});
   it.writes({2, 1, true, true});
   it.hears(one, new_leader{2, {}, 0});
   it.writes({2, 2, true, true});
-  it.core.ask_claims(claims.claims);
+  it.core.ask_claims(sample_claims.claims);
   CHECK(it.does().empty());
   CHECK(it.hears(one, commit{{}, {}}) == "serve");
-  it.core.ask_claims(claims.claims);
+  it.core.ask_claims(sample_claims.claims);
   CHECK(it.does() == "claims to 1");
   CHECK(it.hears(one, answers) == "answered");
   CHECK(it.hears(one, moved) == "told");
   CHECK(it.hears(three, answers).empty());
   // Only learners ask.
-  CHECK(it.hears(one, claims) == "leave to 1, serve no more, look");
+  CHECK(it.hears(one, sample_claims) == "leave to 1, serve no more, look");
 }
 
 TEST_CASE("zab: a leader that answers before the learner serves is left") {
@@ -63,7 +63,7 @@ TEST_CASE("zab: a leader answers those whom it serves, and tells former owners")
   it.core.tell_moved({7}, {}, three);
   CHECK(it.does().empty());
   it.hears(two, leader_accepted{2});
-  CHECK(it.hears(two, claims) == "asked by 2");
+  CHECK(it.hears(two, sample_claims) == "asked by 2");
   it.core.answer_claims(two, answers.answers);
   it.core.answer_claims(three, answers.answers);  // which is not there
   CHECK(it.does() == "answers to 2");
@@ -80,7 +80,7 @@ TEST_CASE("zab: a leader answers those whom it serves, and tells former owners")
   it.core.tell_moved({7}, {}, one);
   CHECK(it.does() == "moved to 2, moved to 2");
   it.hears(three, join{1, 1, {}, true, false, true});
-  CHECK(it.hears(three, claims) == "leave to 3");
+  CHECK(it.hears(three, sample_claims) == "leave to 3");
   CHECK(it.hears(two, moved) == "leave to 2");  // only leaders tell
 }
 

@@ -32,13 +32,13 @@ struct scratch {
   fs::path path;
 };
 
-struct outcome {
+struct plugin_outcome {
   int code;
   std::string out, err;
 };
 
-outcome new_plugin(const std::string& name, const fs::path& in,
-                   const std::string& skeleton = "runtime/cli/skeleton") {
+plugin_outcome new_plugin(const std::string& name, const fs::path& in,
+                          const std::string& skeleton = "runtime/cli/skeleton") {
   const auto types = toys::types();
   std::ostringstream out, err;
   cli::surroundings around{types, {}, {}, [](const std::string&) { return std::nullopt; },

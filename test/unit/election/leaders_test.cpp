@@ -8,12 +8,6 @@ using namespace troupe;
 using namespace troupe::election;
 using namespace troupe::election::test;
 
-namespace {
-
-constexpr nanoseconds vote_wait = pace{}.finalize_wait;
-
-}  // namespace
-
 TEST_CASE("election: settled servers tell those who look their leader and its epoch",
           "[election]") {
   one_server s{1, 3};

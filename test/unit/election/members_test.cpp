@@ -8,12 +8,6 @@ using namespace troupe::election;
 using namespace troupe::election::test;
 using Catch::Matchers::Contains;
 
-namespace {
-
-constexpr nanoseconds vote_wait = pace{}.finalize_wait;
-
-}  // namespace
-
 TEST_CASE("election: observers and strangers count nowhere, but are told", "[election]") {
   one_server s{1, 3};
   s.link_up(9);

@@ -118,4 +118,6 @@ struct one_server {
   std::optional<decision> decided;
 };
 
+inline constexpr nanoseconds vote_wait = pace{}.finalize_wait;
+
 }  // namespace troupe::election::test

@@ -8,12 +8,6 @@ using namespace troupe;
 using namespace troupe::election;
 using namespace troupe::election::test;
 
-namespace {
-
-constexpr nanoseconds vote_wait = pace{}.finalize_wait;
-
-}  // namespace
-
 TEST_CASE("election: votes are ordered by epoch, then zxid, then id", "[election]") {
   CHECK(for_(1, 2, 1) > for_(3, 1, 9));
   CHECK(for_(1, 1, 6) > for_(3, 1, 5));

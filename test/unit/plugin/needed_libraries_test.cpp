@@ -11,7 +11,7 @@ namespace {
 
 using troupe::plugin::needed_libraries;
 
-const std::string good = TOY_PLUGINS "/libtroupe_good.so";
+const std::string good_library = TOY_PLUGINS "/libtroupe_good.so";
 
 std::string bytes_of(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
@@ -26,7 +26,7 @@ std::vector<std::string> needed_by(std::string bytes) {
 }
 
 TEST_CASE("what a library needs is read from its file", "[plugin]") {
-  const auto names = needed_by(bytes_of(good));
+  const auto names = needed_by(bytes_of(good_library));
   CHECK(std::find(names.begin(), names.end(), "libtroupe.so") != names.end());
   CHECK(std::find(names.begin(), names.end(), "libc.so.6") != names.end());
 }
@@ -37,13 +37,13 @@ TEST_CASE("what is no library of this machine needs nothing", "[plugin]") {
   CHECK(needed_by("\x7F"
                   "ELF")
             .empty());
-  auto other_size = bytes_of(good);
+  auto other_size = bytes_of(good_library);
   other_size[4] = 1;  // 32 bits
   CHECK(needed_by(other_size).empty());
 }
 
 TEST_CASE("damaged libraries are read without harm", "[plugin]") {
-  const auto whole = bytes_of(good);
+  const auto whole = bytes_of(good_library);
   for (std::size_t size = 0; size < 4096; size += 7)
     needed_by(whole.substr(0, size));
   std::mt19937_64 random{1};

@@ -12,9 +12,6 @@ using role::broadcast::server_mode;
 
 namespace {
 
-/// As server 2 would have opened it, and this one.
-constexpr std::uint64_t of_two = 2ULL << 56 | 7, own = 1ULL << 56 | 7;
-
 /// Two sessions with a timeout of 6 s, at the leader and at server 2.
 struct leader : session_world {
   leader() : session_world(server_mode::leader) {

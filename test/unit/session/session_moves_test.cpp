@@ -9,9 +9,6 @@ using role::broadcast::server_mode;
 
 namespace {
 
-/// As server 2 would have opened it, and this one.
-constexpr std::uint64_t of_two = 2ULL << 56 | 7, own = 1ULL << 56 | 7;
-
 std::string of(std::uint64_t session, const std::string& what) {
   return std::to_string(session) + " " + what;
 }

@@ -230,4 +230,7 @@ struct session_world : troupe::test::loop_world {
   role::broadcast::touch_listener others;
 };
 
+/// As server 2 would have opened it, and this one.
+inline constexpr std::uint64_t of_two = 2ULL << 56 | 7, own = 1ULL << 56 | 7;
+
 }  // namespace troupe::session::test

@@ -10,7 +10,8 @@ namespace {
 
 using Catch::Matchers::Contains;
 
-std::vector<encoded_txn> transactions(std::uint32_t epoch, std::uint32_t from, std::uint32_t to) {
+std::vector<encoded_txn> epoch_transactions(std::uint32_t epoch, std::uint32_t from,
+                                            std::uint32_t to) {
   std::vector<encoded_txn> all;
   for (auto i = from; i <= to; ++i)
     all.push_back(transaction(zxid::of(epoch, i)));
@@ -32,13 +33,13 @@ TEST_CASE("a cut removes what comes after it and nothing else, wherever it is (Z
     INFO("cut after " << after);
     testing::sim_disk disk{1};
     prng random{after};
-    const auto kept = transactions(1, 1, after);
+    const auto kept = epoch_transactions(1, 1, after);
     const auto place = zxid::of(after == 0 ? 0 : 1, after);
     {
       stored_server server{disk};
       REQUIRE(server.open());
       REQUIRE(server.promise(1));
-      for (const auto& one : transactions(1, 1, count)) {
+      for (const auto& one : epoch_transactions(1, 1, count)) {
         server.append({one}, {});
         if (random.chance(1, 3)) server.run();
       }
@@ -49,7 +50,7 @@ TEST_CASE("a cut removes what comes after it and nothing else, wherever it is (Z
       REQUIRE(server.cut(place, random));
       if (after % 2 == 0) {
         REQUIRE(server.promise(2));
-        server.append(transactions(2, 1, 20), {});
+        server.append(epoch_transactions(2, 1, 20), {});
         server.run();
         REQUIRE(server.persisted == zxid::of(2, 20));
       }
@@ -62,7 +63,7 @@ TEST_CASE("a cut removes what comes after it and nothing else, wherever it is (Z
     REQUIRE(next.open());
     auto expected = kept;
     if (after % 2 == 0) {
-      for (const auto& one : transactions(2, 1, 20))
+      for (const auto& one : epoch_transactions(2, 1, 20))
         expected.push_back(one);
     }
     REQUIRE(next.facts.log.last == point_after(expected));
@@ -76,7 +77,7 @@ TEST_CASE("nothing that is committed, or in a snapshot, is ever cut off (ZOOKEEP
   stored_server server{disk};
   REQUIRE(server.open());
   REQUIRE(server.promise(1));
-  server.append(transactions(1, 1, 10), zxid::of(1, 4));
+  server.append(epoch_transactions(1, 1, 10), zxid::of(1, 4));
   server.run();
   const auto& log = server.decisions();
   CHECK_FALSE(log.check_cut(zxid::of(1, 4)));
@@ -93,7 +94,7 @@ TEST_CASE("a failed sync of a cut ends the server (ZOOKEEPER-3701)", "[storage]"
     stored_server server{disk};
     REQUIRE(server.open());
     REQUIRE(server.promise(1));
-    server.append(transactions(1, 1, 10), {});
+    server.append(epoch_transactions(1, 1, 10), {});
     server.run();
     disk.fail_sync_after(good);
     CHECK_FALSE(server.cut(zxid::of(1, 5), random));
@@ -128,7 +129,7 @@ TEST_CASE("the ends of epochs are known, also after cuts and starts", "[storage]
     CHECK(ends_of(server).empty());
     for (std::uint32_t epoch = 1; epoch <= 3; ++epoch) {
       REQUIRE(server.promise(epoch));
-      server.append(transactions(epoch, 1, 5 * epoch), {});
+      server.append(epoch_transactions(epoch, 1, 5 * epoch), {});
     }
     server.run();
     CHECK(ends_of(server) == zxids{zxid::of(1, 5), zxid::of(2, 10), zxid::of(3, 15)});
@@ -140,7 +141,7 @@ TEST_CASE("the ends of epochs are known, also after cuts and starts", "[storage]
   REQUIRE(next.open());
   CHECK(ends_of(next) == zxids{zxid::of(1, 5), zxid::of(2, 7)});
   CHECK(next.decisions().history().hash_at(zxid::of(1, 5)) ==
-        point_after(transactions(1, 1, 5)).hash);
+        point_after(epoch_transactions(1, 1, 5)).hash);
 }
 
 TEST_CASE("only so many ends of epochs are kept", "[storage]") {

@@ -9,7 +9,7 @@
 namespace troupe::storage::test {
 namespace {
 
-constexpr std::uint64_t instance = 0x1234;
+constexpr std::uint64_t range_instance = 0x1234;
 
 /// A server with transactions 1 to `count` of epoch 1, in many segments.
 struct filled {
@@ -58,14 +58,14 @@ TEST_CASE("a range of the log is what was appended, wherever it begins and ends"
   CHECK(all.server.decisions().history().segments_after({}).size() > 3);
   for (std::uint32_t after = 0; after < 300; ++after) {
     INFO("after " << after);
-    log_reader reader{all.disk, instance};
+    log_reader reader{all.disk, range_instance};
     REQUIRE(read_all(all, reader, after, 1 + after * 37 % 5000) == 300 - after);
   }
 }
 
 TEST_CASE("several read on where they were, while the log grows", "[storage]") {
   filled all{100};
-  log_reader reader{all.disk, instance};
+  log_reader reader{all.disk, range_instance};
   for (std::uint32_t last = 100; last < 400; last += 30) {
     for (const auto after : {0U, 50U, last - 1})
       REQUIRE(read_all(all, reader, after, 700) == last - after);
@@ -75,7 +75,7 @@ TEST_CASE("several read on where they were, while the log grows", "[storage]") {
 
 TEST_CASE("what is not in the log is not given", "[storage]") {
   filled all{50};
-  log_reader reader{all.disk, instance};
+  log_reader reader{all.disk, range_instance};
   const auto in_log = [&](zxid after) {
     const auto part = reader.read(all.server.extent_after(after), after, 100);
     REQUIRE(part);
@@ -97,8 +97,8 @@ TEST_CASE("a log that is removed or used again under its reader gives right byte
           "[storage]") {
   filled all{60};
   const auto old = all.server.extent_after({});
-  log_reader slow{all.disk, instance};
-  auto walk = log_walk{all.disk, instance, old};
+  log_reader slow{all.disk, range_instance};
+  auto walk = log_walk{all.disk, range_instance, old};
   REQUIRE(walk.next());
   int given = 0, refused = 0;
   for (std::uint32_t i = 61; i <= 600; i += 20) {
@@ -126,7 +126,7 @@ TEST_CASE("a log that is removed or used again under its reader gives right byte
 
   const auto begin = all.server.decisions().history().log_after();
   CHECK(begin > zxid{});
-  log_reader reader{all.disk, instance};
+  log_reader reader{all.disk, range_instance};
   CHECK(read_all(all, reader, begin.counter(), 2000) == 600 - begin.counter());
   CHECK(all.server.extent_after({}).segments.empty());
 }
@@ -136,7 +136,7 @@ TEST_CASE("a damaged log is not read beyond the damage", "[storage]") {
   const auto segments = all.server.extent_after({}).segments;
   REQUIRE(segments.size() > 1);
   all.disk.flip_bit(segment_path(segments[0].number), 300, 1);
-  log_reader reader{all.disk, instance};
+  log_reader reader{all.disk, range_instance};
   CHECK_FALSE(reader.read(all.server.extent_after({}), {}, 1'000'000));
   const auto next = segments[1].before.zxid;
   CHECK(read_all(all, reader, next.counter(), 1000) == 40 - next.counter());
@@ -150,7 +150,8 @@ TEST_CASE("after a start the log can be read as far back as it goes", "[storage]
   stored_server next{all.disk};
   REQUIRE(next.open());
   CHECK(next.decisions().history().log_after() == zxid{});
-  const auto part = log_reader{all.disk, instance}.read(next.extent_after({}), {}, 10'000'000);
+  const auto part =
+      log_reader{all.disk, range_instance}.read(next.extent_after({}), {}, 10'000'000);
   REQUIRE((part && *part));
   CHECK((*part)->txns.size() == 100);
 }

@@ -10,7 +10,7 @@ namespace {
 
 using Catch::Matchers::Contains;
 
-constexpr std::uint64_t instance = 5;
+constexpr std::uint64_t snapshot_instance = 5;
 const zxid at = zxid::of(1, 9);
 
 std::string chunk_of(std::size_t size, char first) {
@@ -22,7 +22,7 @@ std::string chunk_of(std::size_t size, char first) {
 
 void write(testing::sim_disk& disk, const std::vector<std::string>& chunks) {
   disk.make_directory(snapshot_directory);
-  snapshot_writer writer{disk, instance, at, 77};
+  snapshot_writer writer{disk, snapshot_instance, at, 77};
   REQUIRE_FALSE(writer.begin());
   for (const auto& chunk : chunks)
     REQUIRE_FALSE(writer.add(chunk));
@@ -49,7 +49,7 @@ TEST_CASE("a snapshot comes back in order and is cut only between chunks", "[sto
                                         chunk_of(100'000, 'c'), chunk_of(700'000, 'd'),
                                         std::string{},          chunk_of(3, 'e')};
   write(disk, chunks);
-  auto reader = snapshot_reader::open(disk, instance, at);
+  auto reader = snapshot_reader::open(disk, snapshot_instance, at);
   REQUIRE(reader);
   CHECK((*reader)->header().tree_digest == 77);
   CHECK((*reader)->header().history_hash == 88);
@@ -69,7 +69,7 @@ TEST_CASE("a snapshot with any byte changed, cut or added is not sound", "[stora
   const auto path = snapshot_path(at);
   const auto content = disk.content(path);
   const auto sound = [&] {
-    auto reader = snapshot_reader::open(disk, instance, at);
+    auto reader = snapshot_reader::open(disk, snapshot_instance, at);
     return reader.ok() && !(*reader)->verify();
   };
   REQUIRE(sound());
@@ -104,15 +104,15 @@ TEST_CASE("a segment stays until the one after it is durable, too", "[storage]")
   testing::sim_disk disk{1};
   disk.make_directory(log_directory);
   write(disk, {});  // at 1:9
-  disk.put(segment_path(1), encode(segment_header{1, instance, {}, {}, 0}));
+  disk.put(segment_path(1), encode(segment_header{1, snapshot_instance, {}, {}, 0}));
   // Begun, but not synced yet.
   auto next = disk.open(segment_path(2), sdk::disk::mode::create);
-  const auto header = encode(segment_header{2, instance, {1, 64}, at, 0});
+  const auto header = encode(segment_header{2, snapshot_instance, {1, 64}, at, 0});
   REQUIRE_FALSE((*next)->write_at(0, std::as_bytes(std::span{header})));
   for (std::uint64_t number = 3; number < 6; ++number) {
     disk.put(segment_path(number), std::string(100, '\0'));  // prepared
   }
-  housekeeper keeper{disk, instance, 1};
+  housekeeper keeper{disk, snapshot_instance, 1};
   REQUIRE_FALSE(keeper.tidy(1));
   const auto early = keeper.prepare({6, 50, {}});
   CHECK(disk.exists(segment_path(1)));

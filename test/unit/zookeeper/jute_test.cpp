@@ -103,7 +103,7 @@ create_op created(opcode op, const std::string& body) {
 }
 
 constexpr const char* path_a = "000000022f61";
-constexpr const char* open_acl = "000000010000001f00000005776f726c6400000006616e796f6e65";
+constexpr const char* open_acl_hex = "000000010000001f00000005776f726c6400000006616e796f6e65";
 
 TEST_CASE("create modes") {
   struct row {
@@ -121,7 +121,7 @@ TEST_CASE("create modes") {
                         {opcode::create, 5, node_kind::ttl, false},
                         {opcode::create_container, 0, node_kind::container, false},
                         {opcode::create_container, 3, node_kind::container, true}}) {
-    const auto op = created(one.op, create_body(path_a, open_acl, one.flags));
+    const auto op = created(one.op, create_body(path_a, open_acl_hex, one.flags));
     CAPTURE(static_cast<int>(one.op), one.flags);
     CHECK(op.path == "/a");
     CHECK(op.kind == one.kind);
@@ -131,16 +131,16 @@ TEST_CASE("create modes") {
 }
 
 TEST_CASE("impossible create modes are refused like an impossible path") {
-  CHECK(created(opcode::create, create_body(path_a, open_acl, 7)).path.empty());
-  CHECK(created(opcode::create, create_body(path_a, open_acl, -1)).path.empty());
-  CHECK(created(opcode::create_container, create_body(path_a, open_acl, 5)).path.empty());
-  auto ttl = create_body(path_a, open_acl, 0);
+  CHECK(created(opcode::create, create_body(path_a, open_acl_hex, 7)).path.empty());
+  CHECK(created(opcode::create, create_body(path_a, open_acl_hex, -1)).path.empty());
+  CHECK(created(opcode::create_container, create_body(path_a, open_acl_hex, 5)).path.empty());
+  auto ttl = create_body(path_a, open_acl_hex, 0);
   jute_writer{ttl}.int64(100);
   CHECK(created(opcode::create_ttl, ttl).path.empty());
 }
 
 TEST_CASE("createTTL carries its time") {
-  auto body = create_body(path_a, open_acl, 6);
+  auto body = create_body(path_a, open_acl_hex, 6);
   jute_writer{body}.int64(100);
   const auto op = created(opcode::create_ttl, body);
   CHECK(op.kind == node_kind::ttl);
@@ -150,7 +150,7 @@ TEST_CASE("createTTL carries its time") {
 
 TEST_CASE("null paths do not decode, but for the operations that validate them") {
   const auto null_path = from_hex("ffffffff");
-  CHECK_FALSE(decode_body(opcode::create, create_body("ffffffff", open_acl, 0)).has_value());
+  CHECK_FALSE(decode_body(opcode::create, create_body("ffffffff", open_acl_hex, 0)).has_value());
   CHECK_FALSE(decode_body(opcode::exists, null_path + from_hex("00")).has_value());
   CHECK_FALSE(decode_body(opcode::get_acl, null_path).has_value());
   CHECK(decode_body(opcode::set_data, null_path + from_hex("00000000ffffffff")).has_value());

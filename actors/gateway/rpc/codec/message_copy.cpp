@@ -6,7 +6,6 @@
 namespace troupe::rpc::codec {
 namespace {
 
-constexpr std::size_t word_bytes = sizeof(capnp::word);
 /// What is read of a message may be read several times: once by the RPC system, and paths again for
 /// errors. But pointers that show everything to the same place must not make much out of little.
 constexpr std::uint64_t reads_of_each_word = 8;

@@ -6,7 +6,6 @@
 namespace troupe::rpc::codec {
 namespace {
 
-constexpr std::size_t word_bytes = sizeof(capnp::word);
 /// As Cap'n Proto's own reader has it.
 constexpr std::uint32_t most_segments = 512;
 /// Buffers above this size are given back when they are empty.

@@ -45,4 +45,6 @@ private:
   std::string problem_;
 };
 
+inline constexpr std::size_t word_bytes = sizeof(capnp::word);
+
 }  // namespace troupe::rpc::codec

@@ -22,8 +22,6 @@ using op = api::Operation;
 using kind = plain_operation::kind;
 using capnp::rpc::Message;
 
-constexpr std::size_t word_bytes = sizeof(capnp::word);
-
 /// False if it is not a plain one. `left` bytes may still be read: paths and data that are the same
 /// bytes many times must not make much out of little.
 bool read_operation(usual_message& message, usual_message::place from, std::size_t& left,

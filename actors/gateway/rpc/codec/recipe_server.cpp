@@ -94,7 +94,7 @@ private:
 };
 
 /// Capabilities of the client itself stay here: recipes have no use for them.
-blob bytes_of(capnp::AnyPointer::Reader params) {
+blob copy_params(capnp::AnyPointer::Reader params) {
   const std::size_t size = params.targetSize().wordCount + 1;  // With the root pointer.
   return blob::filled((1 + size) * sizeof(capnp::word), [&](std::span<char> bytes) {
     std::memset(bytes.data(), 0, bytes.size());
@@ -275,7 +275,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   role::recipe::call made;
   made.interface_id = interface_id;
   made.method = method;
-  made.params = bytes_of(params);
+  made.params = copy_params(params);
   made.request_id = request_id_of(params);
   made.session = client->first;
   made.who = client->second;

@@ -31,7 +31,7 @@ private:
 };
 
 /// How a wish for a stream ended.
-struct opening_result {
+struct stream_opening {
   std::uint64_t number = 0;
   zxid at;
   std::optional<problem> refused;
@@ -70,7 +70,7 @@ void put(api::Change::Builder into, const tree_change& from) {
 class receiver_proxy final : public stream_sink {
 public:
   receiver_proxy(std::shared_ptr<link_context> link, api::StreamReceiver::Client client,
-                 kj::Own<kj::PromiseFulfiller<opening_result>> opening)
+                 kj::Own<kj::PromiseFulfiller<stream_opening>> opening)
       : link_(std::move(link)), client_(kj::mv(client)), opening_(kj::mv(opening)) {}
   ~receiver_proxy() noexcept override {}  // NOLINT: KJ's objects may throw, and must not here
 
@@ -120,11 +120,11 @@ public:
 private:
   const std::shared_ptr<link_context> link_;
   api::StreamReceiver::Client client_;
-  kj::Own<kj::PromiseFulfiller<opening_result>> opening_;
+  kj::Own<kj::PromiseFulfiller<stream_opening>> opening_;
   std::uint64_t number_ = 0;
 };
 
-problem bad(std::string text) {
+problem bad_stream(std::string text) {
   problem why;
   why.what = problem::kind::bad_arguments;
   why.text = std::move(text);
@@ -142,11 +142,13 @@ std::optional<problem> refusal(const link_context& link, api::Session::StreamPar
                "another connection";
     return why;
   }
-  if (!asked.hasReceiver()) return bad("a stream needs a receiver");
+  if (!asked.hasReceiver()) return bad_stream("a stream needs a receiver");
   if (!is_valid_path(view_of(asked.getWish().getPath())))
-    return bad("the path of the stream is invalid; write an absolute path such as /app/config");
+    return bad_stream(
+        "the path of the stream is invalid; write an absolute path such as /app/config");
   if (asked.getWish().getBegin().which() > api::StreamWish::Begin::AFTER)
-    return bad("this server does not know the requested start of the stream; upgrade the server");
+    return bad_stream(
+        "this server does not know the requested start of the stream; upgrade the server");
   return std::nullopt;
 }
 
@@ -183,13 +185,13 @@ kj::Promise<void> open_stream(std::shared_ptr<link_context> link, std::uint64_t 
     return kj::READY_NOW;
   }
   ++link->streams;
-  auto promise = kj::newPromiseAndFulfiller<opening_result>();
+  auto promise = kj::newPromiseAndFulfiller<stream_opening>();
   auto sink =
       std::make_unique<receiver_proxy>(link, params.getReceiver(), kj::mv(promise.fulfiller));
   board.follow(session, wish_of(params.getWish()), std::move(sink));
   auto counted = kj::defer([link] { --link->streams; });
   return promise.promise.then(
-      [link, context, counted = kj::mv(counted)](opening_result&& result) mutable {
+      [link, context, counted = kj::mv(counted)](stream_opening&& result) mutable {
         auto opening = context.getResults().initOpening();
         if (result.refused)
           return put(opening.initRefused(), *result.refused,

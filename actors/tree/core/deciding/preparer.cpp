@@ -10,6 +10,7 @@
 #include "actors/tree/core/deciding/checks.hpp"
 #include "actors/tree/core/deciding/revert_run.hpp"
 #include "actors/tree/core/state/access.hpp"
+#include "runtime/internal/overloaded.hpp"
 
 namespace troupe::tree {
 namespace {
@@ -18,12 +19,7 @@ constexpr std::size_t uninterrupted_operations = 16;
 /// The change lists that are kept for reuse take less than a megabyte.
 constexpr std::size_t max_spare_lists = 2048, max_spare_capacity = 2;
 
-template <class... Fs>
-struct overloaded : Fs... {
-  using Fs::operator()...;
-};
-template <class... Fs>
-overloaded(Fs...) -> overloaded<Fs...>;  // clang 14 does not deduce it by itself
+using internal::overloaded;
 
 bool is_empty(const write_op& op) noexcept {
   const auto* multi = std::get_if<multi_op>(&op);

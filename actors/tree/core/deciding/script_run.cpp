@@ -9,16 +9,12 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/internal/numbers.hpp"
+#include "runtime/internal/overloaded.hpp"
 
 namespace troupe::tree {
 namespace {
 
-template <class... Fs>
-struct overloaded : Fs... {
-  using Fs::operator()...;
-};
-template <class... Fs>
-overloaded(Fs...) -> overloaded<Fs...>;  // clang 14 does not deduce it by itself
+using internal::overloaded;
 
 /// The number that the data is; nothing if it is none.
 std::optional<std::int64_t> number_in(std::string_view data) {

@@ -34,9 +34,9 @@ void put(std::string& to, const std::array<std::uint64_t, N>& numbers) {
 }
 
 /// Reads what was written above.
-class cursor {
+class window_cursor {
 public:
-  explicit cursor(std::string_view bytes) noexcept : rest_(bytes) {}
+  explicit window_cursor(std::string_view bytes) noexcept : rest_(bytes) {}
 
   template <std::size_t N>
   std::array<std::uint64_t, N> numbers() noexcept {
@@ -265,7 +265,7 @@ change_window::walk::walk(const change_window& all, zxid after) : all_(all) {
       all.blocks_, [&](const auto& one) { return one->last <= after; });
   block_ = static_cast<std::size_t>(first - all.blocks_.begin());
   for (auto one = ahead(); !one.empty(); one = ahead()) {
-    if (zxid{cursor{one.substr(sizeof(length))}.numbers<1>()[0]} > after) return;
+    if (zxid{window_cursor{one.substr(sizeof(length))}.numbers<1>()[0]} > after) return;
     at_ += one.size();
   }
 }
@@ -286,7 +286,7 @@ bool change_window::walk::next(kept_txn& into) {
   const auto bytes = ahead();
   if (bytes.empty()) return false;
   at_ += bytes.size();
-  cursor from{bytes.substr(sizeof(length))};
+  window_cursor from{bytes.substr(sizeof(length))};
   const auto [at, time] = from.numbers<2>();
   into.zxid = {at};
   into.time = {static_cast<std::int64_t>(time)};

@@ -9,7 +9,7 @@ namespace scheduler {
 namespace {
 
 /// More are forgotten, all at once.
-constexpr std::size_t most_entries = 256;
+constexpr std::size_t max_cached = 256;
 
 }  // namespace
 
@@ -27,7 +27,7 @@ std::shared_ptr<const known_job> definition_cache::read(const std::string& path,
     known->uses_near = known->uses_near || !task.near.empty();
   }
   known->job = std::move(*job);
-  if (entries_.size() >= most_entries) entries_.clear();
+  if (entries_.size() >= max_cached) entries_.clear();
   entries_[path] = {bytes, known};
   return known;
 }

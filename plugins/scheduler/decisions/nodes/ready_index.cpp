@@ -23,7 +23,7 @@ std::uint64_t hash_of(std::string_view bytes) noexcept {
 }
 
 /// Names of the tree that `queue_age_after` lists, about.
-constexpr std::size_t most_listed = 6'000;
+constexpr std::size_t max_ready_listed = 6'000;
 
 std::string class_name(const std::string& job, std::uint64_t hash) {
   std::array<char, 24> text{};
@@ -146,7 +146,7 @@ queue_age queue_age_after(book& with, std::string_view after) {
   std::size_t listed = 0;
   for (auto name = std::upper_bound(names.begin(), names.end(), after); name != names.end();
        ++name) {
-    if (listed >= most_listed) return found;
+    if (listed >= max_ready_listed) return found;
     waiting_class one{folder + "/" + *name, {}, {}, 0};
     list_first(with, one, 1);
     listed += one.listed;

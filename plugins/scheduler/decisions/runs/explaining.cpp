@@ -10,8 +10,6 @@ namespace scheduler {
 
 namespace {
 
-constexpr duration day = 86'400'000;
-
 /// The newest series of dropped instants that this one belongs to.
 const dropped_range* series_of(const dropped_record* dropped, instant due) {
   if (dropped == nullptr) return nullptr;
@@ -35,7 +33,7 @@ std::string why_not_yet(book& with, const std::string& job, instant due) {
 std::string why_none(book& with, const std::string& job, instant due) {
   const auto& definition = newest_definition(with, job);
   const auto& trigger = trigger_of(with, job);
-  if (due < with.now() - static_cast<duration>(definition.days_kept) * day) {
+  if (due < with.now() - static_cast<duration>(definition.days_kept) * one_day) {
     return "that time is older than the history that the job keeps (history_days)";
   }
   const auto* series = series_of(with.dropped(job), due);

@@ -13,11 +13,10 @@ namespace scheduler {
 
 namespace {
 
-constexpr duration day = 86'400'000;
 /// Outcomes in one folder of a day; where there are more, there is another one beside it.
 constexpr std::size_t most_in_folder = 1'000;
 /// Runs that one decision looks at.
-constexpr std::size_t most_looked_at = 1'000;
+constexpr std::size_t max_history_scanned = 1'000;
 /// Nodes that one decision looks at to find runs, about: one that ends may have many followers.
 constexpr std::size_t most_looked_back = 3'000;
 /// Tasks of a run that goes as a whole, and of a larger one those that go before.
@@ -164,8 +163,8 @@ bool is_marked_as_deleted(book& with, const std::string& job) {
 void forget_days(book& with, const std::string& job, std::size_t most, compact_reply& reply) {
   const auto* record = with.job(job);
   const auto kept = with.definition(job, record->revision).job.days_kept;
-  const auto oldest = with.elapsed() - static_cast<duration>(kept) * day;
-  const auto tomorrow = day_of(with.now() + day);
+  const auto oldest = with.elapsed() - static_cast<duration>(kept) * one_day;
+  const auto tomorrow = day_of(with.now() + one_day);
   const auto folder = with.paths().history(job);
   bool has_kept = false;
   for (const auto& name : with.tree().children(folder)) {
@@ -206,7 +205,7 @@ std::vector<std::uint32_t> definitions_of(book& with, const std::string& job) {
 std::size_t kept_for_history(book& with, const std::string& job,
                              const std::vector<std::uint32_t>& revisions) {
   const auto days = with.definition(job, with.job(job)->revision).job.days_kept;
-  const auto oldest = with.elapsed() - (static_cast<duration>(days) + 1) * day;
+  const auto oldest = with.elapsed() - (static_cast<duration>(days) + 1) * one_day;
   const auto most = std::min(revisions.size(), most_definitions_kept + 1);
   std::size_t kept = 1;
   for (; kept < most; ++kept) {
@@ -240,7 +239,7 @@ std::vector<std::string> folders_since(book& with, const std::string& job, insta
   const auto facts = with.tree().node(history);
   std::vector<std::string> found;
   if (!facts) return found;
-  const auto days = std::max<instant>(with.now() - due, 0) / day + 2;
+  const auto days = std::max<instant>(with.now() - due, 0) / one_day + 2;
   if (facts->stat.num_children <= days) {
     for (const auto& name : with.tree().children(history))
       if (name >= day_of(due)) found.push_back(history + "/" + name);
@@ -248,7 +247,7 @@ std::vector<std::string> folders_since(book& with, const std::string& job, insta
     return found;
   }
   for (instant i = 0; i < days; ++i) {
-    const auto of_day = history + "/" + day_of(due + i * day);
+    const auto of_day = history + "/" + day_of(due + i * one_day);
     for (unsigned number = 0; with.tree().node(folder_of(of_day, number)); ++number)
       found.push_back(folder_of(of_day, number));
   }
@@ -316,7 +315,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
   run_retention retention{with, job, before, keep_failed};
   if (keep_failed == 0) place.takes_recent = place.takes_failed = true;
   for (auto run = std::upper_bound(runs.begin(), runs.end(), from.run); run != runs.end(); ++run) {
-    reply.more = ++looked_at > most_looked_at;
+    reply.more = ++looked_at > max_history_scanned;
     if (reply.more) break;
     auto* record = with.aside().has_run(with.paths(), job, *run) ? nullptr : with.run(job, *run);
     const bool has_bulk = with.tree().node(with.paths().bulk(job, *run)).has_value();
@@ -328,7 +327,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
       reply.more = record->tasks > most_together && is_oversized(with, job, *run);
       if (reply.more) {
         // The names of many runs leave no room for the names of the tasks.
-        if (runs.size() > most_looked_at) {
+        if (runs.size() > max_history_scanned) {
           place.to_shorten = *run;
         } else {
           shorten(with, job, *run);

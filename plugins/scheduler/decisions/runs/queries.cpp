@@ -11,22 +11,21 @@ using troupe::error_code;
 
 namespace {
 
-constexpr std::size_t most_looked_at = 2'000;
+constexpr std::size_t max_runs_scanned = 2'000;
 constexpr std::size_t most_runs_of_page = 1'000;
 /// What a page may have listed, about, when it begins another job: with the names of all jobs, but
 /// so much in any case that it gets on.
-constexpr std::size_t most_listed = 9'000, least_listed = 1'000;
-constexpr duration day = 86'400'000;
+constexpr std::size_t max_runs_listed = 9'000, least_listed = 1'000;
 
 /// Where a page stands: "<job>/r/<run>" among the runs that are there, "<job>/h/<day>/<run>" in the
 /// history.
-struct place {
+struct page_cursor {
   std::string job;
   bool history = false;
   std::string day, run;
 };
 
-place place_of(std::string_view text) {
+page_cursor place_of(std::string_view text) {
   if (text.empty()) return {};
   const auto of_job = text.substr(0, text.find('/'));
   const auto rest = text.substr(of_job.size());
@@ -49,13 +48,14 @@ public:
   lister(book& with, const run_query& query)
       : with_(with), query_(query),
         // A run is in the history of the day when it ended; clocks may differ a little.
-        first_day_(day_of(std::max(day, std::min(query.from, with.now())) - day)) {}
+        first_day_(day_of(std::max(one_day, std::min(query.from, with.now())) - one_day)) {}
 
   run_page list() {
     const auto from = place_of(query_.after);
     const auto jobs = query_.job.empty() ? with_.tree().children(with_.paths().folder("jobs"))
                                          : std::vector<std::string>{query_.job};
-    const auto most = std::max(least_listed, most_listed - std::min(most_listed, jobs.size()));
+    const auto most =
+        std::max(least_listed, max_runs_listed - std::min(max_runs_listed, jobs.size()));
     for (auto job = std::lower_bound(jobs.begin(), jobs.end(), from.job); job != jobs.end();
          ++job) {
       if (!may_read(with_.tree(), with_.paths().job(*job), query_.caller)) continue;
@@ -63,7 +63,7 @@ public:
         page_.next = *job + "/r/";
         return std::move(page_);
       }
-      if (!list(*job, *job == from.job ? from : place{})) return std::move(page_);
+      if (!list(*job, *job == from.job ? from : page_cursor{})) return std::move(page_);
     }
     page_.next.clear();
     return std::move(page_);
@@ -76,7 +76,7 @@ private:
   }
 
   /// False if the page is full.
-  bool list(const std::string& job, const place& from) {
+  bool list(const std::string& job, const page_cursor& from) {
     if (!from.history && !walk(job, "/r/", with_.paths().runs(job), from.run)) return false;
     const auto history = with_.paths().history(job);
     auto days = with_.tree().children(history);
@@ -99,7 +99,7 @@ private:
     for (auto name = std::upper_bound(names.begin(), names.end(), after); name != names.end();
          ++name) {
       if (page_.runs.size() >= std::min(query_.limit, most_runs_of_page) ||
-          looked_at_ >= most_looked_at) {
+          looked_at_ >= max_runs_scanned) {
         return false;
       }
       ++looked_at_;
@@ -157,7 +157,7 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
     for (auto name = names.rbegin(); name != names.rend(); ++name) {
       // A run from a clock that was ahead must not hide the runs that came after it.
       if (due_of(*name).value_or(0) > with.now()) continue;
-      if (due_of(*name) ? ++scheduled > count : ++keyed > most_looked_at) continue;
+      if (due_of(*name) ? ++scheduled > count : ++keyed > max_runs_scanned) continue;
       ++accesses;
       auto run = read_run(with, parent, *name, !records);
       if (run && run->begun <= with.now()) runs.push_back(std::move(*run));
@@ -173,7 +173,7 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
     const auto days = with.tree().children(history);
     accesses += 1 + days.size();
     // After a step backwards, the folders of later days can hold more names than a decision lists.
-    const auto tomorrow = day_of(with.now() + day);
+    const auto tomorrow = day_of(with.now() + one_day);
     for (auto name = days.rbegin(); name != days.rend() && runs.size() < wanted; ++name)
       if (*name < tomorrow) add(history + "/" + *name, false);
   }

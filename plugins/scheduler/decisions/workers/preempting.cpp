@@ -18,7 +18,7 @@ namespace {
 /// Waiting tasks of one class that are looked at.
 constexpr std::size_t most_of_class = 8;
 /// Names of waiting tasks that are listed, about.
-constexpr std::size_t most_listed = 1'500;
+constexpr std::size_t max_running_listed = 1'500;
 /// Classes that are looked at. Each may be compared with everything that workers have, so others
 /// have their turn in the next decision.
 constexpr std::size_t most_kinds = 32;
@@ -44,7 +44,7 @@ std::vector<candidate> those_in_need(book& with, const batch_limits& limits) {
   begin_anywhere(with, classes);
   if (classes.size() > limits.classes) classes.resize(limits.classes);
   for (const auto& path : classes) {
-    if (listed >= most_listed || kinds >= most_kinds) break;
+    if (listed >= max_running_listed || kinds >= most_kinds) break;
     if (with.aside().has(path)) continue;
     auto of = look_into(with, path);
     if (of.what.obstacle.empty() || with.aside().has_job(with.paths(), of.what.job)) continue;
