@@ -374,6 +374,30 @@ class ThreeMembers(WorkerCase):
         self.assertEqual((waiting.returncode, outcome["state"]), (0, "succeeded"))
         self.assertEqual(self.result("b"), "survived")
 
+    def test_a_fire_time_and_a_key_start_one_run_across_leaders(self):
+        def wait_for_more_runs():
+            goal = len(record.read_text().splitlines()) + 2
+            wait_until(lambda: len(record.read_text().splitlines()) >= goal, "runs", DEADLINE_S)
+
+        record = self.home / "attempts"
+        record.touch()
+        self.ensemble.start_all()
+        self.addCleanup(self.ensemble.start_all)
+        # A run is named after its fire time or key, so a second one would repeat a line.
+        self.job({"name": "a", "command": 'echo "$TROUPE_RUN $TROUPE_ATTEMPT" >> attempts'},
+                 schedule="* * * * * *", overlap="allow")
+        self.addCleanup(self.troupe, "tasks", "pause", self.label)
+        self.worker()
+        self.start("--wait")
+        wait_for_more_runs()
+        self.ensemble.end(self.ensemble.wait())
+        self.ensemble.wait()
+        self.start("--wait")
+        wait_for_more_runs()
+        lines = record.read_text().splitlines()
+        self.assertIn("k-1 1", lines)
+        self.assertCountEqual(lines, set(lines))
+
 
 if __name__ == "__main__":
     main()

@@ -40,7 +40,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(server:run_without_file deployment/test_run_without_file.py 120)
   troupe_process_test(server:follow_command deployment/test_follow_command.py 120)
   troupe_process_test(server:migrate deployment/test_migrate.py 180 TIER long)
-  troupe_process_test(server:zookeeper_package deployment/test_zookeeper_package.py 180 TIER long)
+  troupe_process_test(server:zookeeper_package deployment/test_zookeeper_package.py 180)
   troupe_process_test(server:zoo_cfg deployment/test_zoo_cfg.py 180
                       SPLIT integration test_a_secure_port_beside_the_plain_one)
   troupe_process_test(server:zoo_cfg_security deployment/test_zoo_cfg_security.py 120 TIER long)
