@@ -1,5 +1,6 @@
 """Runs a server with the files of an earlier release and reads its state."""
 
+import collections
 import json
 import os
 import pathlib
@@ -17,12 +18,16 @@ from .ports import free_port
 FROZEN = servers.ROOT / "test" / "frozen" / "release-0.1.0"
 FROZEN_0_2 = FROZEN.with_name("release-0.2.0")
 FROZEN_0_3 = FROZEN.with_name("release-0.3.0")
+FROZEN_0_4 = FROZEN.with_name("release-0.4.0")
 STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
 # `./dev upgrade-test` sets both.
 PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
+PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else None
+HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
+PROGRAM_LEVEL = 5  # The feature level of this tree.
 
 
 def upgrades_from(*releases):
@@ -145,6 +150,24 @@ def finish_task(worker, name, result=b"", state="succeeded"):
     attempt = [line for line in header if line.startswith((b"attempt:", b"fence:"))]
     worker.create(f"{path}/report",
                   b"\n".join([f"state: {state}".encode(), *attempt, b"", result]))
+
+
+def report_task(worker, name, state, **fields):
+    """Waits until `w2`, whose HTTP session is `worker`, is assigned JOB.RUN.TASK, and reports."""
+    def assigned():
+        assignments = worker.call("tasks", "poll", worker="w2").ok().json["assignments"]
+        return next((each for each in assignments if each["name"] == name), None)
+
+    assignment = servers.wait_until(assigned, f"the assignment {name}")
+    report = {key: assignment[key] for key in ("name", "attempt", "fence")} | fields
+    answer = worker.call("tasks", "report", worker="w2", reports=[report | {"state": state}])
+    assert answer.ok().json["replies"] == ["accepted"], answer.json
+
+
+def task_counts(api, job, run):
+    """Counts the tasks of a run by their state."""
+    tasks = api.call("tasks", "describe_run", job=job, run=run).ok().json["tasks"]
+    return dict(collections.Counter(task["state"] for task in tasks))
 
 
 def wait_for_run(server, job, run, state):

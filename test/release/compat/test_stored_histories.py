@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The current program reads the history files of release 0.3.0, and keeps that release's names."""
+"""The current program reads the history files of release 0.3.0, and keeps all released names."""
 
 import contextlib
 import shutil
@@ -8,13 +8,17 @@ import unittest
 from support import interfaces
 from support.case import main
 from support.import_case import ImportCase
-from support.release import FROZEN_0_3, expected_of
+from support.release import FROZEN_0_3, FROZEN_0_4, expected_of
 from support.restores import HistoryCase
 from support.secure import run_troupe
 from support.servers import troupe_program, wait_until
 
 HISTORY = FROZEN_0_3 / "history"
 CONTEXT = expected_of(FROZEN_0_3, "context")
+
+
+def released(kind):
+    return {name for frozen in (FROZEN_0_3, FROZEN_0_4) for name in expected_of(frozen, kind)}
 
 
 class Members(HistoryCase):
@@ -33,8 +37,7 @@ class Members(HistoryCase):
 
     def test_members_keep_their_ensemble_and_its_metrics(self):
         def missing():
-            return (set(expected_of(FROZEN_0_3, "metrics"))
-                    - set(interfaces.metrics(ensemble.http(leader))))
+            return released("metrics") - set(interfaces.metrics(ensemble.http(leader)))
 
         ensemble = self.with_directories("member-2", "member-3")
         leader = ensemble.start_all()
@@ -78,8 +81,7 @@ class Names(unittest.TestCase):
 
     def test_commands_flags_and_options_remain(self):
         for name, listed in (("commands", interfaces.commands), ("options", interfaces.options)):
-            self.assertEqual(set(expected_of(FROZEN_0_3, name)) - set(listed(troupe_program())),
-                             set())
+            self.assertEqual(released(name) - set(listed(troupe_program())), set())
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The current program opens the data of releases 0.2.0 and 0.3.0, and answers as they did."""
+"""The current program opens the data of releases 0.2.0 to 0.4.0, and answers as they did."""
 
 import json
 import shutil
@@ -8,8 +8,8 @@ import unittest
 
 from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
 from support.case import main
-from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, Server, assert_same_tree,
-                             dump_tree, expected_of)
+from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, Server,
+                             assert_same_tree, dump_tree, expected_of, report_task, task_counts)
 from support.servers import troupe_program, wait_until
 
 WAIT_MS = 20_000
@@ -22,10 +22,10 @@ class Release020(unittest.TestCase):
     def expected(self, name):
         return expected_of(self.frozen, name)
 
-    def open(self, source="stored", at="time"):
+    def open(self, source="stored", at="time", log_in=True):
         self.server = Server(troupe_program(), self.frozen / "deployment.yaml",
                              self.expected("context")[at])
-        if (tokens := self.expected("context").get("tokens")) and source != "faulted":
+        if (tokens := self.expected("context").get("tokens")) and log_in:
             self.server.log_in(tokens["root"])
         if source.endswith(".backup"):
             for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
@@ -71,7 +71,7 @@ class Release020(unittest.TestCase):
         self.open()
         self.assert_tree(self.expected("tree"))
         self.assertEqual(set(self.expected("offered")) - set(offered(self.server)), set())
-        self.replay(self.expected("reads"), MESSAGES | AGES)
+        self.replay(self.expected("reads"), MESSAGES | AGES | {"feature_level"})
 
     def test_sessions_tokens_and_receipts_continue_their_work(self):
         self.open()
@@ -146,13 +146,62 @@ class Release030(Release020):
             self.assertEqual(self.server.api.get("/tree/app/config", login).status, status)
 
     def test_stored_faults_and_notices_are_kept_and_end_with_the_upgrade(self):
-        self.open("faulted")
+        self.open("faulted", log_in=False)
         wait_until(lambda: not list(self.server.data_dir.glob("handler_fault.*")), "the notice")
         frozen = self.expected("quarantine")
         self.assertEqual(comparable(self.server.api.get("/tree/zookeeper/quarantine").ok().json,
                                     frozen), frozen)
         self.assertEqual(self.server.api.get("/quarantines").ok().json["quarantines"], [])
         self.call("config", "set", key="slow", data="[]")
+
+
+class Release040(Release020):
+    """The clock has stepped three times. The reads and writes include leases, teams and repairs."""
+
+    frozen = FROZEN_0_4
+    test_a_stored_token_expires = Release030.test_a_stored_token_expires
+
+    def worker(self):
+        return self.server.api.with_headers(self.expected("context")["session"])
+
+    def test_sessions_keep_their_users(self):
+        self.open()
+        sessions = self.server.api.get("/sessions").ok().json["sessions"]
+        self.assertLessEqual({"user:root", "user:search"}, {each.get("user") for each in sessions})
+
+    def test_a_lease_returns_only_its_overdue_messages(self):
+        self.open(at="timers_due")
+        self.assertEqual(self.take("leased") + self.take("leased"), ["2", "3"])
+        self.assertEqual(self.call("queues", "stats", queue="leased")["in_flight"], 3)
+
+    def test_active_failed_and_repaired_runs_finish(self):
+        self.open()
+        self.call("tasks", "rerun", job="report", run="k-failed")
+        for run, tasks in (("k-active", ["send", "archive"]), ("k-failed", ["send", "archive"]),
+                           ("k-repaired", ["count", "send", "archive"])):
+            for task in tasks:
+                report_task(self.worker(), f"report.{run}.{task}", "succeeded")
+            summary = self.call("tasks", "describe_run", job="report", run=run)["summary"]
+            self.assertEqual(summary["state"], "succeeded", run)
+
+    def test_stored_and_new_failures_are_announced_once(self):
+        self.open()
+        report_task(self.worker(), "report.k-active.send", "failed")
+        self.assertEqual([json.loads(self.take("failures")[0])["run"] for _ in range(4)],
+                         ["k-failed", "k-skipped", "k-repaired", "k-active"])
+        self.assertEqual(self.server.api.call("queues", "put", queue="full-b", data="x").outcome,
+                         (507, "quota_exceeded"))
+        self.server.run("quota-remove", "/troupe/queues/full-*")
+        self.call("triggers", "resume", name="on_failure:tasks:unheard")
+        self.assertEqual([json.loads(data)["job"] for data in self.take("full-failures")],
+                         ["unheard"])
+
+    def test_an_interrupted_repair_or_cancellation_continues(self):
+        for name, counts in self.expected("batches").items():
+            with self.subTest(name):
+                self.open(f"batches/{name}.backup", log_in=False)
+                wait_until(lambda: task_counts(self.server.api, "large", "k-a") == counts,
+                           f"the tasks {counts}", poll_s=0.1)
 
 
 class Comparison(unittest.TestCase):

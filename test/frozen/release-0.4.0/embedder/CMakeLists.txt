@@ -1,0 +1,12 @@
+# Applications with a deployment inside. Builds here as part of the tests, and anywhere else
+# against an installed Troupe: cmake -B build && cmake --build build
+cmake_minimum_required(VERSION 3.25)
+project(embedded VERSION 0.4.0 LANGUAGES CXX)
+
+if(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
+  find_package(Troupe 0.4 REQUIRED)
+  set(CMAKE_CXX_EXTENSIONS OFF)
+endif()
+
+add_executable(orders orders.cpp)
+target_link_libraries(orders PRIVATE Troupe::queue_pool Troupe::lock_structs)
