@@ -46,7 +46,7 @@ add_executable(troupe_struct_generator ${sources})
 add_executable(Troupe::struct_generator ALIAS troupe_struct_generator)
 target_include_directories(troupe_struct_generator PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_struct_generator PRIVATE PkgConfig::CAPNP)
-target_compile_options(troupe_struct_generator PRIVATE $<$<CONFIG:Release>:-O0>)
+target_compile_options(troupe_struct_generator PRIVATE ${TROUPE_UNOPTIMISED})
 set_target_properties(
   troupe_struct_generator
   PROPERTIES OUTPUT_NAME troupe-structs
@@ -86,6 +86,7 @@ target_include_directories(troupe_commands PRIVATE "${PROJECT_SOURCE_DIR}")
 target_include_directories(troupe_commands SYSTEM
                            PRIVATE "$<TARGET_PROPERTY:CAF::core,INTERFACE_INCLUDE_DIRECTORIES>")
 target_link_libraries(troupe_commands PUBLIC troupe_client PRIVATE nlohmann_json::nlohmann_json)
+target_compile_options(troupe_commands PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 
 # libtroupe-testing.so: the simulator.
 sources_below(sources testing)
@@ -176,6 +177,7 @@ install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
               cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
               cmake/embed_files.cmake cmake/TroupeStructs.cmake
+              cmake/capnp_prelude.cmake cmake/capnp_prelude.hpp
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)

@@ -132,7 +132,8 @@ function(_troupe_add_module library file map)
   target_link_libraries(${library} PRIVATE ${ARGN})
   # The map also hides what the standard library's headers mark as visible.
   target_link_options(${library} PRIVATE "LINKER:--version-script=${exports}")
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # clang leaves its sanitizers to the program
+  # clang leaves its sanitizers to the program, and another project may use them.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR TROUPE_REQUIRE_SYMBOLS)
     target_link_options(${library} PRIVATE LINKER:-z,defs)
   endif()
   set_target_properties(
@@ -241,7 +242,7 @@ function(_troupe_embed_schemas target)
     DEPENDS ${schemas} "${script}"
     COMMENT "Embedding the schemas of ${target}"
     VERBATIM)
-  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX)
+  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX SKIP_PRECOMPILE_HEADERS ON)
   target_sources(${target} PRIVATE "${source}")
 endfunction()
 
@@ -277,7 +278,7 @@ function(_troupe_embed_files target symbols files)
     DEPENDS ${files} "${script}"
     COMMENT "Embedding the console files of ${target}"
     VERBATIM)
-  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX)
+  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX SKIP_PRECOMPILE_HEADERS ON)
   target_sources(${target} PRIVATE "${source}")
 endfunction()
 
@@ -313,6 +314,9 @@ endfunction()
 # take to run, so there all unit tests of a program are one entry.
 function(_troupe_add_cases program prefix label)
   set(properties LABELS ${label} TIMEOUT 600 ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  if(CMAKE_PROJECT_NAME STREQUAL "troupe") # ./dev gives ctest two slots for each processor.
+    list(APPEND properties PROCESSORS 2)
+  endif()
   if(TROUPE_SANITIZE AND label STREQUAL "unit")
     add_test(NAME "${prefix}all" COMMAND ${program} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
     set_tests_properties("${prefix}all" PROPERTIES ${properties} TIMEOUT 1200 COST 100)

@@ -1,6 +1,6 @@
 /// Lets a recent clang compile Cap'n Proto 0.9. `capnp/blob.h` relies on the reversed form of a
 /// member `operator==`, which C++20 no longer considers when a matching `operator!=` exists
-/// (P2468). The fuzz build and clang-tidy include this file before each source.
+/// (P2468). clang and clang-tidy read this file before each source.
 #pragma once
 
 #include <capnp/common.h>

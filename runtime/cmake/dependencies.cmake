@@ -17,6 +17,7 @@ find_path(BOOST_INCLUDE_DIR boost/beast/http/basic_parser.hpp REQUIRED)
 find_package(PkgConfig REQUIRED)
 # Cap'n Proto's own CMake config fails in a project without the C language.
 pkg_check_modules(CAPNP REQUIRED IMPORTED_TARGET capnp-rpc>=0.9 kj-http>=0.9 kj-tls>=0.9)
+include(capnp_prelude)
 find_program(CAPNP_EXECUTABLE capnp REQUIRED)
 find_program(CAPNPC_CXX_EXECUTABLE capnpc-c++ REQUIRED)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)

@@ -41,9 +41,7 @@ function(troupe_public_library target name)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-fno-semantic-interposition>)
   target_link_options(${target} PRIVATE $<$<CONFIG:Release>:LINKER:-Bsymbolic-functions>)
   # A symbol of a library that this one does not link must fail the build, not the first call.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # clang leaves its sanitizers to the program
-    target_link_options(${target} PRIVATE LINKER:-z,defs)
-  endif()
+  target_link_options(${target} PRIVATE ${TROUPE_REQUIRE_SYMBOLS})
   target_link_libraries(troupe_all INTERFACE ${target})
   add_dependencies(installed_files ${target})
   set(component runtime)

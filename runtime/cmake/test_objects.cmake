@@ -1,10 +1,9 @@
 # Sanitizers do not instrument the tests' own code, so a sanitizer build can link the objects that
 # another build has compiled (TROUPE_TEST_OBJECTS). Such tests load that build's plugin libraries.
 
-# Lists the objects of every test program below FOLDER, or takes them from the other build's lists.
-function(troupe_share_test_objects folder)
-  get_directory_property(targets DIRECTORY "${folder}" BUILDSYSTEM_TARGETS)
-  foreach(target IN LISTS targets)
+# Lists the objects of the test programs among ARGN, or takes them from the other build's lists.
+function(troupe_share_test_objects)
+  foreach(target IN LISTS ARGN)
     get_target_property(type ${target} TYPE)
     if(NOT type STREQUAL "EXECUTABLE" OR NOT target MATCHES "_tests$|^fuzz_replay$")
       continue()
@@ -18,9 +17,5 @@ function(troupe_share_test_objects folder)
     list(FILTER objects INCLUDE REGEX "\\.o$")
     set_target_properties(${target} PROPERTIES SOURCES "${objects}" LINKER_LANGUAGE CXX
                                                DISABLE_PRECOMPILE_HEADERS ON)
-  endforeach()
-  get_directory_property(children DIRECTORY "${folder}" SUBDIRECTORIES)
-  foreach(child IN LISTS children)
-    troupe_share_test_objects("${child}")
   endforeach()
 endfunction()

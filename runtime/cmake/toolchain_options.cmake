@@ -16,6 +16,10 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   # -g1 keeps function names and lines in backtraces at a fraction of the build's size.
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+  if(TROUPE_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    # Unlike GCC, clang inlines well at this level, which compiles a quarter faster.
+    set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g0 -DNDEBUG")
+  endif()
   # Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
   # function without arguments. The null check of UBSan is off below for the same reason; a null
   # pointer that is really used still ends in AddressSanitizer's report.
@@ -40,20 +44,18 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 else()
   # KJ's logging macros rely on it.
-  add_compile_options(-Wno-gnu-zero-variadic-macro-arguments)
-  if(TROUPE_FUZZ)
-    add_compile_options("SHELL:-include ${CMAKE_CURRENT_LIST_DIR}/capnp_prelude.hpp")
-    # clang 19 reports a call inside GCC 12's std::stable_sort.
-    add_compile_options(-Wno-deprecated-declarations)
-  endif()
+  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-gnu-zero-variadic-macro-arguments>)
+  # clang 19 reports a call inside GCC 12's std::stable_sort.
+  add_compile_options(-Wno-deprecated-declarations)
+  # Otherwise ccache cannot reuse a precompiled header.
+  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 # GCC collects its garbage from 128 MB on. Starting at 1 GB saves a sixth of the compile time, and
 # needs about as much more memory.
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
-# CI compiles with GCC, so a warning that only clang gives must not stop the fuzzers.
-if(TROUPE_WERROR AND NOT TROUPE_FUZZ)
+if(TROUPE_WERROR)
   add_compile_options(-Werror)
 endif()
 
@@ -65,31 +67,36 @@ if(TROUPE_SANITIZE)
   add_compile_options(-fno-sanitize=alignment,object-size,pointer-overflow,vptr)
   add_link_options("-fsanitize=${TROUPE_SANITIZE}")
 endif()
+# Makes an undefined symbol an error in a library. clang leaves its sanitizers to the program.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
+   OR (PROJECT_IS_TOP_LEVEL AND NOT TROUPE_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize="))
+  set(TROUPE_REQUIRE_SYMBOLS LINKER:-z,defs)
+endif()
 if(TROUPE_TEST_OBJECTS)
   # Inline code of abseil and KJ, and the fingerprint of plugins, must be those of the other build.
   add_compile_options(-U__SANITIZE_ADDRESS__ -DNDEBUG)
 endif()
 
+# For code whose speed does not matter. GCC is quicker with -Og than with -O0, which emits every
+# inline function.
+set(TROUPE_UNOPTIMISED $<$<CONFIG:Release>:-O0> $<$<CONFIG:Release>:-g0>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(TROUPE_UNOPTIMISED $<$<CONFIG:Release>:-Og> $<$<CONFIG:Release>:-g0>)
+endif()
+
 # Sanitizers watch the program and the plugins. The sources of their tests compile twice as fast
 # without; only ThreadSanitizer must see everything. The macro says that there is an
-# AddressSanitizer nevertheless: abseil's containers have another layout then. Tests compile a
-# quarter faster with -Og than with -O1, and also faster than with -O0, which emits every inline
-# function. Catch2 reports the line of a failure without debug information.
-set(TROUPE_TEST_OPTIONS $<$<CONFIG:Release>:-Og> $<$<CONFIG:Release>:-g0>)
+# AddressSanitizer nevertheless: abseil's containers have another layout then. Catch2 reports the
+# line of a failure without debug information.
+set(TROUPE_TEST_OPTIONS ${TROUPE_UNOPTIMISED})
 if(TROUPE_SANITIZE MATCHES "address" AND NOT TROUPE_TEST_OBJECTS)
   set(TROUPE_TEST_OPTIONS -fno-sanitize=all -D__SANITIZE_ADDRESS__=1 -g0)
 endif()
 
-# For code that runs at start-up or once per command. A quick build compiles it an eighth faster.
+# For code off the path of a request, which runs at start-up or once per command.
 set(TROUPE_COLD_CODE_OPTIONS $<$<CONFIG:Release>:-O1>)
 if(TROUPE_QUICK_BUILD)
-  set(TROUPE_COLD_CODE_OPTIONS $<$<CONFIG:Release>:-Og> $<$<CONFIG:Release>:-g0>)
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
-   AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  # -O2 implies these options, and GCC rejects a precompiled header that was made with others.
-  list(APPEND TROUPE_COLD_CODE_OPTIONS $<$<CONFIG:Release>:-munroll-only-small-loops>
-       $<$<CONFIG:Release>:-mvzeroupper>)
+  set(TROUPE_COLD_CODE_OPTIONS ${TROUPE_UNOPTIMISED})
 endif()
 
 # What tests run with. One variable only: _troupe_add_cases takes no list here.

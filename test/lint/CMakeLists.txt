@@ -4,11 +4,12 @@
 set(tidy "${CMAKE_CURRENT_SOURCE_DIR}/tidy")
 add_test(NAME tidy COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/tidy.py" "${PROJECT_SOURCE_DIR}")
 add_test(NAME tidy_finds_violations COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/tidy_test.py")
-add_test(NAME unity_groups COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/unity_groups_test.py")
+add_test(NAME unity COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/unity_test.py")
 add_test(NAME build_scripts COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/build_scripts_test.py")
 add_test(NAME find_caf COMMAND "${Python3_EXECUTABLE}" -B "${tidy}/find_caf_test.py")
-set_tests_properties(tidy tidy_finds_violations unity_groups build_scripts find_caf
+set_tests_properties(tidy tidy_finds_violations unity build_scripts find_caf
                      PROPERTIES LABELS tidy)
 
-troupe_process_test(lint:finds_violations lint_test.py 300)
+troupe_process_test(lint:finds_violations lint_test.py 300 TIER long)
 troupe_process_test(lint:skips test_skips.py 60)
+troupe_process_test(lint:dev_scripts test_dev_scripts.py 120)

@@ -1,15 +1,15 @@
-"""Runs clang-tidy with flags derived from the compile_commands.json of a GCC build.
+"""Runs clang-tidy with flags derived from the compile_commands.json of a build.
 
-Most of clang-tidy's time goes into parsing library headers. Sources with the same flags and no
-clashing names are therefore checked in one run, through a temporary file that includes them.
+Most of clang-tidy's time goes into parsing library headers. Sources that the build compiles as one
+unit are therefore checked in one run, through a temporary file that includes them.
 """
 
 import ctypes.util
 import json
 import os
 import re
-import runpy
 import shlex
+import shutil
 import subprocess
 import tempfile
 from collections import defaultdict
@@ -20,15 +20,13 @@ from pathlib import Path
 from lint_files import LintError
 
 # Older versions also run their checks on the system headers, which takes twice as long.
-PROGRAM = "clang-tidy-22"
+PROGRAMS = [f"clang-tidy-{version}" for version in (22, 21, 20, 19)]
+PROGRAM = next(filter(shutil.which, PROGRAMS), PROGRAMS[0])
 PRELUDE = Path(__file__).resolve().parents[2] / "runtime/cmake/capnp_prelude.hpp"
 FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-include"}
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
-# The build's rules for sources that can share a translation unit.
-UNITY = runpy.run_path(str(Path(__file__).resolve().parents[2] / "runtime/cmake/unity_groups.py"))
-MAX_GROUP_SIZE = 30
 # clang-tidy is about a sixth faster with this allocator, which the build needs anyway.
 ENVIRONMENT = {**os.environ, "LD_PRELOAD": ctypes.util.find_library("mimalloc") or ""}
 # A line of the include trace that -H prints.
@@ -53,9 +51,9 @@ class Outcome:
 
 
 def clang_flags(arguments: list[str], directory: Path) -> tuple[str, ...]:
-    """Translates a GCC command line. clang cannot read GCC's precompiled headers."""
+    """Translates a command line. clang-tidy cannot read another compiler's precompiled headers."""
     flags: list[str] = []
-    remaining = iter(arguments[1:])
+    remaining = (argument for argument in arguments[1:] if argument != "-Xclang")
     for flag in remaining:
         if flag in FLAGS_WITH_VALUE:
             value = next(remaining)
@@ -128,29 +126,21 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
                    f"{done.returncode} on {', '.join(map(str, files))}\n", covered)
 
 
-def _groups(root: Path, files: list[Path]) -> list[list[Path]]:
-    sources = {UNITY["Source"](file.relative_to(root), file.read_text("utf-8", "replace")): file
-               for file in files}
-    return [[sources[source] for source in members]
-            for members in UNITY["group"](list(sources), MAX_GROUP_SIZE)]
-
-
 def check(root: Path, build: Path, paths: list[str], jobs: int) -> str:
     """Checks the sources and headers in `paths` and returns the findings as text."""
     units = read_units(build)
     files = [root / path for path in paths]
     findings: list[str] = []
-    by_flags: dict[tuple[str, ...], list[Path]] = defaultdict(list)
+    groups: dict[Unit, list[Path]] = defaultdict(list)
     for file in files:
         if file in units:
-            by_flags[units[file].flags].append(file)
+            groups[units[file]].append(file)
         elif file.suffix == ".cpp":
             findings.append(f"{file}: no entry in {build / 'compile_commands.json'}; "
                             "add the file to a target and build again\n")
 
-    groups = [group for alike in by_flags.values() for group in _groups(root, alike)]
     with ThreadPoolExecutor(jobs) as pool:
-        outcomes = list(pool.map(lambda group: _run(root, files, units[group[0]], group), groups))
+        outcomes = list(pool.map(lambda unit: _run(root, files, unit, groups[unit]), groups))
         # A header that none of the checked sources includes needs a run of its own.
         covered = {name for outcome in outcomes for name in outcome.covered}
         headers: dict[Unit, list[Path]] = defaultdict(list)

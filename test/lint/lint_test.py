@@ -10,6 +10,7 @@ import sys
 import tempfile
 import unittest
 
+import clang_tidy
 from support.skips import main
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -97,7 +98,7 @@ class GoAndJava(Tree):
         self.assert_only_failure("javac", r"A\.java:2: warning: \[rawtypes\]")
 
 
-@needs("clang-format-19", "clang-tidy-22", "flake8", "mypy", "shellcheck")
+@needs("clang-format-19", clang_tidy.PROGRAM, "flake8", "mypy", "shellcheck")
 class Findings(Tree):
 
     def test_clean_files_pass_all_five_linters(self):

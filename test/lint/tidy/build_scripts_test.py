@@ -11,70 +11,41 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
-from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "cmake"))
 sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "dev"))
 
 import build_progress  # noqa: E402
 import failed_tests  # noqa: E402
 import release_check  # noqa: E402
-import source_groups  # noqa: E402
 
 
-class SourceGroups(unittest.TestCase):
+class Jobs(unittest.TestCase):
+    """The files of a machine with 16 processors."""
 
-    def setUp(self):
-        self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
-        self.enterContext(mock.patch.object(source_groups, "ROOT", self.root))
-        self.folder = self.root / "actors" / "tree"
-        self.folder.mkdir(parents=True)
-        self.groups = self.root / "groups"
+    def jobs(self, available_gib, groups="0::/\n", limits=()):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        files = {"proc/meminfo": f"MemFree: 1 kB\nMemAvailable:  {available_gib << 20} kB\n",
+                 "proc/self/cgroup": groups,
+                 **{f"sys/fs/cgroup/{path}": f"{limit}\n" for path, limit in dict(limits).items()}}
+        for path, text in files.items():
+            (root / path).parent.mkdir(parents=True, exist_ok=True)
+            (root / path).write_text(text)
+        return int(subprocess.check_output(
+            ["bash", "-euc", 'source "$0"; default_jobs 16 "$1"',
+             Path(build_progress.__file__).with_name("jobs.sh"), root]))
 
-    def source(self, name, text=""):
-        (self.folder / name).write_text(text)
-        return self.folder / name
+    def test_the_jobs_fit_the_memory(self):
+        self.assertEqual([self.jobs(gib) for gib in (1, 8, 256)], [1, 4, 16])
 
-    def units(self):
-        """Returns the kind and the source names of each file to compile."""
-        found = []
-        for unit in source_groups.files_to_compile(self.groups, sorted(self.folder.glob("*.cpp"))):
-            kind, _, file = unit.partition(":")
-            names = source_groups.INCLUDE.findall(Path(file).read_text()) \
-                if Path(file).parent == self.groups else [file]
-            found.append((kind, [Path(name).stem for name in names]))
-        return sorted(found)
+    def test_the_lowest_limit_of_a_control_group_and_its_parents_counts(self):
+        limits = {"a/b/c/memory.max": "max", "a/b/memory.max": 16 << 30, "a/memory.high": 6 << 30}
+        self.assertEqual(self.jobs(256, "0::/a/b/c\n", limits), 3)
+        self.assertEqual(self.jobs(4, "0::/a/b/c\n", limits), 2)
 
-    def test_only_sources_that_reach_caf_get_its_header(self):
-        self.source("actor.hpp", "#include <caf/behavior.hpp>\n")
-        self.source("a.cpp", '#include "actors/tree/actor.hpp"\n')
-        self.source("b.cpp")
-        self.source("c.cpp", "#include <caf/config.hpp>\n")
-        with mock.patch.object(source_groups, "GROUP_SIZE", 2):
-            self.assertEqual(self.units(), [("caf", ["a"]), ("plain", ["b", "c"])])
-
-    def test_a_small_target_is_one_group(self):
-        self.source("a.cpp", "#include <caf/behavior.hpp>\n")
-        self.source("b.cpp")
-        self.assertEqual(self.units(), [("caf", ["a", "b"])])
-
-    def test_an_edited_source_leaves_its_group_once(self):
-        for name in "abc":
-            self.source(f"{name}.cpp")
-        self.assertEqual(self.units(), [("plain", ["a", "b", "c"])])
-        self.source("b.cpp", "int b;\n")
-        self.assertEqual(self.units(), [("plain", ["a", "c"]), ("plain", ["b"])])
-        written = (self.groups / "group_0.cpp").stat().st_mtime_ns
-        self.source("b.cpp", "")
-        self.assertEqual(self.units(), [("plain", ["a", "c"]), ("plain", ["b"])])
-        self.assertEqual((self.groups / "group_0.cpp").stat().st_mtime_ns, written)
-
-    def test_many_changes_form_new_groups(self):
-        self.source("first.cpp")
-        self.units()
-        for number in range(source_groups.MAX_UNGROUPED + 1):
-            self.source(f"s{number}.cpp")
-        self.assertEqual(len(self.units()), 2)
+    def test_a_container_sees_its_limit_at_the_root(self):
+        self.assertEqual(self.jobs(256, limits={"memory.max": 4 << 30}), 2)
+        self.assertEqual(self.jobs(256, "5:cpu:/x\n4:memory:/docker/1\n",
+                                   {"memory/memory.limit_in_bytes": 4 << 30}), 2)
 
 
 class Progress(unittest.TestCase):
@@ -162,7 +133,8 @@ class ReleaseCheck(unittest.TestCase):
         first = self.git("rev-parse", "HEAD")[:8]
         (self.root / "build" / "fail-soak").touch()
         code, calls, out = self.check()
-        self.assertEqual((code, len(calls)), (1, len(release_check.PARTS)))
+        self.assertEqual((code, len(calls)),
+                         (1, sum(len(part.commands) for part in release_check.PARTS.values())))
         self.assertRegex(out, rf"seeds +FAILED +{first} +0 ")
         self.assertEqual((self.root / "build/release-check/seeds.log").read_text(), "seeds 1000\n")
         (self.root / "build" / "fail-soak").unlink()
@@ -174,15 +146,20 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(self.check("fuzz")[:2], (0, ["fuzz 20"]))
 
     def use_ctest(self):
-        """Makes ./dev run ctest and its real closing report. `test` also runs a linter."""
+        """Makes ./dev run ctest and its real closing report. The test `slow` is for integration."""
         (self.root / "dev").write_text(f"""#!/bin/bash
 root=$PWD/build jobs=1 huge_pages=A=1
 source {shlex.quote(str(Path(release_check.__file__).parent))}/testing.sh
 say() {{ :; }}
 [[ $1 != in-debian ]] || shift 3
-ctest --test-dir build -R "${{2:-.}}" 2>&1 | tee build/ctest.log
+case $* in
+  lint) exec test ! -e build/fail-lint ;;
+  test) set -- -E slow ;;
+  'test --integration') set -- -R slow ;;
+  *) set -- -R "${{2:-.}}" ;;
+esac
+ctest --test-dir build "$@" 2>&1 | tee build/ctest.log
 count_results build/ctest.log
-[[ $1 != test ]] || must lint /dev/null test ! -e build/fail-lint
 report_results
 """)
         return self.commit("0.4.0")
@@ -199,12 +176,13 @@ report_results
     def test_failed_linters_on_debian_13_need_the_whole_part_again(self):
         self.use_ctest()
         (self.root / "build" / "fail-lint").touch()
-        self.check_suite("debian-13", good=0, bad=1)
+        self.check_suite("debian-13", good=0, bad=1, slow=1)
         (self.root / "build" / "fail-lint").unlink()
-        self.assertEqual(self.check_suite("debian-13", good=0, bad=1)[1], ["bad", "good"])
-        out, ran = self.check_suite("debian-13", good=0, bad=0)
-        self.assertEqual(ran, ["bad"])
-        self.assertRegex(out, "debian-13 +passed, 1 repeated")
+        self.assertEqual(self.check_suite("debian-13", good=0, bad=1, slow=1)[1],
+                         ["bad", "good", "slow"])
+        out, ran = self.check_suite("debian-13", good=0, bad=0, slow=0)
+        self.assertEqual(ran, ["bad", "slow"])
+        self.assertRegex(out, "debian-13 +passed, 2 repeated")
 
     def test_a_second_call_repeats_only_the_failed_tests(self):
         first = self.use_ctest()

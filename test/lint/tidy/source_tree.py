@@ -2,12 +2,16 @@
 
 import os
 import re
-import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).parents[3] / "runtime" / "cmake"))
-
-from unity_groups import NOT_CODE as NOT_CODE, blank  # noqa: E402
+# One alternative per kind of thing that is not code; strings keep their quotes.
+NOT_CODE = re.compile(
+    r"""//[^\n]* | /\*.*?\*/
+      | R"(?P<tag>[^(\s]{0,16})\(.*?\)(?P=tag)"
+      | "(?:\\.|[^"\\\n])*"
+      | '(?:\\.|[^'\\\n])+'(?!\w)""",
+    re.DOTALL | re.VERBOSE,
+)
 
 TEXT_SUFFIXES = {
     ".svg", ".conf", ".cfg",
@@ -18,6 +22,12 @@ IMAGE_SUFFIXES = {".png"}
 TEXT_NAMES = {"go.mod", "dev", "run", "LICENSE", ".clang-format", ".clang-tidy", ".gitignore"}
 SKIPPED_FOLDERS = {"build", "data", "__pycache__"}
 KEPT_DOT_FOLDERS = {".ci"}
+
+
+def blank(match):
+    """Keeps the lines of what is cut out, so that line numbers stay true."""
+    literal = not match.group(0).startswith("/")
+    return ('""' if literal else " ") + "\n" * match.group(0).count("\n")
 
 
 class SourceFile:

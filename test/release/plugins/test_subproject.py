@@ -76,7 +76,7 @@ class Subproject(unittest.TestCase):
     def test_troupe_writes_nothing_into_the_parents_build_folder(self):
         names = {path.name for path in self.build.iterdir()}
         self.assertEqual(names & {"CPackConfig.cmake", "CPackSourceConfig.cmake", "bin", "lib",
-                                  "include", "share", "groups"}, set())
+                                  "include", "share", "modules"}, set())
 
     def test_ctest_lists_only_the_parents_tests(self):
         tests = json.loads(run("ctest", "--test-dir", self.build, "--show-only=json-v1"))["tests"]

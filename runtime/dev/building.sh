@@ -1,0 +1,62 @@
+# shellcheck shell=bash
+# Part of ./dev: configures and builds the presets.
+: "${root:?}" "${jobs:?}" "${huge_pages:?}" "${build_packages[@]:?}"
+
+# configure PRESET [CMAKE_OPTION...]
+configure() {
+  local preset=$1 log=$root/build/$1.log
+  shift
+  # Without CI, the option keeps its value, because a change compiles everything again.
+  if [[ ${CI:-false} != false ]]; then
+    set -- -DTROUPE_WERROR=ON "$@"
+  fi
+  # A first build is a quick one. Commands that ship or measure the program turn that off for good.
+  if [[ $preset == release && ! -f $root/build/release/CMakeCache.txt ]]; then
+    set -- -DTROUPE_QUICK_BUILD=ON "$@"
+    if [[ -z ${CXX:-} ]] && command -v clang++-19 >/dev/null; then
+      set -- -DCMAKE_CXX_COMPILER=clang++-19 "$@"
+    fi
+  fi
+  mkdir -p "$root/build"
+  if ! (cd "$root" && cmake --preset "$preset" "$@") >"$log" 2>&1; then
+    cat "$log" >&2
+    say "dev: cannot configure preset $preset (output above, also in $log)"
+    return 1
+  fi
+}
+
+# build_preset PRESET [TARGET...]
+build_preset() {
+  local preset=$1 build=$root/build/$1 targets=() tuning=("$huge_pages") allocator
+  shift
+  if (($# > 0)); then
+    targets=(--target "$@")
+  fi
+  # Compilers are faster with mimalloc. The other presets run sanitized programs, which reject it.
+  allocator=$(c++ -print-file-name=libmimalloc.so 2>/dev/null) || true
+  if [[ $preset == release && $allocator == /* ]]; then
+    tuning+=("LD_PRELOAD=$allocator")
+  fi
+  say "build: preset $preset, $jobs parallel jobs"
+  # A dry run of build.ninja itself stops at the step that may regenerate that file.
+  echo 'include build.ninja' >"$build/plan.ninja"
+  NINJA_STATUS='[%f/%t] ' cmake --build "$build" "${targets[@]}" -- -n -f plan.ninja \
+    >"$build/plan.txt" 2>&1 || true
+  env "${tuning[@]}" NINJA_STATUS='[%f/%t] ' \
+    cmake --build "$build" --parallel "$jobs" "${targets[@]}" 2>&1 | tee -a "$build.log" |
+    /usr/bin/python3 -B "$root/runtime/dev/build_progress.py" "$build" "$build/plan.txt"
+}
+
+# build_program TARGET...: what a user of Troupe needs, and no test.
+build_program() {
+  install_missing "${build_packages[@]}"
+  configure release
+  build_preset release "$@"
+}
+
+# Builds what is installed, with full optimisation.
+build_installed_files() {
+  install_missing "${build_packages[@]}"
+  configure release -DTROUPE_QUICK_BUILD=OFF
+  build_preset release installed_files
+}
