@@ -141,8 +141,9 @@ target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CL
 target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB PkgConfig::SNAPPY)
 target_link_libraries(troupe_cli PRIVATE troupe_zoo_cfg troupe_plugin_defaults)
 target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
-# Its own options keep it out of the groups, so that no other source is compiled with CLI11.
-set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS -g0)
+# CLI11 is most of the time that a command takes to start, so this source is always optimised.
+set_source_files_properties(cli/parser.cpp PROPERTIES COMPILE_OPTIONS "-g0;$<$<CONFIG:Release>:-O1>"
+                                                      SKIP_PRECOMPILE_HEADERS ON)
 
 # The program finds its templates and deployment files from its own place, installed or not.
 set_source_files_properties(

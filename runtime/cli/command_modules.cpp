@@ -3,6 +3,7 @@
 #include <exception>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <ostream>
 
 #include "runtime/cli/parser.hpp"
@@ -36,15 +37,18 @@ result<command_module, plugin::refusal> open_module(const std::string& path) {
   return command_module{[info](command_host& host) { info->register_types(&host); }};
 }
 
-/// @throws std::exception if one of the modules cannot declare its commands after the others.
-void declare_on_trial(const command_module& built_in, const std::vector<command_module>& modules) {
-  parser trial{"", ""};
-  command_host host{trial.root(), [](const job&) {}, [](const standalone_job&) {},
+/// A parser that only shows whether a module can declare its commands after the others.
+struct trial_parser {
+  trial_parser(const command_module& built_in, const std::vector<command_module>& modules) {
+    built_in(host);
+    for (const auto& declare : modules)
+      declare(host);
+  }
+
+  parser commands{"", ""};
+  command_host host{commands.root(), [](const job&) {}, [](const standalone_job&) {},
                     [](const file_checker&) {}};
-  built_in(host);
-  for (const auto& declare : modules)
-    declare(host);
-}
+};
 
 }  // namespace
 
@@ -56,6 +60,7 @@ std::vector<command_module> load_command_modules(const plugin::search_path& wher
         << "; " << reason.hint << '\n';
   };
   std::vector<command_module> modules;
+  std::optional<trial_parser> trial;
   for (const auto& [name, path] : find_modules(where)) {
     auto opened = open_module(path);
     if (!opened) {
@@ -64,11 +69,12 @@ std::vector<command_module> load_command_modules(const plugin::search_path& wher
             "otherwise build the plugin again, or remove the file"});
       continue;
     }
-    modules.push_back(*opened);
     try {
-      declare_on_trial(built_in, modules);
+      if (!trial) trial.emplace(built_in, modules);
+      (*opened)(trial->host);
+      modules.push_back(*opened);
     } catch (const std::exception& error) {
-      modules.pop_back();
+      trial.reset();  // It may hold a part of the module's commands.
       warn({path + ": " + error.what(), "correct the plugin, or remove that file"});
     }
   }
