@@ -163,6 +163,7 @@ class Removal(unittest.TestCase):
         self.site.data_dir, self.site.log_dir = data_dir, log_dir or data_dir
         history = History()
         history.snapshot()
+        history.log(history.create("/imported"))
         history.save(pathlib.Path(data_dir), pathlib.Path(self.site.log_dir))
         self.site.configure()
         shutil.rmtree(OUT, ignore_errors=True)
@@ -184,7 +185,7 @@ class Removal(unittest.TestCase):
             if not is_installed:
                 POSTRM.unlink()
             for *names, expected in (("zookeeper/data", "data"), ("link/data/", "data"),
-                                     ("zookeeper/data", "zookeeper/log", "log"),
+                                     ("zookeeper/snapshots", "zookeeper/log", "log"),
                                      ("link/out", "out"), ("bound/data", "data")):
                 with self.subTest(names=names, is_installed=is_installed):
                     self.assertEqual(self.chosen_directory(*(f"/var/lib/{name}" for name in names)),
