@@ -268,6 +268,7 @@ def main(prefix):
         server.wait_for_recipes()
         (HERE / "state.backup").unlink(missing_ok=True)
         server.run("backup", "save", HERE / "state.backup")
+        state["context"]["time"] = wall_clock(server) + 2  # An earlier start would be a step.
         state["writes"] = record(server, later_writes)
     server = copy()
     server.encrypt()
@@ -276,6 +277,7 @@ def main(prefix):
         server.run("set", "/app/marker", "only in the encrypted log " * 20)
         state["context"]["encrypted_marker"] = dump_tree(server)["/app/marker"]
         freeze(server, "encrypted")
+        state["context"]["time"] = wall_clock(server) + 2
     state["batches"] = write_batches(program)
     state["metrics"] = leader_metrics()
     state |= {"commands": interfaces.commands(program), "options": interfaces.options(program),
