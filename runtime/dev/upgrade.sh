@@ -1,9 +1,10 @@
 # shellcheck shell=bash
-# Part of ./dev: `upgrade-test`.
+# Part of ./dev: upgrades from the program of an earlier release.
+: "${root:?}" "${with_harness:?}"
 
 # The releases from which `./dev upgrade-test` can upgrade, and its default.
-declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af)
-previous_release=0.3.0
+declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f)
+previous_release=0.4.0
 
 # install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
 # continues at the next call, because the extracted files have the time of the commit.
@@ -35,7 +36,7 @@ command_upgrade_test() {
   "${with_harness[@]}" "$root/test/recipes/test_task_logs.py" Upgrade
   "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" \
     Downgrade RestoreDuringUpgrade DoctorDuringUpgrade
-  if [[ $release == 0.3.0 ]]; then
+  if [[ $release != 0.2.0 ]]; then
     "${with_harness[@]}" "$root/test/release/compat/test_feature_level.py" WithPreviousRelease
     "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" -k new_worker
     "${with_harness[@]}" "$root/test/release/compat/test_queue_upgrade.py"

@@ -1,22 +1,21 @@
 #!/usr/bin/python3
-"""The feature level rises when all members offer more, and then keeps release 0.3.0 out."""
+"""The feature level rises when all members offer more, and then keeps older releases out."""
 
 import json
-import os
 import pathlib
 import signal
 import subprocess
 import tempfile
-import unittest
 
 from support import servers, wire
 from support.accidents import TRIMMED_LOG
 from support.api import Api
 from support.case import main
+from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PROGRAM_LEVEL,
+                             upgrades_from)
 from support.restores import HistoryCase
 
-PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
-HOLD = "broadcast.max_level=3"
+HOLD = "broadcast.max_level=4"
 CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
 WITHOUT_RECIPES = """troupe: 1
 node: { id: 1, data_dir: ./data }
@@ -29,8 +28,9 @@ components:
 """
 
 
-def is_marked(directory):
-    return (directory / "identity").read_text().startswith("troupe-identity 4 ")
+def marked_level(directory):
+    """From level 4 on, the version of `identity` is the level. Level 3 reads all lower versions."""
+    return max(3, int((directory / "identity").read_text().split()[1]))
 
 
 def run(program, *words):
@@ -60,7 +60,7 @@ class LevelCase(HistoryCase):
                     if ensemble.programs[number] != PREVIOUS_PROGRAM]
         servers.wait_until(lambda: all(ensemble.facts(number, "tree").get("feature_level")
                                        == str(level) for number in upgraded), f"level {level}")
-        servers.wait_until(lambda: all(is_marked(self.directory(ensemble, number)) == (level == 4)
+        servers.wait_until(lambda: all(marked_level(self.directory(ensemble, number)) == level
                                        for number in ensemble.running), "the directories' marks")
 
     @staticmethod
@@ -77,20 +77,21 @@ class Rise(LevelCase):
         self.restart(ensemble, 1, TRIMMED_LOG)
         self.restart(ensemble, 2, TRIMMED_LOG)
         self.expect_obstacle(ensemble, "member 3 has max_level")
-        self.expect_level(ensemble, 3)
-        self.assertEqual(str(self.ask(ensemble, 1, "status")["feature_level"]), "3")
+        self.expect_level(ensemble, 4)
+        self.assertEqual(str(self.ask(ensemble, 1, "status")["feature_level"]), "4")
 
         ensemble.end(3, signal.SIGTERM)
         self.expect_obstacle(ensemble, "member 3 is absent")
         diagnosis = self.ask(ensemble, ensemble.wait(), "doctor")
-        self.assertEqual(diagnosis["feature_level"], 3)
+        self.assertEqual(diagnosis["feature_level"], 4)
         self.assertEqual([found["members"] for found in diagnosis["findings"]
                           if found["check"] == "level"], [[3]])
 
         ensemble.start_all()
-        self.expect_level(ensemble, 4)
+        self.expect_level(ensemble, PROGRAM_LEVEL)
         for number in ensemble.ports:
-            self.assertEqual(str(self.ask(ensemble, number, "status")["feature_level"]), "4")
+            self.assertEqual(int(self.ask(ensemble, number, "status")["feature_level"]),
+                             PROGRAM_LEVEL)
 
         # An empty member gets the level with a snapshot, and its option takes nothing back.
         self.create(ensemble.address(1), range(3, 300))
@@ -98,11 +99,11 @@ class Rise(LevelCase):
         self.restart(ensemble, 3, [HOLD, *TRIMMED_LOG])
         ensemble.wait()
         self.wait_for_log(ensemble, 3, "snapshot_received")
-        self.expect_level(ensemble, 4)
+        self.expect_level(ensemble, PROGRAM_LEVEL)
 
     def test_it_rises_when_the_absent_member_is_removed(self):
         settings = ["broadcast.reconfig=true", f"native.super_digest={servers.SUPER_DIGEST}"]
-        ensemble = self.ensemble([HOLD, *settings])
+        ensemble = self.ensemble(["broadcast.max_level=3", *settings])
         self.create(ensemble.address(1), range(3))
         ensemble.end(3)
         for number in (1, 2):
@@ -110,20 +111,20 @@ class Rise(LevelCase):
         self.expect_obstacle(ensemble, "member 3 is absent")
         self.troupe("--server", f"127.0.0.1:{ensemble.native_ports[1]}", "--auth",
                     "digest:super:test", "member", "remove", 3)
-        self.expect_level(ensemble, 4)
+        self.expect_level(ensemble, PROGRAM_LEVEL)
 
         self.restore(ensemble, 3, self.save(ensemble, 1))
-        self.assertTrue(is_marked(self.directory(ensemble, 3)))
+        self.assertEqual(marked_level(self.directory(ensemble, 3)), PROGRAM_LEVEL)
 
     def test_a_single_server(self):
         server = self.single({"broadcast.max_level": "3"})
-        for option, marked in (("3", False), ("4", True), ("3", True)):
+        for option, level in (("3", 3), ("4", 4), ("3", 4), ("5", 5), ("4", 5)):
             server.set_option("broadcast.max_level", option)
             server.start()
             self.create(server.address, [])
-            self.assertEqual(is_marked(server.data_dir), marked)
+            self.assertEqual(marked_level(server.data_dir), level)
             self.assertEqual(server.stop(), 0)
-        self.assertEqual(server.log().count("downgrade_impossible"), 1)
+        self.assertEqual(server.log().count("downgrade_impossible"), 2)
 
     def test_the_removal_of_an_empty_container_marks_a_single_server(self):
         """The decisions of recipes would record the level first."""
@@ -143,10 +144,10 @@ class Rise(LevelCase):
         server.set_option("broadcast.max_level", "4")
         server.set_option("tree.reap_interval", "10ms")
         server.start()
-        servers.wait_until(lambda: is_marked(server.data_dir), "the directory's mark")
+        servers.wait_until(lambda: marked_level(server.data_dir) == 4, "the directory's mark")
 
 
-@unittest.skipUnless(PREVIOUS_PROGRAM, "./dev upgrade-test runs these cases")
+@upgrades_from("0.3.0", "0.4.0")
 class WithPreviousRelease(LevelCase):
 
     def previous_ensemble(self):
@@ -168,8 +169,8 @@ class WithPreviousRelease(LevelCase):
 
     def test_a_held_level_keeps_the_way_back(self):
         ensemble = self.previous_ensemble()
-        self.replace_all(ensemble, [HOLD, *TRIMMED_LOG])
-        self.expect_level(ensemble, 3)
+        self.replace_all(ensemble, [HOLD_PREVIOUS_LEVEL, *TRIMMED_LOG])
+        self.expect_level(ensemble, PREVIOUS_LEVEL)
         first = Api(ensemble.http(1).port).with_key("k").post("/txn", CREATE).ok().json
         self.create(ensemble.address(1), range(3, 300))
         self.assertEqual(self.previous_restores(ensemble).returncode, 0)
@@ -192,18 +193,19 @@ class WithPreviousRelease(LevelCase):
         ensemble.wait()
         ensemble.start_all()
         self.expect_obstacle(ensemble, "member 3 runs an older release")
-        self.expect_level(ensemble, 3)
+        self.expect_level(ensemble, PREVIOUS_LEVEL)
         self.restart(ensemble, 3, TRIMMED_LOG)
         ensemble.wait()
-        self.expect_level(ensemble, 4)
+        self.expect_level(ensemble, PROGRAM_LEVEL)
         self.assertNotEqual(self.previous_restores(ensemble).returncode, 0)
 
         self.restart(ensemble, 3, TRIMMED_LOG, PREVIOUS_PROGRAM)
         self.assertEqual(ensemble.wait_for_end(3), 1)
-        self.assertIn("Run Troupe 0.4.0 or later", self.wait_for_log(ensemble, 3, "NOT DAMAGED"))
+        self.assertIn(f"Run Troupe 0.{PROGRAM_LEVEL}.0 or later",
+                      self.wait_for_log(ensemble, 3, "NOT DAMAGED"))
         self.empty(ensemble, 3)
         ensemble.start(3)
-        self.wait_for_log(ensemble, 3, "Upgrade this member to release 0.4.0")
+        self.wait_for_log(ensemble, 3, f"Upgrade this member to release 0.{PROGRAM_LEVEL}.0")
         self.assertIsNone(ensemble.mode(3))
         self.restart(ensemble, 3, TRIMMED_LOG)
         ensemble.wait()

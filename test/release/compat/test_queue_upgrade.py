@@ -21,7 +21,8 @@ from support.api import Api
 from support.case import Worker, main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, expect
-from support.release import DEADLINE_S, PREVIOUS_PROGRAM, upgrades_from
+from support.release import (DEADLINE_S, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PROGRAM_LEVEL,
+                             upgrades_from)
 from support.servers import wait_until
 
 QUEUE = "work"
@@ -113,7 +114,7 @@ def consume_with_kazoo(ensemble, journal, stop):
         client.close()
 
 
-@upgrades_from("0.3.0")
+@upgrades_from("0.3.0", "0.4.0")
 class SharedQueue(unittest.TestCase):
 
     def setUp(self):
@@ -189,8 +190,15 @@ class SharedQueue(unittest.TestCase):
         self.ensemble.start_all()
         self.wait_for_consumers()
 
+    def wait_for_level(self, level):
+        wait_until(lambda: all(self.ensemble.facts(number, "tree").get("feature_level")
+                               == str(level) for number in self.ensemble.ports), f"level {level}")
+        self.has_level_4.set()
+
     def share_the_queue(self):
-        # Release 0.3.0 delivers two batches, which stay in flight, and block their groups.
+        if PREVIOUS_LEVEL >= 4:
+            self.wait_for_level(PREVIOUS_LEVEL)
+        # The previous release delivers two batches, which stay in flight, and block their groups.
         self.put(5, [f"held{number}" for number in range(5)])
         held = self.hold(5)
         self.put(4, [f"doomed{number}" for number in range(4)], poison=True)
@@ -206,11 +214,9 @@ class SharedQueue(unittest.TestCase):
             doomed.call("queues/stats", queue=QUEUE)
             self.kill_leader()
             self.ack(held.pop())
-        wait_until(lambda: all(self.ensemble.facts(number, "tree").get("feature_level") == "4"
-                               for number in self.ensemble.ports), "feature level 4")
-        self.has_level_4.set()
+        self.wait_for_level(PROGRAM_LEVEL)
 
-        # A partly acknowledged lease outlives its leader, beside messages of release 0.3.0.
+        # A partly acknowledged lease outlives its leader, beside messages of the previous release.
         def hold_a_batch():
             batch = self.hold(4)
             if len(batch) == 1:

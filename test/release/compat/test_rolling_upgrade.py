@@ -17,14 +17,15 @@ from support.doctor import DoctorCase
 from support.ensemble import Ensemble
 from support.ports import free_port
 from support.recipe_load import Caller, expect_same_result
-from support.release import PREVIOUS_PROGRAM, upgrades_from
+from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM,
+                             PREVIOUS_RELEASE, PROGRAM_LEVEL, upgrades_from)
 from support.restores import HistoryCase
 from support.secure import run_troupe
 
 # The first bytes that member 3 of release 0.1.0 sends to member 1.
 OLD_HELLO = servers.ROOT / "test" / "frozen" / "peer" / "hello-3-to-1-0.1.0.bin"
 HELLO, REFUSAL = 1, 4
-HOLD = "broadcast.max_level=3"  # Without it, no older release can come back.
+HOLD = "broadcast.max_level=3"  # Without it, no release before 0.4.0 can come back.
 OLD_PROGRAM = os.environ.get("TROUPE_OLD_PROGRAM")
 
 
@@ -55,7 +56,7 @@ class RollingUpgrade(AccidentCase):
         self.assertEqual(self.answer_to_old_hello(ensemble), REFUSAL)
         self.assertEqual(self.created(ensemble.address(3)), list(range(10)))
 
-    @upgrades_from("0.3.0")
+    @upgrades_from("0.3.0", "0.4.0")
     def test_a_new_worker_serves_old_members(self):
         ensemble = Ensemble()
         self.addCleanup(ensemble.remove)
@@ -68,8 +69,8 @@ class RollingUpgrade(AccidentCase):
         self.addCleanup(worker.wait)
         self.addCleanup(worker.kill)
         run_troupe(*server, "tasks", "run", "etl", "--key", "a", "--wait")
-        self.assertEqual(run_troupe(*server, "tasks", "result", "etl", "a", "load").stdout.strip(),
-                         "unset")
+        self.assertRegex(run_troupe(*server, "tasks", "result", "etl", "a", "load").stdout.strip(),
+                         "^unset$" if PREVIOUS_RELEASE == "0.3.0" else r"^\d{4}-\d\d-\d\d$")
 
     @unittest.skipUnless(OLD_PROGRAM, "TROUPE_OLD_PROGRAM does not name the program of 0.1.0")
     def test_upgrade_and_rollback_with_the_old_program(self):
@@ -226,8 +227,8 @@ class Downgrade(AccidentCase):
                 expect_same_result(caller.post(*request), first, request[0])
         self.assertEqual(caller.post("/recipes/queues/stats", {"queue": "q"})["ready"], 3)
 
-    @upgrades_from("0.3.0")
-    def test_release_0_3_is_refused_once_max_level_is_gone(self):
+    @upgrades_from("0.3.0", "0.4.0")
+    def test_the_previous_release_is_refused_once_max_level_is_gone(self):
         def wait_for_level(level):
             servers.wait_until(lambda: all(ensemble.facts(number, "tree")["feature_level"] == level
                                            for number in ensemble.running), f"level {level}", 30)
@@ -236,22 +237,22 @@ class Downgrade(AccidentCase):
         self.addCleanup(ensemble.remove)
         ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
         self.create(ensemble.address(ensemble.start_all()), range(3))
-        for number, settings in ((1, [HOLD]), (2, []), (3, [])):
+        for number, settings in ((1, [HOLD_PREVIOUS_LEVEL]), (2, []), (3, [])):
             self.restart(ensemble, number, settings)
             ensemble.wait()
         self.keyed_write(ensemble, 2, "first").ok()
-        wait_for_level("3")
+        wait_for_level(str(PREVIOUS_LEVEL))
         self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)  # One member's option holds the level.
         ensemble.wait()
         for number in (3, 1):
             self.restart(ensemble, number, [])
             ensemble.wait()
-        wait_for_level("4")
+        wait_for_level(str(PROGRAM_LEVEL))
         ensemble.wait_until_durable()
 
         self.restart(ensemble, 3, [], PREVIOUS_PROGRAM)
         self.assertEqual(ensemble.wait_for_end(3), 1)
-        self.wait_for_log(ensemble, 3, "0.4.0 or later")
+        self.wait_for_log(ensemble, 3, f"0.{PROGRAM_LEVEL}.0 or later")
         # The refusal has left the directory as it was: members 2 and 3 are the quorum.
         ensemble.end(1, signal.SIGTERM)
         ensemble.programs[3] = servers.troupe_program()
@@ -260,11 +261,11 @@ class Downgrade(AccidentCase):
         self.assertEqual(self.created(ensemble.address(3)), list(range(3)))
 
 
-@upgrades_from("0.2.0", "0.3.0")
+@upgrades_from("0.2.0", "0.3.0", "0.4.0")
 class RestoreDuringUpgrade(HistoryCase):
 
     def test_members_of_the_previous_release_are_evidence(self):
-        for witness, restored in ((3, 1), (1, 3)):  # That release accepts only higher ids.
+        for witness, restored in ((3, 1), (1, 3)):  # Before 0.4.0, only higher ids dial.
             with self.subTest(witness=witness):
                 ensemble = self.stopped_ensemble()
                 ensemble.programs[witness] = PREVIOUS_PROGRAM
@@ -287,15 +288,16 @@ class RestoreDuringUpgrade(HistoryCase):
 
 class DoctorDuringUpgrade(DoctorCase):
 
-    @upgrades_from("0.3.0")
-    def test_a_member_of_release_0_3(self):
+    @upgrades_from("0.3.0", "0.4.0")
+    def test_a_member_of_the_previous_release(self):
         ensemble = self.ensemble()
         ensemble.programs[3] = PREVIOUS_PROGRAM
         ensemble.start_all()
         for port in ensemble.native_ports.values():
             self.native = f"127.0.0.1:{port}"
             servers.wait_until(
-                lambda: "0.3.0 on member 3" in self.troupe("doctor", code=None).stdout,
+                lambda: (f"{PREVIOUS_RELEASE} on member 3"
+                         in self.troupe("doctor", code=None).stdout),
                 "the difference of the versions", poll_s=0.1)
             self.troupe("doctor", code=1)
 

@@ -12,7 +12,7 @@ from support.api import Api
 from support.case import main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, RecipeLoad, expect, expect_same_result
-from support.release import PREVIOUS_PROGRAM, PREVIOUS_RELEASE, upgrades_from
+from support.release import HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, upgrades_from
 
 MAX_STEPS = 12
 SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
@@ -66,6 +66,20 @@ def keep_messages_in_flight(caller):
         yield expect((stats["ready"], stats["in_flight"]), (0, len(messages)), "the queue's counts")
 
 
+def keep_level_4(caller):
+    """A leader below level 4 refuses `acks`, `env` and `on_failure`."""
+    caller.call("queues/put", queue="leased", messages=[{"data": "x"}] * (MAX_STEPS + 1))
+    receipts = []
+    for revision in itertools.count(1):
+        taken = caller.call("queues/take", queue="leased", acks=receipts, visibility_ms=3_600_000)
+        receipts = [message["receipt"] for message in taken["messages"]]
+        expect(caller.call("queues/stats", queue="leased")["in_flight"], 1, "the leased messages")
+        defined = caller.call("tasks/define_job", job={
+            "name": "announced", "tasks": [{"name": "t"}], "on_failure": {"queue": "failures"},
+            "env": [{"name": "REVISION", "value": str(revision)}]})
+        yield expect(defined["revision"], revision, "the job's revision")
+
+
 def keep_lock(caller):
     path = "/troupe/locks/kept"
     token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
@@ -73,7 +87,7 @@ def keep_lock(caller):
         yield caller.post("/txn", {"operations": [{"op": "guard", "path": path, "token": token}]})
 
 
-@upgrades_from("0.2.0", "0.3.0")
+@upgrades_from("0.2.0", "0.3.0", "0.4.0")
 class UpgradeUnderLoad(unittest.TestCase):
 
     def setUp(self):
@@ -82,12 +96,14 @@ class UpgradeUnderLoad(unittest.TestCase):
         self.ensemble.programs = dict.fromkeys(self.ensemble.ports, PREVIOUS_PROGRAM)
         self.ensemble.start_all()
         self.login, self.kept = None, []
-        if PREVIOUS_RELEASE != "0.2.0":
+        if PREVIOUS_LEVEL >= 3:
             access = Access({number: (member.native_port, member.http_port)
                              for number, member in self.ensemble.members.items()})
             access.enable()
             self.login = access.api().headers
             self.kept = [keep_users(access), keep_task_log(self.caller())]
+        if PREVIOUS_LEVEL >= 4:
+            self.kept.append(keep_level_4(self.caller()))
         self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
         self.in_session, self.sessionless = self.caller(), self.caller()
         self.sessionless.headers = {}
@@ -115,8 +131,8 @@ class UpgradeUnderLoad(unittest.TestCase):
     def upgrade(self, number):
         self.restart(number, servers.troupe_program())
 
-    def upgrade_at_level_3(self, number):
-        self.restart(number, servers.troupe_program(), "broadcast.max_level=3")
+    def upgrade_and_hold(self, number):
+        self.restart(number, servers.troupe_program(), HOLD_PREVIOUS_LEVEL)
 
     def downgrade(self, number):
         self.restart(number, PREVIOUS_PROGRAM)
@@ -172,9 +188,9 @@ class UpgradeUnderLoad(unittest.TestCase):
                         (self.upgrade, 2), (self.lead, 2), (self.lead, 3),
                         (self.upgrade, 3), (self.lead, 3), (self.crash, 3))
 
-    @upgrades_from("0.3.0")
+    @upgrades_from("0.3.0", "0.4.0")
     def test_max_level_keeps_the_way_back(self):
-        self.take_steps(*((self.upgrade_at_level_3, number) for number in (1, 2, 3)),
+        self.take_steps(*((self.upgrade_and_hold, number) for number in (1, 2, 3)),
                         (self.lead, 1), (self.crash, 1),
                         (self.downgrade, 1), (self.lead, 1), (self.downgrade, 2), (self.lead, 3),
                         (self.downgrade, 3))
