@@ -174,15 +174,16 @@ components:
     # used before, so that zxids and fencing tokens of locks keep growing. (number, from 1 to
     # 2000000000)
     min_epoch: 1
-    # Holds the feature level during an upgrade: with 3, release 0.3.0 can still open the data and
+    # Holds the feature level during an upgrade: with 4, release 0.4.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 3 to 4)
-    # max_level: 3
+    # as soon as all members are upgraded. (number, from 3 to 5)
+    # max_level: 4
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
-    # Although members must otherwise agree, it is enough to set this option on one member. No
-    # downgrade is possible once the feature level has been 4. (true or false; members must agree)
+    # Although members must otherwise agree, it is enough to set this option on one member. That
+    # downgrade is impossible once the feature level has been 4 or higher. (true or false; members
+    # must agree)
     allow_downgrade: false
 
   # Ordered TCP links to the other members, with optional authentication.
@@ -318,15 +319,16 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Holds the feature level during an upgrade: with 3, release 0.3.0 can still open the data and
+#    # Holds the feature level during an upgrade: with 4, release 0.4.0 can still open the data and
 #    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 3 to 4)
-#    # max_level: 3
+#    # as soon as all members are upgraded. (number, from 3 to 5)
+#    # max_level: 4
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
-#    # Although members must otherwise agree, it is enough to set this option on one member. No
-#    # downgrade is possible once the feature level has been 4. (true or false; members must agree)
+#    # Although members must otherwise agree, it is enough to set this option on one member. That
+#    # downgrade is impossible once the feature level has been 4 or higher. (true or false; members
+#    # must agree)
 #    allow_downgrade: false
 
 #  # Follows a running ZooKeeper ensemble as an observer, verifies each transaction, and forwards
