@@ -52,6 +52,8 @@ if(TARGET plugin_scheduler)
   add_executable(structs_client native/structs/client_cases.cpp)
   target_link_libraries(structs_client PRIVATE Troupe::recipes Catch2::Catch2WithMain)
   troupe_do_not_optimise(structs_client)
+  # The source checks which headers the structs include.
+  set_target_properties(structs_client PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   troupe_process_test(clients:structs native/test_structs.py 120
                       ARGUMENTS -k all_recipes
                       ENVIRONMENT "STRUCTS_CLIENT_PROGRAM=$<TARGET_FILE:structs_client>")

@@ -49,7 +49,7 @@ struct native_world::clock final : sdk::clock {
   monotonic_time at{std::chrono::seconds{100}};
 };
 struct native_world::entropy final : sdk::entropy {
-  std::uint64_t link_number() override { return ++last; }
+  std::uint64_t number() override { return ++last; }
   std::string secret(std::size_t size) override { return std::string(size, 's'); }
   std::uint64_t last = 0;
 };

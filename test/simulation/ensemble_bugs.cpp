@@ -15,8 +15,6 @@
 namespace troupe::test {
 namespace {
 
-namespace broadcast = role::broadcast;
-namespace storage = role::storage;
 namespace tree = role::tree;
 
 /// Between two components: changes messages of one direction, which may also be dropped.
@@ -43,22 +41,22 @@ private:
   const changes what_;
 };
 
-using log_filter = filter<storage::log_client>;
-using listener_filter = filter<broadcast::listener>;
+using log_filter = filter<role::storage::log_client>;
+using listener_filter = filter<role::broadcast::listener>;
 
 // ---------------------------------------------------------------- storage
 
 /// A storage whose answers to the log's client are spoilt.
-class spoilt_storage : public proxy<spoilt_storage, storage::actor> {
+class spoilt_storage : public proxy<spoilt_storage, role::storage::actor> {
 public:
   spoilt_storage(caf::actor_config& config, sdk::reactor_unit& home,
                  sdk::component_context& context, caf::strong_actor_ptr inner,
                  log_filter::changes changes)
       : proxy(config, home, context, std::move(inner)), changes_(std::move(changes)) {}
   using proxy::take;
-  void take(storage::attach_log& m) {
+  void take(role::storage::attach_log& m) {
     auto between = sdk::spawn_pinned<log_filter>(home(), m.client, changes_);
-    m.client = storage::log_client{between};
+    m.client = role::storage::log_client{between};
     keep(std::move(between));
     forward(m);
   }
@@ -68,25 +66,25 @@ private:
 };
 
 /// Says that epochs are written, and writes them with the next transaction.
-class forgetful_storage final : public proxy<forgetful_storage, storage::actor> {
+class forgetful_storage final : public proxy<forgetful_storage, role::storage::actor> {
 public:
   using proxy::proxy;
   using proxy::take;
-  void take(storage::attach_log& m) {
+  void take(role::storage::attach_log& m) {
     client_ = m.client;
     // What is really written was said before.
     auto between = sdk::spawn_pinned<log_filter>(
         home(), m.client,
-        log_filter::changes{{}, {}, [](storage::epochs_written&) { return false; }, {}});
-    m.client = storage::log_client{between};
+        log_filter::changes{{}, {}, [](role::storage::epochs_written&) { return false; }, {}});
+    m.client = role::storage::log_client{between};
     keep(std::move(between));
     forward(m);
   }
-  void take(storage::write_epochs& m) {
-    client_.send(storage::epochs_written{m.epochs});
+  void take(role::storage::write_epochs& m) {
+    client_.send(role::storage::epochs_written{m.epochs});
     held_ = m;
   }
-  void take(storage::append& m) {
+  void take(role::storage::append& m) {
     if (held_) forward(*held_);
     held_.reset();
     forward(m);
@@ -97,14 +95,14 @@ public:
   }
 
 private:
-  storage::log_client client_;
-  std::optional<storage::write_epochs> held_;
+  role::storage::log_client client_;
+  std::optional<role::storage::write_epochs> held_;
 };
 
 /// What is not known to be committed is handed out as if it were.
-bool all_is_committed(storage::recovered& m) {
-  if (auto* rest = std::get_if<storage::recovery::uncommitted>(&m.piece))
-    m.piece = storage::recovery::committed{std::move(rest->txns)};
+bool all_is_committed(role::storage::recovered& m) {
+  if (auto* rest = std::get_if<role::storage::recovery::uncommitted>(&m.piece))
+    m.piece = role::storage::recovery::committed{std::move(rest->txns)};
   return true;
 }
 
@@ -118,16 +116,16 @@ void alter(encoded_txn& one) {
 }
 
 /// The last record at the log's end has bytes of what a recycled file had there before.
-bool stale_end(storage::recovered& m) {
-  auto* const rest = std::get_if<storage::recovery::uncommitted>(&m.piece);
+bool stale_end(role::storage::recovered& m) {
+  auto* const rest = std::get_if<role::storage::recovery::uncommitted>(&m.piece);
   if (rest && !rest->txns.empty()) alter(rest->txns.back());
   return true;
 }
 
 /// A member whose history was damaged and put aside counts at once, because it still knows what it
 /// has promised.
-bool damaged_one_votes(storage::recovered& m) {
-  auto* const end = std::get_if<storage::recovery::end>(&m.piece);
+bool damaged_one_votes(role::storage::recovered& m) {
+  auto* const end = std::get_if<role::storage::recovery::end>(&m.piece);
   if (end && end->epochs.current != 0) {
     end->epochs.member = true;
     end->blank = false;
@@ -138,28 +136,29 @@ bool damaged_one_votes(storage::recovered& m) {
 // ---------------------------------------------------------------- broadcast
 
 /// A broadcast that drops some of what the sessions say, and tells its listeners something else.
-class spoilt_broadcast final : public proxy<spoilt_broadcast, broadcast::actor> {
+class spoilt_broadcast final : public proxy<spoilt_broadcast, role::broadcast::actor> {
 public:
-  using announce = std::function<void(broadcast::serving_changed&)>;
+  using announce = std::function<void(role::broadcast::serving_changed&)>;
   spoilt_broadcast(caf::actor_config& config, sdk::reactor_unit& home,
                    sdk::component_context& context, caf::strong_actor_ptr inner, announce announced,
                    bool touches)
       : proxy(config, home, context, std::move(inner)), announced_(std::move(announced)),
         touches_(touches) {}
   using proxy::take;
-  void take(broadcast::attach& m) {
+  void take(role::broadcast::attach& m) {
     if (announced_) {
       auto between = sdk::spawn_pinned<listener_filter>(
-          home(), m.listener, listener_filter::changes{[this](broadcast::serving_changed& said) {
+          home(), m.listener,
+          listener_filter::changes{[this](role::broadcast::serving_changed& said) {
             announced_(said);
             return true;
           }});
-      m.listener = broadcast::listener{between};
+      m.listener = role::broadcast::listener{between};
       keep(std::move(between));
     }
     forward(m);
   }
-  void take(broadcast::touch& m) {
+  void take(role::broadcast::touch& m) {
     if (touches_) forward(m);
   }
 
@@ -168,13 +167,13 @@ private:
   const bool touches_;
 };
 
-void serves_always(broadcast::serving_changed& said) {
+void serves_always(role::broadcast::serving_changed& said) {
   if (said.start == 0 || said.serving) return;
   said.serving = said.writable = true;
-  said.mode = broadcast::server_mode::follower;
+  said.mode = role::broadcast::server_mode::follower;
 }
 
-void everybody_expires(broadcast::serving_changed& said) { said.leading = said.serving; }
+void everybody_expires(role::broadcast::serving_changed& said) { said.leading = said.serving; }
 
 // ---------------------------------------------------------------- broadcast and tree together
 
@@ -186,7 +185,7 @@ struct under_way {
 using all_under_way = std::map<server_id, under_way>;
 
 /// Answers some requests by itself, as if they had been done.
-class inventive_broadcast final : public proxy<inventive_broadcast, broadcast::actor> {
+class inventive_broadcast final : public proxy<inventive_broadcast, role::broadcast::actor> {
 public:
   using choice = std::function<bool(const tree::request&)>;
   inventive_broadcast(caf::actor_config& config, sdk::reactor_unit& home,
@@ -198,7 +197,7 @@ public:
     mine_ = {};
   }
   using proxy::take;
-  void take(broadcast::submit& m) {
+  void take(role::broadcast::submit& m) {
     std::erase_if(m.requests, [this](const tree::request& one) {
       if (one.origin == origin{}) return false;
       auto& before = mine_.by_start_and_lane[{one.origin.start, one.origin.lane}];

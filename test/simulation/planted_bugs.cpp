@@ -18,15 +18,14 @@
 namespace troupe::test {
 namespace {
 
-namespace storage = role::storage;
 namespace tree = role::tree;
 
 /// Says of snapshots that they are newer than they are.
-class boastful_storage final : public proxy<boastful_storage, storage::actor> {
+class boastful_storage final : public proxy<boastful_storage, role::storage::actor> {
 public:
   using proxy::proxy;
   using proxy::take;
-  void take(storage::snapshot_begin& m) {
+  void take(role::storage::snapshot_begin& m) {
     m.zxid = m.zxid.next();
     forward(m);
   }

@@ -13,7 +13,7 @@
 
 using namespace scheduler;
 using namespace std::chrono_literals;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 
 namespace {
@@ -72,7 +72,7 @@ constexpr const char* alerts_to_watch = ", alerts: \"http://watch:9093/api/v2/al
 void begin_late_run(world& w, const std::string& name) {
   job_definition job;
   job.name = name;
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   job.promise = 5'000;
   w.define(job);
   w.start(name, "1");

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 using scheduler_tests::at;
 using scheduler_tests::simulated::report_with;
 using scheduler_tests::simulated::seeds_wanted;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 
 namespace {
 
@@ -52,7 +52,7 @@ struct clock_world : scheduler_tests::simulated::world {
     set_clocks(midnight + 1'000 - follow_time);
     ensemble.run_for(troupe::milliseconds{follow_time});
     job_definition job;
-    job.tasks = {task("a"), task("b", {"a"})};
+    job.tasks = {sim_task("a"), sim_task("b", {"a"})};
     job.grace = 1'000;
     job.name = "often";
     job.schedule = "@every 5s";

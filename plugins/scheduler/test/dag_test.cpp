@@ -9,14 +9,14 @@ using namespace scheduler;
 
 namespace {
 
-task_definition task(const std::string& name, std::vector<std::string> upstream = {}) {
+task_definition graph_task(const std::string& name, std::vector<std::string> upstream = {}) {
   task_definition one;
   one.name = name;
   one.upstream = std::move(upstream);
   return one;
 }
 
-job_definition job(std::vector<task_definition> tasks) {
+job_definition graph_job(std::vector<task_definition> tasks) {
   job_definition one;
   one.name = "j";
   one.tasks = std::move(tasks);
@@ -29,12 +29,13 @@ std::string problem(const job_definition& which) {
 }
 
 TEST_CASE("a cycle is named", "[dag]") {
-  CHECK(problem(job({task("a"), task("b", {"a", "d"}), task("c", {"b"}), task("d", {"c"}),
-                     task("e", {"d"})})) ==
+  CHECK(problem(graph_job({graph_task("a"), graph_task("b", {"a", "d"}), graph_task("c", {"b"}),
+                           graph_task("d", {"c"}), graph_task("e", {"d"})})) ==
         "job \"j\": its dependencies form a cycle: b -> c -> d -> b; remove one of these "
         "dependencies");
-  CHECK(problem(job({task("a", {"a"})})).find("a -> a;") != std::string::npos);
-  CHECK(problem(job({task("a"), task("b", {"a"}), task("c", {"a", "b"})})).empty());
+  CHECK(problem(graph_job({graph_task("a", {"a"})})).find("a -> a;") != std::string::npos);
+  CHECK(problem(graph_job({graph_task("a"), graph_task("b", {"a"}), graph_task("c", {"a", "b"})}))
+            .empty());
 }
 
 TEST_CASE("a graph has a cycle exactly if it cannot be put into an order", "[dag]") {
@@ -42,7 +43,7 @@ TEST_CASE("a graph has a cycle exactly if it cannot be put into an order", "[dag
     const auto count = *rc::gen::inRange<std::size_t>(1, 8);
     std::vector<task_definition> tasks;
     for (std::size_t i = 0; i < count; ++i) {
-      tasks.push_back(task("t" + std::to_string(i)));
+      tasks.push_back(graph_task("t" + std::to_string(i)));
       for (std::size_t j = 0; j < count; ++j)
         if (*rc::gen::inRange(0, 4) == 0) tasks[i].upstream.push_back("t" + std::to_string(j));
     }
@@ -71,25 +72,26 @@ TEST_CASE("a graph has a cycle exactly if it cannot be put into an order", "[dag
 }
 
 TEST_CASE("definitions that make no sense are refused, with the reason", "[dag]") {
-  CHECK(problem(job({})) == "job \"j\": it has 0 tasks; write 1 to 1000");
-  CHECK(problem(job({task("a"), task("a")})) ==
+  CHECK(problem(graph_job({})) == "job \"j\": it has 0 tasks; write 1 to 1000");
+  CHECK(problem(graph_job({graph_task("a"), graph_task("a")})) ==
         "job \"j\": two tasks are named \"a\"; rename one of them");
-  CHECK(problem(job({task("a", {"x"})})) ==
+  CHECK(problem(graph_job({graph_task("a", {"x"})})) ==
         "job \"j\": the task \"a\" depends on \"x\", which is not a task of this job; "
         "correct its depends_on");
-  CHECK(problem(job({task("a"), task("b", {"a", "a"})})) ==
+  CHECK(problem(graph_job({graph_task("a"), graph_task("b", {"a", "a"})})) ==
         "job \"j\": the task \"b\" depends on \"a\" twice; name it once");
-  CHECK(problem(job({task("a.b")})).find("use 1 to 64 of the characters") != std::string::npos);
-  auto each = job({task("a"), task("b")});
+  CHECK(problem(graph_job({graph_task("a.b")})).find("use 1 to 64 of the characters") !=
+        std::string::npos);
+  auto each = graph_job({graph_task("a"), graph_task("b")});
   each.tasks[1].each_of = "a";
   CHECK(problem(each).find("not in its depends_on") != std::string::npos);
-  auto strange = job({task("a")});
+  auto strange = graph_job({graph_task("a")});
   strange.tasks[0].priority = 10;
   CHECK(problem(strange).find("has priority 10") != std::string::npos);
-  strange = job({task("a")});
+  strange = graph_job({graph_task("a")});
   strange.tasks[0].limits.heartbeat = -1;
   CHECK(problem(strange).find("negative") != std::string::npos);
-  strange = job({task("a")});
+  strange = graph_job({graph_task("a")});
   strange.tasks[0].payload.assign(most_payload + 1, 'x');
   CHECK(problem(strange).find("65537 bytes") != std::string::npos);
 }

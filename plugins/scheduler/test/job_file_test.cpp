@@ -4,7 +4,10 @@
 #include "client/codec/task_records.hpp"
 #include "commands/codec/job_file.hpp"
 
-using namespace troupe::cli;
+using troupe::cli::job_state_in;
+using troupe::cli::read_job_file;
+using troupe::cli::show_job;
+using troupe::cli::yaml_of;
 
 namespace {
 

@@ -22,7 +22,7 @@ double monitored(const std::string& page, const std::string& name, const std::st
 void define_monitored_job(world& w, const std::string& name) {
   job_definition job;
   job.name = name;
-  job.tasks = {task("t")};
+  job.tasks = {sim_task("t")};
   job.tasks.back().retry.most_attempts = 1;
   w.define(job);
 }
@@ -83,7 +83,7 @@ TEST_CASE("the gauges count more workers than one batch sees", "[simulation][fai
     client.create("/tasks/workers/w" + std::to_string(i), "slots: 2", troupe::node_kind::ephemeral);
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a"), task("needs-gpu")};
+  job.tasks = {sim_task("a"), sim_task("needs-gpu")};
   job.tasks.back().needs.labels = {"gpu"};
   w.define(job);
   w.start("j", "1");

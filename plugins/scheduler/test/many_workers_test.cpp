@@ -7,7 +7,7 @@
 
 using namespace scheduler;
 using namespace std::chrono_literals;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 
 namespace {
@@ -47,7 +47,7 @@ struct worker_crowd : world {
   void send(const std::string& name, std::size_t worker, std::int32_t priority = 0) {
     job_definition job;
     job.name = name;
-    job.tasks = {task("a")};
+    job.tasks = {sim_task("a")};
     job.tasks[0].needs.labels = {name_of(worker)};
     job.tasks[0].priority = priority;
     define(job);
@@ -98,7 +98,7 @@ TEST_CASE("each of many kinds of tasks meets each of many workers", "[simulation
   job_definition job;
   job.name = "j";
   for (std::uint32_t i = 0; i < 511; ++i) {
-    job.tasks.push_back(task("t" + std::to_string(i)));
+    job.tasks.push_back(sim_task("t" + std::to_string(i)));
     job.tasks.back().needs.labels = {"none" + std::to_string(i)};
   }
   w.define(job);

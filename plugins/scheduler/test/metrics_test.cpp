@@ -8,7 +8,7 @@
 
 using namespace scheduler;
 using namespace std::chrono_literals;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 
 namespace {
@@ -36,7 +36,7 @@ TEST_CASE("metrics count what became of tasks and runs", "[simulation]") {
   world w{30};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a"), task("b"), task("c"), task("bad")};
+  job.tasks = {sim_task("a"), sim_task("b"), sim_task("c"), sim_task("bad")};
   job.tasks.back().retry.most_attempts = 3;
   w.define(job);
   w.start("j", "1");
@@ -70,7 +70,7 @@ TEST_CASE("metrics show what waits, and how much of the workers is used", "[simu
   client.create("/tasks/workers/large", "slots: 4", troupe::node_kind::ephemeral);
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a"), task("b")};
+  job.tasks = {sim_task("a"), sim_task("b")};
   for (auto& one : job.tasks)
     one.needs.labels = {"gpu"};
   w.define(job);

@@ -6,7 +6,7 @@
 
 using namespace scheduler;
 using namespace std::chrono_literals;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 using troupe::error_code;
 
@@ -31,7 +31,7 @@ TEST_CASE("a worker that joins gets what waits at a busy one", "[simulation]") {
   job_definition job;
   job.name = "j";
   for (int i = 0; i < 10; ++i)
-    job.tasks.push_back(task("t" + std::to_string(i)));
+    job.tasks.push_back(sim_task("t" + std::to_string(i)));
   w.define(job);
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
@@ -48,7 +48,7 @@ TEST_CASE("a task gives way to a more important one, if that is wanted", "[simul
   for (const bool wanted : {false, true}) {
     world w{21, 1, wanted ? ", preempt: true" : ""};
     job_definition job;
-    job.tasks = {task("a")};
+    job.tasks = {sim_task("a")};
     for (const char* name : {"low", "high"}) {
       job.name = name;
       w.define(job);
@@ -70,7 +70,7 @@ TEST_CASE("a task gives way to a more important one, if that is wanted", "[simul
 std::string first_served(const std::string& period, std::chrono::seconds waited) {
   world w{22, 1, ", ageing: " + period};
   job_definition job;
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   for (const char* name : {"old", "new"}) {
     job.name = name;
     w.define(job);

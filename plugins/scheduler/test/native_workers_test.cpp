@@ -12,7 +12,7 @@
 using namespace scheduler;
 using namespace std::chrono_literals;
 using scheduler_tests::simulated::seeds_wanted;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 using troupe::error_code;
 
@@ -111,7 +111,7 @@ struct crew : world {
     job.name = "j";
     job.grace = 1'000;
     for (std::uint32_t i = 0; i < tasks_in_run; ++i) {
-      job.tasks.push_back(task("t" + std::to_string(i)));
+      job.tasks.push_back(sim_task("t" + std::to_string(i)));
       if (i >= 10) job.tasks.back().upstream = {"t" + std::to_string(i - 10)};
     }
     define(job);

@@ -6,7 +6,7 @@
 
 using namespace scheduler;
 using namespace std::chrono_literals;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 using troupe::error_code;
 
@@ -22,7 +22,7 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   };
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   const auto start = [&](const auto& at) { return w.calls.start(at, "j", "1"); };
   const auto enlist = [&](const auto& at) {
@@ -49,7 +49,7 @@ TEST_CASE("the history of a closed job is closed too", "[simulation]") {
   world w{1, 1, ", keep_runs: 0s, inherit_acl: true"};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open());

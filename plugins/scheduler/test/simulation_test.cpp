@@ -16,7 +16,7 @@ using namespace scheduler;
 using namespace std::chrono_literals;
 using scheduler_tests::simulated::report_with;
 using scheduler_tests::simulated::seeds_wanted;
-using scheduler_tests::simulated::task;
+using scheduler_tests::simulated::sim_task;
 using scheduler_tests::simulated::world;
 using troupe::error_code;
 
@@ -26,7 +26,8 @@ TEST_CASE("a plain client does all tasks of a run through its inbox", "[simulati
   world w{1};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a"), task("b", {"a"}), task("c", {"a"}), task("d", {"b", "c"})};
+  job.tasks = {sim_task("a"), sim_task("b", {"a"}), sim_task("c", {"a"}),
+               sim_task("d", {"b", "c"})};
   w.define(job);
   w.start("j", "1");
   for (int i = 0; i < 100 && w.run(1, "j", "k-1")->state == run_state::active; ++i) {
@@ -42,7 +43,7 @@ TEST_CASE("a job is due by the clock, and its run is done", "[simulation]") {
   world w{2};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   job.schedule = "@every 10s";
   w.define(job);
   for (int i = 0; i < 70; ++i) {
@@ -68,7 +69,7 @@ TEST_CASE("a native worker registers, polls and reports", "[simulation]") {
   CHECK_FALSE(w.host.ended(call));
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   w.start("j", "1");
   REQUIRE(w.ensemble.run_until([&] { return w.host.ended(call); }));
@@ -96,7 +97,7 @@ TEST_CASE("a native worker that gets many tasks at once looks into its inbox onc
   const auto call = w.calls.poll(w.leader(), session, "n", 30'000);
   job_definition job;
   job.name = "j";
-  job.tasks = {task("t")};
+  job.tasks = {sim_task("t")};
   job.tasks[0].shards = 60;
   w.define(job);
   w.start("j", "1");
@@ -116,11 +117,11 @@ TEST_CASE("calls that make no sense are refused, and nothing else suffers", "[si
         error_code::unimplemented);
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a", {"a"})};
+  job.tasks = {sim_task("a", {"a"})};
   const auto cycle = w.ask([&](const auto& at) { return w.calls.define(at, job); });
   CHECK(cycle.error != error_code::ok);
   CHECK(cycle.why.find("a -> a") != std::string::npos);
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   job.zone = "Atlantis/Center";
   CHECK(w.ask([&](const auto& at) { return w.calls.define(at, job); }).error ==
         error_code::bad_arguments);
@@ -132,7 +133,7 @@ TEST_CASE("a call that is made again, also of another leader, is done once", "[s
   const auto session = w.ensemble.client(1).session();
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   w.start("j", "1");
   constexpr std::uint16_t cancel = 2, rerun = 3;
@@ -201,7 +202,7 @@ TEST_CASE("what a worker writes elsewhere is there with its result, or not at al
   world w{10};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   w.start("j", "1");
   auto& client = w.ensemble.client(1);
@@ -229,7 +230,7 @@ TEST_CASE("a report that cannot be done is done when it can be", "[simulation]")
   world w{12, 1, ", protect: false"};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   w.start("j", "1");
   auto& client = w.ensemble.client(1);
@@ -278,7 +279,7 @@ TEST_CASE("what fails several times a second is told of once", "[simulation]") {
   world w{13, 1, ", protect: false"};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   w.start("j", "1");
   auto& client = w.ensemble.client(1);
@@ -305,7 +306,7 @@ TEST_CASE("a timer that fails again and again keeps no task from its worker", "[
   world w{14, 1, ", protect: false, rebalance: 0s"};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
@@ -331,7 +332,7 @@ TEST_CASE("a plain client begins a run by making a node", "[simulation]") {
   world w{7, 3};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   w.define(job);
   auto& client = w.ensemble.client(2);
   REQUIRE(client.open(60s));
@@ -350,7 +351,7 @@ TEST_CASE("a plain client begins a run by making a node", "[simulation]") {
 TEST_CASE("a job that a new leader cannot handle waits alone until it can", "[simulation]") {
   world w{8, 1, ", protect: false"};
   job_definition job;
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   job.schedule = "@every 2s";
   for (const char* name : {"bad", "good"}) {
     job.name = name;
@@ -375,7 +376,7 @@ TEST_CASE("a job that waits for a damaged run goes on when that is repaired", "[
   world w{9, 1, ", protect: false"};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   job.schedule = "@every 2s";
   w.define(job);
   w.start("j", "1");
@@ -398,7 +399,7 @@ void fire_once_each(std::uint64_t seed) {
   world w{seed, 3};
   job_definition job;
   job.name = "j";
-  job.tasks = {task("a")};
+  job.tasks = {sim_task("a")};
   job.schedule = "@every 2s";
   job.misfire = {misfire_policy::fire_all, 100, 60'000, 0};
   w.define(job);
@@ -430,8 +431,8 @@ void survive(std::uint64_t seed) {
   job.name = "j";
   job.grace = 2'000;
   for (int i = 0; i < 30; ++i)
-    job.tasks.push_back(i < 10 ? task("t" + std::to_string(i))
-                               : task("t" + std::to_string(i), {"t" + std::to_string(i - 10)}));
+    job.tasks.push_back(i < 10 ? sim_task("t" + std::to_string(i))
+                               : sim_task("t" + std::to_string(i), {"t" + std::to_string(i - 10)}));
   w.define(job);
   w.start("j", "1");
   w.ensemble.disturb(8s);

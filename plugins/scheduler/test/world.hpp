@@ -25,7 +25,7 @@ using namespace scheduler;
 using namespace std::chrono_literals;
 using troupe::error_code;
 
-inline task_definition task(const std::string& name, std::vector<std::string> upstream = {}) {
+inline task_definition sim_task(const std::string& name, std::vector<std::string> upstream = {}) {
   task_definition one;
   one.name = name;
   one.upstream = std::move(upstream);

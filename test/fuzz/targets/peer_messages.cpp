@@ -11,7 +11,7 @@
 namespace troupe::fuzz {
 
 void zab_message(std::string_view input) {
-  using namespace broadcast::codec;
+  using broadcast::codec::decode, broadcast::codec::encode, broadcast::codec::encode_in_chunks;
   const auto first = decode(blob{input});
   if (!first) {
     TROUPE_CHECK(!first.error().message.empty(), "a refusal says why");
@@ -29,7 +29,7 @@ void zab_message(std::string_view input) {
 }
 
 void election_notification(std::string_view input) {
-  using namespace election::codec;
+  using election::codec::decode, election::codec::encode;
   const auto first = decode(blob{input});
   if (!first) {
     TROUPE_CHECK(!first.error().message.empty(), "a refusal says why");
@@ -40,7 +40,7 @@ void election_notification(std::string_view input) {
 }
 
 void recipe_message(std::string_view input) {
-  using namespace rpc::codec;
+  using rpc::codec::decode, rpc::codec::encode;
   const auto first = decode(blob{input});
   if (!first) return;
   const auto bytes = encode(*first);

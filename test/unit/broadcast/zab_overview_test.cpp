@@ -4,13 +4,14 @@
 #include <chrono>
 
 #include "actors/broadcast/core/zab/member.hpp"
+#include "test/unit/broadcast/zab_script.hpp"
 
 namespace troupe::broadcast::zab {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr server_id one{1}, two{2}, three{3}, four{4};
+constexpr server_id observer_four{4};
 
 settings fixed_for(server_id self) {
   settings fixed;
@@ -20,7 +21,7 @@ settings fixed_for(server_id self) {
   return fixed;
 }
 
-encoded_txn txn(std::uint32_t epoch, std::uint32_t counter) {
+encoded_txn sized_txn(std::uint32_t epoch, std::uint32_t counter) {
   return {zxid::of(epoch, counter), blob{std::string(counter, 'x')}};
 }
 
@@ -71,11 +72,11 @@ TEST_CASE("zab overview: who looks for a leader has none") {
 
 TEST_CASE("zab overview: a leader knows its learners, and what each of them lacks") {
   overview_leader it;
-  it.core.proposed(2, {txn(2, 1), txn(2, 2), txn(2, 3)});
+  it.core.proposed(2, {sized_txn(2, 1), sized_txn(2, 2), sized_txn(2, 3)});
   it.core.received(two, {7, durable{zxid::of(2, 1)}});
   it.core.at(monotonic_time{3s});
-  it.core.link_up(four);
-  it.joins(four, 9);
+  it.core.link_up(observer_four);
+  it.joins(observer_four, 9);
   const auto seen = it.core.look_around();
   CHECK(seen.phase == "broadcast");
   CHECK(seen.leader == one);
@@ -90,7 +91,7 @@ TEST_CASE("zab overview: a leader knows its learners, and what each of them lack
   CHECK(follower.lag == 2);
   CHECK(follower.silence == 2s);
   const auto& observer = seen.learners[1];
-  CHECK((observer.server == four && !observer.votes && !observer.synced));
+  CHECK((observer.server == observer_four && !observer.votes && !observer.synced));
   CHECK(observer.stage == "joined");
   CHECK(observer.lag == 3);
 }
@@ -118,7 +119,7 @@ TEST_CASE("zab overview: a learner knows what it has not been told to be committ
       conversation = send->message.conversation;
   core.received(one, {conversation, new_epoch{2, false}});
   core.epochs_written({2, 1, true});
-  core.received(one, {conversation, entries{{txn(1, 1), txn(1, 2)}}});
+  core.received(one, {conversation, entries{{sized_txn(1, 1), sized_txn(1, 2)}}});
   core.at(monotonic_time{1500ms});
   const auto seen = core.look_around();
   CHECK(seen.phase == "synchronization");

@@ -27,13 +27,13 @@ public:
       const auto before = nodes;
       std::vector<write_result> results;
       for (const auto& item : multi->items) {
-        results.push_back(std::visit([this](const auto& one) { return apply(one); }, item));
+        results.push_back(std::visit([&](const auto& one) { return apply(one); }, item));
         if (results.back().error != error_code::ok) nodes = before;
       }
       return results;
     }
     if (const auto* script = std::get_if<script_op>(&op)) return run_script(*script);
-    return {std::visit([this](const auto& one) { return apply(one); }, op)};
+    return {std::visit([&](const auto& one) { return apply(one); }, op)};
   }
 
   read_result read(read_op op) override {
@@ -75,7 +75,7 @@ private:
     const auto before = nodes;
     std::vector<write_result> results;
     for (const auto& step : script.steps) {
-      results.push_back(std::visit([this](const auto& one) { return apply(one); }, step.what));
+      results.push_back(std::visit([&](const auto& one) { return apply(one); }, step.what));
       if (results.back().error == error_code::ok) continue;
       nodes = before;
       break;

@@ -10,7 +10,7 @@ using troupe::client::codec::gathering_stream;
 namespace {
 
 /// A stream into a pipe, and its other end.
-struct stream_world {
+struct gathering_world {
   kj::EventLoop loop;
   kj::WaitScope wait{loop};
   kj::TwoWayPipe pipe = kj::newTwoWayPipe();
@@ -29,32 +29,32 @@ struct stream_world {
 }  // namespace
 
 TEST_CASE("gathering stream: what is written together is sent together, in order") {
-  stream_world w;
+  gathering_world w;
   gathering_stream stream{kj::mv(w.pipe.ends[0])};
-  stream_world::put(stream, "finish ");
+  gathering_world::put(stream, "finish ");
   const auto later = kj::evalLater([&] {
-                       stream_world::put(stream, "release ");
+                       gathering_world::put(stream, "release ");
                      }).then([&] {
-                         stream_world::put(stream, "call");
+                         gathering_world::put(stream, "call");
                        }).eagerlyEvaluate(nullptr);
   CHECK(w.next() == "finish release call");
-  stream_world::put(stream, "and on");
+  gathering_world::put(stream, "and on");
   CHECK(w.next() == "and on");
 }
 
 TEST_CASE("gathering stream: the end comes after what was written before") {
-  stream_world w;
+  gathering_world w;
   gathering_stream stream{kj::mv(w.pipe.ends[0])};
-  stream_world::put(stream, "last words");
+  gathering_world::put(stream, "last words");
   stream.shutdownWrite();
   CHECK(w.next() == "last words");
   CHECK(w.next().empty());
 }
 
 TEST_CASE("gathering stream: what was written last leaves also when the stream goes") {
-  stream_world w;
+  gathering_world w;
   auto stream = kj::heap<gathering_stream>(kj::mv(w.pipe.ends[0]));
-  stream_world::put(*stream, "release");
+  gathering_world::put(*stream, "release");
   // A pipe takes at once what somebody reads.
   auto read = kj::heapArray<char>(16);
   auto got = w.pipe.ends[1]->tryRead(read.begin(), 1, read.size());
@@ -63,16 +63,16 @@ TEST_CASE("gathering stream: what was written last leaves also when the stream g
 }
 
 TEST_CASE("gathering stream: who writes to a lost connection is told") {
-  stream_world w;
+  gathering_world w;
   gathering_stream stream{kj::mv(w.pipe.ends[0])};
   w.pipe.ends[1] = nullptr;
-  stream_world::put(stream, "to nobody");
+  gathering_world::put(stream, "to nobody");
   w.wait.poll();
   CHECK_THROWS(stream.write("more", 4).wait(w.wait));
 }
 
 TEST_CASE("gathering stream: what is read ahead comes in order, in pieces of any size") {
-  stream_world w;
+  gathering_world w;
   gathering_stream stream{kj::mv(w.pipe.ends[0])};
   std::string sent;
   for (int i = 0; sent.size() < 20'000; ++i)
@@ -97,9 +97,9 @@ TEST_CASE("gathering stream: what is read ahead comes in order, in pieces of any
 }
 
 TEST_CASE("gathering stream: who writes much waits until it has left") {
-  stream_world w;
+  gathering_world w;
   gathering_stream stream{kj::mv(w.pipe.ends[0])};
-  stream_world::put(stream, "first ");
+  gathering_world::put(stream, "first ");
   const std::string much(300 * 1024, 'x');
   auto written = stream.write(much.data(), much.size());
   CHECK_FALSE(written.poll(w.wait));

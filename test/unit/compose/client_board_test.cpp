@@ -31,7 +31,8 @@ public:
   /// Returns the messages that have arrived since the last call.
   std::vector<Message> take() {
     std::vector<Message> messages;
-    for (bool is_empty = false; !is_empty;) {
+    bool is_empty = false;
+    while (!is_empty) {
       actor_->receive([&](const Message& message) { messages.push_back(message); },
                       caf::after(milliseconds{0}) >> [&] { is_empty = true; });
     }

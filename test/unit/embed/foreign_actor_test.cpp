@@ -50,7 +50,7 @@ public:
         [this](const role::coordinator::wrote& m) { wrote(m); },
         [this](const role::coordinator::read_done& m) { read(m); },
         [this](const role::coordinator::event& m) { event(m); },
-        [this](const role::coordinator::session_ended&) {},
+        [](const role::coordinator::session_ended&) {},
     };
   }
   void on_exit() override { gateway_.reset(); }

@@ -22,10 +22,10 @@ namespace {
 using capnp::rpc::Message;
 using operations = capnp::List<api::Operation>::Builder;
 using kind = plain_operation::kind;
-using words = kj::Array<capnp::word>;
+using word_array = kj::Array<capnp::word>;
 
 template <class Fill>
-words call_of(unsigned count, Fill fill) {
+word_array call_of(unsigned count, Fill fill) {
   capnp::MallocMessageBuilder message;
   auto call = message.initRoot<Message>().initCall();
   call.setQuestionId(77);
@@ -69,7 +69,7 @@ finished_batch three_done(std::size_t size) {
 }
 
 /// The ordinary way.
-words answer_of(finished_batch done, const words& asked) {
+word_array answer_of(finished_batch done, const word_array& asked) {
   generalise(done);
   capnp::FlatArrayMessageReader call{asked};
   capnp::MallocMessageBuilder message;
@@ -89,7 +89,7 @@ words answer_of(finished_batch done, const words& asked) {
 
 /// As Cap'n Proto's readers see it. They throw for what is damaged, and read the call again if its
 /// answer has errors.
-std::size_t operations_in(const words& message) {
+std::size_t operations_in(const word_array& message) {
   capnp::FlatArrayMessageReader call{message};
   return call.getRoot<Message>()
       .getCall()
@@ -100,7 +100,7 @@ std::size_t operations_in(const words& message) {
       .size();
 }
 
-std::string bytes_of(const words& all) {
+std::string bytes_of(const word_array& all) {
   return {reinterpret_cast<const char*>(all.begin()), all.size() * sizeof(capnp::word)};
 }
 

@@ -44,7 +44,7 @@ sdk::io_status write(sdk::file& file, std::uint64_t offset, std::string_view tex
   return file.write_at(offset, std::as_bytes(std::span{text}));
 }
 
-std::string read(sdk::file& file, std::uint64_t offset, std::size_t size) {
+std::string read_at(sdk::file& file, std::uint64_t offset, std::size_t size) {
   std::string text(size, '?');
   const auto got = file.read_at(offset, std::as_writable_bytes(std::span{text}));
   REQUIRE(got);
@@ -58,17 +58,17 @@ void check_zeros(disk& any) {
   REQUIRE(file);
   REQUIRE_FALSE((*file)->write_zeros(0, long_range));
   CHECK(*(*file)->size() == long_range);
-  CHECK(read(**file, 0, long_range) == std::string(long_range, '\0'));
+  CHECK(read_at(**file, 0, long_range) == std::string(long_range, '\0'));
   REQUIRE_FALSE(write(**file, 0, std::string(20'000, 'x')));
   REQUIRE_FALSE((*file)->write_zeros(8192, 5000));
   REQUIRE_FALSE((*file)->write_zeros(3, 2));
   REQUIRE_FALSE((*file)->write_zeros(long_range, 1));
   auto wanted = std::string(20'000, 'x');
   wanted.replace(8192, 5000, 5000, '\0').replace(3, 2, 2, '\0');
-  CHECK(read(**file, 0, 20'000) == wanted);
+  CHECK(read_at(**file, 0, 20'000) == wanted);
   CHECK(*(*file)->size() == long_range + 1);
   REQUIRE_FALSE((*file)->allocate(long_range + 1, 9000));
-  CHECK(read(**file, long_range + 1, 10'000) == std::string(9000, '\0'));
+  CHECK(read_at(**file, long_range + 1, 10'000) == std::string(9000, '\0'));
   CHECK((*any.open("zeros", disk::mode::read))->write_zeros(0, 4096)->code == EBADF);
   REQUIRE_FALSE(any.remove("zeros"));
 }
@@ -92,7 +92,7 @@ void check_uncached(disk& any) {
     if (fills_up) whole.resize((wanted.size() + page - 1) / page * page);
     REQUIRE_FALSE((*file)->write_through(offset, std::as_bytes(std::span{whole}).subspan(offset)));
     whole.resize(size);
-    CHECK(bool{read(**reader, 0, size) == whole});
+    CHECK(bool{read_at(**reader, 0, size) == whole});
   };
   for (const std::size_t bytes : {100, 1, 3995, 4096, 5000, 300, 600 * 1024, 7, 256 * 1024, 9})
     append(bytes, true);
@@ -147,9 +147,9 @@ void check_contract(disk& any) {
   auto file = any.open("a/one", disk::mode::create);
   REQUIRE(file);
   REQUIRE_FALSE(write(**file, 3, "hello"));
-  CHECK(read(**file, 0, 100) == std::string("\0\0\0hello", 8));
-  CHECK(read(**file, 4, 2) == "el");
-  CHECK(read(**file, 8, 2).empty());
+  CHECK(read_at(**file, 0, 100) == std::string("\0\0\0hello", 8));
+  CHECK(read_at(**file, 4, 2) == "el");
+  CHECK(read_at(**file, 8, 2).empty());
   CHECK(*(*file)->size() == 8);
   REQUIRE_FALSE((*file)->sync());
   REQUIRE_FALSE((*file)->truncate(5));
@@ -157,12 +157,12 @@ void check_contract(disk& any) {
   auto reader = any.open("a/one", disk::mode::read);
   REQUIRE(reader);
   CHECK(write(**reader, 0, "x")->code == EBADF);
-  CHECK(read(**reader, 3, 9) == "he");
+  CHECK(read_at(**reader, 3, 9) == "he");
 
   REQUIRE_FALSE(any.rename("a/one", "a/two"));
   CHECK(any.rename("a/one", "a/two")->code == ENOENT);
   CHECK(*any.list("a") == std::vector<std::string>{"b", "two"});
-  CHECK(read(**any.open("a/two", disk::mode::write_existing), 0, 9).size() == 5);
+  CHECK(read_at(**any.open("a/two", disk::mode::write_existing), 0, 9).size() == 5);
   CHECK(*(*any.open("a/two", disk::mode::create))->size() == 0);
   REQUIRE_FALSE(any.remove("a/two"));
   REQUIRE_FALSE(any.remove("a/two"));
@@ -282,7 +282,7 @@ TEST_CASE("large batches reach the log from aligned memory, with unchanged bytes
   }
   CHECK(end.offset == expected.size());
   expected.resize(capacity);
-  CHECK(bool{read(*file, 0, capacity) == expected});
+  CHECK(bool{read_at(*file, 0, capacity) == expected});
 }
 
 TEST_CASE("the real disk's errors say operation, path, reason and what to do", "[disk]") {
@@ -317,7 +317,7 @@ TEST_CASE("the real disk reads a file that is named by its whole path", "[disk]"
   reactor::posix_disk disk{here.path};
   const auto found = disk.open(elsewhere.path + "/secret", disk::mode::read);
   REQUIRE(found);
-  CHECK(read(**found, 0, 10) == "text");
+  CHECK(read_at(**found, 0, 10) == "text");
 }
 
 TEST_CASE("a data directory is opened on the real disk, and belongs to one server", "[disk]") {
@@ -398,7 +398,7 @@ TEST_CASE("a failed sync loses data that can still be read", "[disk]") {
     REQUIRE_FALSE(write(**file, 0, "data"));
     CHECK((*file)->sync()->code == EIO);
     CHECK_FALSE((*file)->sync());  // "succeeds", as the kernel's does
-    CHECK(read(**file, 0, 4) == "data");
+    CHECK(read_at(**file, 0, 4) == "data");
     simulated.crash();
     lost += simulated.content("file") == "data" ? 0 : 1;
   }

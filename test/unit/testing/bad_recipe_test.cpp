@@ -12,12 +12,12 @@ using namespace std::chrono_literals;
 
 namespace {
 
-enum method : std::uint16_t { grows, odd };
+enum bad_method : std::uint16_t { grows_badly, odd };
 
 /// One that can grow, and does something odd.
 recipe_script with(std::function<void(scripted_recipe&, const sdk::recipe_call&)> what) {
   recipe_script script;
-  script.methods[grows] = [](auto& self, const auto& call) {
+  script.methods[grows_badly] = [](auto& self, const auto& call) {
     self.decide(call, [mount = self.mount()](auto& tree) { return grow(tree, mount); });
   };
   script.methods[odd] = std::move(what);
@@ -39,7 +39,7 @@ create_op open_node(const std::string& path, std::string_view data = {}) {
 
 /// Nothing of what was odd was done, and the recipe goes on.
 void goes_on(scripted_world& w) {
-  CHECK(w.ask(grows).results.view() == "/odd/n0000000000");
+  CHECK(w.ask(grows_badly).results.view() == "/odd/n0000000000");
   CHECK(w.ensemble.host().times_mounted(1, "/odd") == 1);
 }
 
@@ -229,7 +229,7 @@ TEST_CASE("bad recipe: one that decides without end is throttled, and the server
   REQUIRE(w.ensemble.run_until([&] { return asked >= 100'000; }));
   CHECK(throttled > 0);
   CHECK(w.ensemble.client(1).create("/other") == error_code::ok);
-  CHECK(w.ensemble.run_until([&] { return w.ask(grows).error == error_code::ok; }));
+  CHECK(w.ensemble.run_until([&] { return w.ask(grows_badly).error == error_code::ok; }));
   CHECK(w.ensemble.host().times_mounted(1, "/odd") == 1);
 }
 
@@ -242,7 +242,7 @@ TEST_CASE("bad recipe: one that fails outside of a call is made anew", "[recipe]
     CHECK(
         w.ensemble.run_until([&] { return w.ensemble.host().times_mounted(1, "/odd") > before; }));
     throws = false;
-    const auto answer = w.ensemble.call(scripted_world::call_of(grows));
+    const auto answer = w.ensemble.call(scripted_world::call_of(grows_badly));
     REQUIRE(answer);
     CHECK(answer->error == error_code::ok);
     CHECK(w.ensemble.server(1).running());
@@ -268,7 +268,7 @@ TEST_CASE("bad recipe: one that fails outside of a call is made anew", "[recipe]
     auto script = with([](auto&, const auto&) {});
     script.on_change = [&](const auto&) { fails(); };
     scripted_world w{script};
-    (void)w.begin(grows);
+    (void)w.begin(grows_badly);
     made_anew(w);
   }
   SECTION("in on_leader, again and again") {
@@ -400,7 +400,7 @@ TEST_CASE("bad recipe: a server that is back refuses the call for which it hung"
   inject_hang(w, 1, "method1");
   REQUIRE(w.ensemble.heal());
   CHECK(w.ask(odd).error == error_code::quarantined);
-  CHECK(w.ask(grows).error == error_code::ok);
+  CHECK(w.ask(grows_badly).error == error_code::ok);
   const auto of_another = w.begin(odd, 1, session_id{2});
   REQUIRE(w.ensemble.run_until([&] { return w.ensemble.host().find(of_another) != nullptr; }));
   CHECK(w.ensemble.host().find(of_another)->error == error_code::ok);

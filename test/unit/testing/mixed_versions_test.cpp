@@ -6,7 +6,7 @@ using namespace troupe::test;
 
 namespace {
 
-enum method : std::uint16_t { keeps, counts };
+enum mixed_method : std::uint16_t { keeps, counts };
 
 /// Makes the node that the parameters name. The same call again changes nothing.
 recipe_script former_version() {

@@ -14,8 +14,8 @@ TEST_CASE("tree: a finder agrees with lookups from the root, whatever it has loo
   // Names that begin with each other make a prefix of the text differ from an ancestor.
   const std::vector<std::string_view> names{"a", "ab", "abc", "b"};
   prng random{11};
-  tree::node_store nodes;
-  std::vector<tree::node*> all{&nodes.root()};
+  troupe::tree::node_store nodes;
+  std::vector<troupe::tree::node*> all{&nodes.root()};
   while (all.size() < 200) {
     auto& parent = *all[random.below(all.size())];
     const auto name = names[random.below(names.size())];
@@ -23,7 +23,7 @@ TEST_CASE("tree: a finder agrees with lookups from the root, whatever it has loo
       all.push_back(&nodes.insert(parent, name, node_kind::persistent, 0));
   }
 
-  tree::node_finder finder{nodes};
+  troupe::tree::node_finder finder{nodes};
   std::string path;
   int found = 0;
   for (int round = 0; round < 20'000; ++round) {

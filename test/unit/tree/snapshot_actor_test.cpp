@@ -60,13 +60,13 @@ struct tree_world : troupe::test::loop_world {
   tree_world() {
     sdk::log::set_level(sdk::log::level::none);
     around = sdk::spawn_pinned<neighbours>(queue, told);
-    const auto options = sdk::option_values::defaults_of(tree::znode_type().options);
+    const auto options = sdk::option_values::defaults_of(troupe::tree::znode_type().options);
     const sdk::deployment_info info{server_id{1}, "", ""};
     sdk::component_context context{"tree",  1,
                                    options, ports,
                                    queue,   role::component::supervisor{around},
                                    info,    {{"storage", around}}};
-    const auto made = sdk::spawn_pinned<tree::tree_actor>(queue, context);
+    const auto made = sdk::spawn_pinned<troupe::tree::tree_actor>(queue, context);
     component = role::component::actor{made};
     subject = role::tree::actor{made};
     snapshots = storage::snapshot_client{made};
@@ -103,16 +103,16 @@ struct tree_world : troupe::test::loop_world {
     return take();
   }
   /// A transaction that a tree of this kind has decided.
-  lines deliver(tree::test::fixture& decides) {
-    const auto decided = decides.prepare(tree::test::sequential("/n-"));
-    subject.send(role::tree::deliver{{tree::codec::encode(std::get<txn>(decided))}});
+  lines deliver(troupe::tree::test::fixture& decides) {
+    const auto decided = decides.prepare(troupe::tree::test::sequential("/n-"));
+    subject.send(role::tree::deliver{{troupe::tree::codec::encode(std::get<txn>(decided))}});
     decides.deliver(decided);
     return take();
   }
   /// The leader's snapshot takes the place of everything.
-  lines replace(tree::test::fixture& by) {
+  lines replace(troupe::tree::test::fixture& by) {
     auto& state = by.tree_.committed();
-    tree::codec::snapshot_stream stream{state};
+    troupe::tree::codec::snapshot_stream stream{state};
     subject.send(role::tree::load{
         storage::recovery::snapshot_begin{state.applied(), stream.source().digest(), 0}});
     for (auto chunk = stream.next_chunk(); !chunk.is_null(); chunk = stream.next_chunk())
@@ -133,14 +133,14 @@ struct tree_world : troupe::test::loop_world {
 
 TEST_CASE("tree: while storage still has a snapshot of a state that was replaced, none begins",
           "[tree][snapshot]") {
-  tree::test::fixture leader;
+  troupe::tree::test::fixture leader;
   tree_world world;
   CHECK(world.replace(leader).empty());
   CHECK(world.deliver(leader).empty());
   const auto first = to_string(leader.tree_.committed().applied());
   REQUIRE(world.wish() == lines{"begins " + first});
 
-  leader.one(tree::test::create("/while-away"));
+  leader.one(troupe::tree::test::create("/while-away"));
   CHECK(world.replace(leader).empty());
   CHECK(world.deliver(leader).empty());
   CHECK(world.wish().empty());
@@ -157,7 +157,7 @@ TEST_CASE("tree: while storage still has a snapshot of a state that was replaced
 }
 
 TEST_CASE("tree: changes can be asked for since a zxid, but not from before a snapshot", "[tree]") {
-  tree::test::fixture leader;
+  troupe::tree::test::fixture leader;
   const auto sessions = leader.tree_.committed().applied();
   tree_world follower;
   CHECK(follower.replace(leader).empty());
@@ -176,13 +176,13 @@ TEST_CASE("tree: changes can be asked for since a zxid, but not from before a sn
 }
 
 TEST_CASE("tree: what was recovered from the log can be asked for, too", "[tree]") {
-  tree::test::fixture leader;
+  troupe::tree::test::fixture leader;
   const auto sessions = leader.tree_.committed().applied();
   tree_world server;
   CHECK(server.replace(leader).empty());
-  const auto decided = leader.prepare(tree::test::create("/a"));
+  const auto decided = leader.prepare(troupe::tree::test::create("/a"));
   server.subject.send(role::tree::load{
-      storage::recovery::committed{{tree::codec::encode(std::get<txn>(decided))}}});
+      storage::recovery::committed{{troupe::tree::codec::encode(std::get<txn>(decided))}}});
   CHECK(server.take().empty());
   CHECK(server.changes_after(sessions) ==
         lines{"changed /a", "through " + to_string(std::get<txn>(decided).zxid)});
