@@ -1,5 +1,9 @@
 #!/usr/bin/python3
-"""Sources written for earlier releases build and run with an installation of TROUPE_BUILD."""
+"""Sources written for earlier releases build and run with an installation of TROUPE_BUILD.
+
+They are built with the compiler that did not build Troupe. CAF recognises a message by the mangled
+name of its type, so only an exchange of messages shows that both compilers agree.
+"""
 
 import json
 import os
@@ -8,11 +12,15 @@ import subprocess
 import tempfile
 import unittest
 
-from support import interfaces
+from support import interfaces, programs
 from support.case import main
-from support.release import DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_3, Server, expected_of
+from support.ports import free_port
+from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, Server,
+                             expected_of)
+from support.servers import wait_until
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
+OTHER_COMPILER = "clang++-19" if os.environ["TROUPE_COMPILER_ID"] == "GNU" else "g++"
 
 
 def run(*command, timeout_s=240):
@@ -34,9 +42,12 @@ class InstalledApi(unittest.TestCase):
         run("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", cls.prefix)
 
     def build(self, project, *options):
+        if not programs.find(OTHER_COMPILER):
+            self.skipTest(f"{OTHER_COMPILER} is not installed")
         folder = self.work / project.parent.name / project.name
         run("cmake", "-G", "Ninja", "-S", project, "-B", folder,
-            f"-DCMAKE_PREFIX_PATH={self.prefix}", *options)
+            f"-DCMAKE_PREFIX_PATH={self.prefix}", f"-DCMAKE_CXX_COMPILER={OTHER_COMPILER}",
+            "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0", *options)
         run("cmake", "--build", folder, "--parallel", "1")
         return folder
 
@@ -52,7 +63,7 @@ class InstalledApi(unittest.TestCase):
         return file
 
     def test_every_header_schema_and_cmake_file_is_still_installed(self):
-        paths = {path for release in (FROZEN, FROZEN_0_2, FROZEN_0_3)
+        paths = {path for release in (FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4)
                  for path in (release / "installed_paths.txt").read_text("utf-8").splitlines()}
         if not WITH_SCHEDULER:
             paths.remove("share/troupe/schemas/scheduler.capnp")
@@ -70,12 +81,12 @@ class InstalledApi(unittest.TestCase):
                              timeout_s=DEADLINE_S), "held\n")
 
     def test_schemas_have_only_grown(self):
-        frozen = expected_of(FROZEN_0_3, "schemas")
+        frozen = expected_of(FROZEN_0_4, "schemas")
         facts = {fact for fact in frozen if WITH_SCHEDULER or not fact.startswith("scheduler.")}
         self.assertEqual(facts - set(interfaces.schemas(self.prefix)), set())
 
     def test_new_fields_leave_the_members_of_request_structs_in_place(self):
-        released = set(expected_of(FROZEN_0_3, "schemas"))
+        released = set(expected_of(FROZEN_0_4, "schemas"))
         self.assertEqual(interfaces.displacing_fields(self.prefix, released), [])
 
     def test_the_plugin_and_the_client_build_and_work(self):
@@ -92,13 +103,37 @@ class InstalledApi(unittest.TestCase):
                 job = server.json("tasks", "show", "from-client")["job"]
                 self.assertEqual(job["tasks"][0]["mostAttempts"], 7)
 
+    def test_the_embedder_sends_request_structs_to_its_session_actors(self):
+        def succeeds(*words):
+            self.assertIsNone(embedder.poll(), "the embedder has ended")
+            return subprocess.run([*troupe, *words], capture_output=True, timeout=DEADLINE_S,
+                                  check=False).returncode == 0
+
+        folder, address = self.build(FROZEN_0_4 / "embedder"), f"127.0.0.1:{free_port()}"
+        text = (FROZEN_0_4 / "embedder/orders.yaml").read_text("utf-8")
+        (folder / "orders.yaml").write_text(text.replace("127.0.0.1:2190", address), "utf-8")
+        output = folder / "output"
+        embedder = self.enterContext(subprocess.Popen(
+            [folder / "orders"], cwd=folder, stdout=self.enterContext(output.open("wb"))))
+        self.addCleanup(embedder.kill)
+        troupe = [self.prefix / "bin" / "troupe", "--server", address]
+        wait_until(lambda: succeeds("queue", "list"), "the embedded server", DEADLINE_S)
+        orders = [f"order {number}" for number in range(7)]  # More than the pool has actors.
+        for order in orders:
+            run(*troupe, "queue", "put", "orders", order)
+        wait_until(lambda: output.read_text().count("\n") >= len(orders), "all orders", DEADLINE_S)
+        handled = [line.split(": token ") for line in output.read_text().splitlines()]
+        self.assertEqual(sorted(order for order, _ in handled), orders)
+        tokens = [int(token) for _, token in handled]
+        self.assertEqual(tokens, sorted(set(tokens)))
+
     def test_find_package_accepts_each_released_version(self):
         project = self.work / "versions"
         project.mkdir()
         (project / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(versions LANGUAGES CXX)\n"
             "find_package(Troupe ${WANTED} REQUIRED)\n")
-        for version in ("0.1", "0.2", "0.3", "0.3.0"):
+        for version in ("0.1", "0.2", "0.3", "0.3.0", "0.4", "0.4.0"):
             self.build(project, f"-DWANTED={version}")
         with self.assertRaisesRegex(AssertionError, r'requested\s+version\s+"0.999"'):
             self.build(project, "-DWANTED=0.999")
