@@ -5,6 +5,7 @@ unit are therefore checked in one run, through a temporary file that includes th
 """
 
 import ctypes.util
+import functools
 import json
 import os
 import re
@@ -102,6 +103,13 @@ def _unit_for_header(header: Path, units: dict[Path, Unit]) -> Unit:
     return units[max(units, key=rank)]
 
 
+@functools.cache
+def _prelude() -> tuple[str, ...]:
+    """Only Cap'n Proto 0.9 needs the prelude."""
+    done = subprocess.run(["pkg-config", "--atleast-version=1", "capnp"], check=False)
+    return ("-include", str(PRELUDE)) if done.returncode != 0 else ()
+
+
 def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Outcome:
     """Checks `files` together with the flags of `unit`, reporting only on `reported`."""
     names = "|".join(re.sub(r"([][.^$*+?(){}|\\])", r"\\\1", str(file)) for file in reported)
@@ -113,7 +121,7 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
         done = subprocess.run(
             [PROGRAM, "--quiet", f"--config-file={root / '.clang-tidy'}",
              "--warnings-as-errors=*", f"--header-filter=^({names})$", str(main), "--",
-             "-include", str(PRELUDE), *unit.flags, "-fsized-deallocation", "-w", "-H"],
+             *_prelude(), *unit.flags, "-fsized-deallocation", "-w", "-H"],
             cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
             check=False)
     system = tuple(f"{value}/" for flag, value in zip(unit.flags, unit.flags[1:])
