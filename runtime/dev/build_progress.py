@@ -31,16 +31,13 @@ def source_bytes(source: Path) -> int:
 
 
 def weight(command: str, source: Path) -> float:
-    """Predicts the seconds of a compilation. The factors were fitted to a build on 2 GHz cores."""
-    if source.name.endswith(".capnp.c++"):
-        return 1.0
+    """Predicts the seconds of a compilation. The factors were fitted to clang on 2 GHz cores."""
     if source.name.startswith("cmake_pch"):
         return 12.0
-    uses_caf = re.search(r"troupe(_test)?_pch\.dir", command) is not None
-    # The assertions of tests cost as much as optimisation.
-    costly = re.findall(r" -O(\w)", command)[-1:] == ["2"] or "troupe_test_" in command
-    kilobytes = source_bytes(source) / 1000
-    return (3.0 + kilobytes * (0.3 if costly else 0.15)) * (1.4 if uses_caf else 1.0)
+    if source.suffix != ".cpp":  # Generated sources are mostly data.
+        return 0.5
+    optimised = re.findall(r" -O(\w)", command)[-1:] in (["1"], ["2"])
+    return 1.0 + source_bytes(source) / 1000 * (0.15 if optimised else 0.07)
 
 
 def read_weights(build: Path, plan: str) -> dict[str, float]:

@@ -11,7 +11,7 @@ add_subdirectory(plugins "${CMAKE_BINARY_DIR}/test/plugins")
 # These examples were released for CAF 0.17.
 if(CAF_VERSION VERSION_LESS 1)
   add_subdirectory(embedded/released)
-  troupe_do_not_optimise(smallest) # The other two use the precompiled header, which is optimised.
+  troupe_do_not_optimise(smallest crew foremen)
   foreach(part smallest crew foremen)
     troupe_process_test(embedded:${part} embedded/test_released.py 300
                         ARGUMENTS ${part} "${CMAKE_BINARY_DIR}" "$<TARGET_FILE_DIR:crew>")
