@@ -9,9 +9,9 @@
 #include <troupe/roles/api.hpp>
 
 #include "actors/gateway/rpc/api_admission.hpp"
-#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/session_admin.hpp"
 
 namespace troupe::rpc {

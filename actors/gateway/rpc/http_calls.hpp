@@ -8,8 +8,8 @@
 #include <troupe/roles/api.hpp>
 
 #include "actors/gateway/rpc/api_admission.hpp"
-#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/desk.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/sessions/access_change.hpp"
 
 namespace troupe::rpc {

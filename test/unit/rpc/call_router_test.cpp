@@ -15,8 +15,8 @@
 #include <troupe/sdk/recipe_codec.hpp>
 
 #include "actors/gateway/rpc/actor_calls.hpp"
-#include "actors/gateway/rpc/router/call_router.hpp"
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
+#include "actors/gateway/rpc/router/call_router.hpp"
 
 using namespace troupe;
 using namespace troupe::rpc;
