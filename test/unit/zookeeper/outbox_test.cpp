@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <cstring>
 #include <deque>
 #include <string>
 
@@ -47,15 +48,17 @@ struct plain_outbox {
       one += frame.size();
   }
   [[nodiscard]] std::size_t missing() const {
-    return static_cast<std::size_t>(std::count(all.begin(), all.end(), '.'));
+    std::size_t count = 0;
+    for (auto at = all.find('.'); at != std::string::npos; at = all.find('.', at + gap_at(at)))
+      count += gap_at(at);
+    return count;
   }
   [[nodiscard]] std::size_t first_gap() const {
     const auto from = all.find('.');
-    if (from == std::string::npos) return 0;
-    return all.find_first_not_of('.', from) == std::string::npos
-               ? all.size() - from
-               : all.find_first_not_of('.', from) - from;
+    return from == std::string::npos ? 0 : gap_at(from);
   }
+  /// The C library scans quickly also when the test is not optimised.
+  [[nodiscard]] std::size_t gap_at(std::size_t at) const { return std::strspn(&all[at], "."); }
 };
 
 }  // namespace
