@@ -65,6 +65,7 @@ struct comma_locale {
     // The status is not 0, because the other categories are missing.
     const auto command =
         "cd '" + folder.path + "' && localedef --quiet -c -f ./map -i ./source ./comma";
+    // NOLINTNEXTLINE(bugprone-command-processor): the command has no outside input.
     REQUIRE(std::system(command.c_str()) != -1);
     ::setenv("LOCPATH", folder.path.c_str(), 1);
     const bool is_set = std::setlocale(LC_NUMERIC, "comma") != nullptr;
