@@ -16,6 +16,8 @@ configure() {
     if [[ -z ${CXX:-} ]] && command -v clang++-19 >/dev/null; then
       set -- -DCMAKE_CXX_COMPILER=clang++-19 "$@"
     fi
+  elif [[ $preset == release && -d $root/build/release/groups ]]; then
+    say "build: build/release is from release 0.4.0 or earlier; delete it for a faster build"
   fi
   mkdir -p "$root/build"
   if ! (cd "$root" && cmake --preset "$preset" "$@") >"$log" 2>&1; then
