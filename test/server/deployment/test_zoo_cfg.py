@@ -290,7 +290,10 @@ class Translation(ZooCfgCase):
             'Server { com.sun.security.auth.module.Krb5LoginModule required'
             ' keyTab="/none/zk.keytab" principal="zookeeper/zk1@EXAMPLE.COM"; };'))
         flags = f"-Djava.security.auth.login.config={file.parent}/jaas.conf"
-        self.assert_refused(file, "jaas.conf:1:", "/none/zk.keytab", SERVER_JVMFLAGS=flags)
+        krb5 = self.home / "krb5.conf"
+        krb5.write_text("[libdefaults]\ndefault_realm = EXAMPLE.COM\n")
+        self.assert_refused(file, "jaas.conf:1:", "/none/zk.keytab", SERVER_JVMFLAGS=flags,
+                            KRB5_CONFIG=str(krb5))
         self.assert_refused(file, "KRB5_CONFIG=/none/krb5.conf",
                             JVMFLAGS=flags + " -Djava.security.krb5.conf=/none/krb5.conf")
         clients = self.convert(file, JVMFLAGS="-Djute.maxbuffer=0x400000")["clients"]
