@@ -18,7 +18,7 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
   if(TROUPE_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # Unlike GCC, clang inlines well at this level, which compiles a quarter faster. Less inlining
-    # would save an eighth more, but costs pipelined requests a third of their rate.
+    # would save a tenth more, but costs pipelined requests a third of their rate.
     set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g0 -DNDEBUG")
   endif()
   # Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
