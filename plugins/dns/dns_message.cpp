@@ -12,6 +12,10 @@
 
 #include <kj/encoding.h>
 #include <ldns/ldns.h>
+// ldns defines these keywords as macros, which would break the later sources of the module.
+#undef bool
+#undef false
+#undef true
 
 #include <troupe/base/prng.hpp>
 
