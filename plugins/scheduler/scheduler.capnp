@@ -22,22 +22,30 @@ interface Scheduler {
   # A leader of release 0.2.0 drops each task's `result`.
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
-               parameters :Data)
-           -> (run :Text, begun :Bool $Recipe.jsonName("started")) $Recipe.sessionless;
+               parameters :Data, now :Bool $Recipe.addedIn(5))
+           -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
+               reusedKey :Bool $Recipe.addedIn(5)) $Recipe.sessionless;
   # Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
   # starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
-  # earlier if the job has over 4,000 runs.
+  # earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
+  # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
                untilMs :Int64 $Recipe.timestamp $Recipe.jsonRequired,
-               atATime :UInt32 $Recipe.jsonName("max_active")) -> () $Recipe.sessionless;
+               atATime :UInt32 $Recipe.jsonName("max_active"), now :Bool $Recipe.addedIn(5),
+               force :Bool $Recipe.addedIn(5)) -> () $Recipe.sessionless;
   # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
+  # Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds 1.
+  # `force` includes the fire times whose history was evicted, which may have run already.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
-              priority :Int32) -> (tasks :UInt32) $Recipe.sessionless;
+              priority :Int32, now :Bool $Recipe.addedIn(5))
+          -> (tasks :UInt32, waiting :Text $Recipe.addedIn(5),
+              followers :List(Text) $Recipe.addedIn(5)) $Recipe.sessionless;
   # Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the action
   # does not need them. Returns the number of affected tasks, after the last batch of a large run.
+  # For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
 
   setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ()
       $Recipe.sessionless;
@@ -116,11 +124,16 @@ interface Scheduler {
   # nothing. The server drops a chunk that it has no room for.
 
   rerun @18 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
-             run :Text $Recipe.jsonRequired, task :Text, latest :Bool)
-        -> (tasks :UInt32, revision :UInt32, newestRevision :UInt32) $Recipe.sessionless;
+             run :Text $Recipe.jsonRequired, task :Text, latest :Bool,
+             now :Bool $Recipe.addedIn(5))
+        -> (tasks :UInt32, revision :UInt32, newestRevision :UInt32,
+            waiting :Text $Recipe.addedIn(5), followers :List(Text) $Recipe.addedIn(5))
+        $Recipe.sessionless;
   # Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after them.
   # With `latest`, the run continues with the job's current definition, which must fit its graph.
   # Returns the number of tasks, the revision that the run uses, and the job's current revision.
+  # Unless `now` is set, a finished run waits its turn under the job's `overlap`; `waiting` says why.
+  # `followers` names the jobs that have followed this run already. Their runs are not repeated.
 
   checkJob @19 (job :Job $Recipe.jsonRequired, pending :List(Text)) -> () $Recipe.sessionless;
   # Fails if `define_job` would refuse the job, and changes nothing. `pending` names jobs that the
@@ -128,9 +141,11 @@ interface Scheduler {
 
   checkBackfill @20 (job :Text $Recipe.jsonRequired, fromMs :Int64 $Recipe.timestamp,
                      untilMs :Int64 $Recipe.timestamp $Recipe.jsonRequired)
-                -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool) $Recipe.sessionless;
+                -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool,
+                    evictedUntilMs :Int64 $Recipe.timestamp $Recipe.addedIn(5)) $Recipe.sessionless;
   # Returns the number of fire times in a range, and those of their runs that exist, which a
   # backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
+  # Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
 
   listWaiting @21 (after :Text) -> (kinds :List(WaitingKind), next :Text) $Recipe.sessionless;
   # Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may read.
@@ -198,6 +213,9 @@ struct RunFacts {
   job @7 :Text;                 # The job's name. It is set only in a list of runs.
   revision @8 :UInt32;          # The revision of the job's definition that the run uses.
   archived @9 :Bool;            # Only the run's summary is left, so it cannot be repaired.
+  waiting @10 :Text $Recipe.addedIn(5);     # Why an active run has to wait its turn, if it does.
+  startedBy @11 :Text $Recipe.addedIn(5);   # The user who requested the run, if any.
+  repairedBy @12 :Text $Recipe.addedIn(5);  # The user who last repaired the run, if any.
 }
 
 struct TaskFacts {
