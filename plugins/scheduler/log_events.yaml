@@ -22,11 +22,14 @@ sections:
       meaning: A failed run has not reached its job's [`on_failure`](../recipes/job-failures.md#undelivered-events).
       action: Follow `reason`, and look at the run.
     scheduler_follower_not_started:
-      meaning: A repaired run did not start a job that follows it.
+      meaning: A run did not start a job that follows it, after a repair or during a quarantine.
       action: Follow `reason`.
     scheduler_instant_dropped:
-      meaning: The scheduler began to skip a job's fire times.
+      meaning: The scheduler began to skip a job's fire times, or dropped an event or a followed run.
       action: Run `troupe tasks explain`.
+    scheduler_items_not_run:
+      meaning: A release before 0.5.0 ended a `for_each` task before its source had delivered the items.
+      action: Run `troupe tasks rerun JOB RUN --task TASK`.
     scheduler_job_not_compacted:
       meaning: The scheduler could not archive runs, and retries.
     scheduler_job_unreadable:

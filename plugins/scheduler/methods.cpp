@@ -4,22 +4,20 @@
 
 #include <troupe/sdk/typed_recipe.hpp>
 
-#include "codec/amounts.hpp"
 #include "codec/job_reader.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
 #include "core/portable_schedule.hpp"
-#include "core/text.hpp"
 #include "decisions/calls/control.hpp"
-#include "decisions/calls/native.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/backfill_report.hpp"
 #include "decisions/runs/deleting.hpp"
+#include "decisions/runs/following.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/logs.hpp"
-#include "decisions/tasks/settle.hpp"
-#include "decisions/tasks/watching.hpp"
+#include "worker_methods.hpp"
 
 namespace scheduler {
 namespace {
@@ -86,18 +84,27 @@ void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
   results.setKeepsResultModes(true);
 }
 
+std::string calling_user(call_context& in) {
+  const auto users = in.with.tree().policy().users_of(in.call.who);
+  return users.empty() ? std::string{} : users.front();
+}
+
 void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
                      calls::StartRunResults::Builder results) {
-  const auto reply = request_run(
-      in.with, {job_param(params), string_of(params.getKey()), string_of(params.getParameters())});
+  const auto job = job_param(params);
+  const auto reply =
+      request_run(in.with, {job, string_of(params.getKey()), string_of(params.getParameters()),
+                            params.getNow(), calling_user(in)});
   results.setRun(text_of(reply.run));
   results.setBegun(reply.begun);
+  results.setReusedKey(reply.reused_key);
+  results.setWaiting(text_of(waiting_reason(in.with, job, reply.run)));
 }
 
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
                     calls::BackfillResults::Builder) {
-  backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(),
-           params.getAtATime());
+  backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(), params.getAtATime(),
+           {params.getNow(), params.getForce(), calling_user(in)});
   // The call itself stores almost nothing, because its runs start later.
   require_quota(in.with, job_param(params));
   constexpr std::size_t min_run_bytes = 512;
@@ -122,15 +129,42 @@ void plan_call(calls::RerunParams::Reader params, call_plan& plan) {
   plan.awaits = run_name{job_param(params), run_param(params)};
 }
 
+template <class Results>
+void put_repair_notes(call_context& in, const run_name& name, Results results) {
+  results.setWaiting(text_of(waiting_reason(in.with, name.job, name.run)));
+  if (results.getTasks() == 0) return;
+  auto followers = followers_of_run(in.with, name.job, name.run);
+  std::erase_if(followers, [&](const std::string& follower) {
+    return !may_read(in.with.tree(), in.with.paths().job(follower), in.call.who);
+  });
+  put_texts(results.initFollowers(list_size(followers)), followers);
+}
+
 void serve_rerun(call_context& in, calls::RerunParams::Reader params,
                  calls::RerunResults::Builder results) {
   const auto job = job_param(params);
   const auto run = run_param(params);
   const auto task = params.getTask().size() > 0 ? task_param(params).task : std::string{};
-  const auto tasks = rerun(in.with, job, run, {task, params.getLatest()});
+  const auto tasks =
+      rerun(in.with, job, run, {task, params.getLatest(), params.getNow(), calling_user(in)});
   results.setTasks(static_cast<std::uint32_t>(tasks));
   results.setRevision(in.with.run(job, run)->revision);
   results.setNewestRevision(in.with.job(job)->revision);
+  put_repair_notes(in, {job, run}, results);
+}
+
+void control_repair(call_context& in, calls::ControlParams::Reader params,
+                    calls::ControlResults::Builder results) {
+  const run_name name{job_param(params), run_param(params)};
+  const rerun_options options{.now = params.getNow(), .user = calling_user(in)};
+  results.setTasks(1);
+  if (params.getAction() == wire::Action::RERUN)
+    results.setTasks(static_cast<std::uint32_t>(rerun(in.with, name.job, name.run, options)));
+  else if (params.getAction() == wire::Action::SKIP_TASK)
+    skip_task(in.with, task_param(params), options);
+  else
+    mark_success(in.with, task_param(params), options);
+  put_repair_notes(in, name, results);
 }
 
 void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
@@ -167,18 +201,15 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::DELETE_RUN:
     return delete_run(in.with, job_param(params), run_param(params));
   case Action::RERUN:
-    return results.setTasks(
-        static_cast<std::uint32_t>(rerun(in.with, job_param(params), run_param(params))));
+  case Action::SKIP_TASK:
+  case Action::MARK_SUCCESS:
+    return control_repair(in, params, results);
   case Action::PAUSE_TASK:
     return pause_task(in.with, one_task());
   case Action::RESUME_TASK:
     return resume_task(in.with, one_task());
   case Action::CANCEL_TASK:
     return cancel_task(in.with, one_task());
-  case Action::SKIP_TASK:
-    return skip_task(in.with, one_task());
-  case Action::MARK_SUCCESS:
-    return mark_success(in.with, one_task());
   case Action::SET_PRIORITY:
     return set_priority(in.with, one_task(), params.getPriority());
   }
@@ -292,134 +323,22 @@ void serve_list_waiting(call_context& in, calls::ListWaitingParams::Reader param
   results.setNext(text_of(page.next));
 }
 
-// Workers.
-
-void serve_register(call_context& in, calls::RegisterParams::Reader params,
-                    calls::RegisterResults::Builder) {
-  auto record = string_of(params.getRecord());
-  if (params.hasSettings()) {
-    if (!record.empty()) throw bad_call("give either `record` or `settings`, not both");
-    const auto given = params.getSettings();
-    worker_record worker{given.getSlots(),
-                         given.getLoad(),
-                         amounts_of(given.getResources()),
-                         {},
-                         given.getDraining()};
-    for (const auto label : given.getLabels())
-      worker.labels.push_back(checked_name("label", label));
-    for (const auto resource : given.getResources())
-      checked_name("resource", resource.getName());
-    for (const auto job : given.getJobs())
-      if (!is_job_pattern(worker.jobs.emplace_back(string_of(job)))) checked_name("job", job);
-    for (const auto feature : given.getFeatures())
-      worker.features.push_back(checked_name("feature", feature));
-    record = write_worker(worker);
-  }
-  if (const auto key = string_of(params.getTakeoverKey()); !key.empty()) {
-    const auto hash = sdk::hashed_name(key);
-    record = with_takeover_hash(record, hash);
-    end_earlier_registration(in.with, string_of(params.getWorker()), hash, in.call.session);
-  }
-  in.with.common().logins->note(in.call.session, in.call.who);
-  register_worker(in.with, string_of(params.getWorker()), record, in.call.session);
-}
-
-void plan_call(calls::PollParams::Reader params, call_plan& plan) {
-  plan.polling_worker = checked_name("worker", params.getWorker());
-}
-
-void serve_poll(call_context& in, calls::PollParams::Reader params,
-                calls::PollResults::Builder results) {
-  const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
-  in.with.common().logins->note(in.call.session, in.call.who);
-  std::vector<std::string_view> names, known;
-  auto list = results.initAssignments(list_size(inbox));
-  for (unsigned i = 0; i < list.size(); ++i) {
-    const auto& [name, stored] = inbox[i];
-    names.push_back(name);
-    list[i].setName(text_of(name));
-    list[i].setText(data_of(stored));
-    if (const auto assignment = read_assignment(stored)) put_fields(*assignment, list[i]);
-  }
-  if (params.getKnown().size() != names.size()) return;
-  for (const auto name : params.getKnown())
-    known.push_back(sdk::view_of(name));
-  std::sort(known.begin(), known.end());
-  in.unchanged = names == known;
-}
-
-troupe::result<report_text> report_param(wire::Report::Reader from) {
-  // No assignment has the fence 0, so such a report is not understood.
-  if (from.getText().size() > 0 || from.getFence() == 0)
-    return read_report(sdk::view_of(from.getText()));
-  if (from.getState() > wire::ReportState::CANCELLED)
-    throw bad_call("a report has a state that this server does not know; upgrade the server");
-  report_text report;
-  report.state = static_cast<report_text::what>(from.getState());
-  report.attempt = from.getAttempt();
-  report.fence = from.getFence();
-  report.error_class = string_of(from.getErrorClass());
-  report.body = string_of(from.getOutput());
-  for (const auto item : from.getItems())
-    report.items.push_back(string_of(item));
-  report.log = string_of(from.getLog());
-  report.retry = from.getRetry();
-  return report;
-}
-
-void plan_call(calls::ReportParams::Reader params, call_plan& plan) {
-  plan.reports = params.getReports().size();
-  if (plan.reports > 256) throw bad_call("a call may have at most 256 reports; split it");
-}
-
-void serve_report(call_context& in, calls::ReportParams::Reader params,
-                  calls::ReportResults::Builder results) {
-  const auto worker = string_of(params.getWorker());
-  check_owner(in.with, worker, in.call.session);
-  const auto reports = params.getReports();
-  auto replies = results.initHearings(reports.size());
-  for (unsigned i = 0; i < replies.size(); ++i) {
-    const auto task = task_of(string_of(reports[i].getName()));
-    const auto report = report_param(reports[i]);
-    if (!task || !report || in.with.aside().has_run(in.with.paths(), task->job, task->run)) {
-      replies.set(i, wire::Hearing::NOT_UNDERSTOOD);
-      continue;
-    }
-    const auto copied = in.with.copied;
-    replies.set(i, static_cast<wire::Hearing>(hear_report(in.with, *task, worker, *report)));
-    // A call cannot defer reports as a full batch does, so it lets the quotas see the results.
-    if (in.with.copied == copied || !is_batch_full(in.with)) continue;
-    if (!in.with.tree().is_quota_full(in.with.paths().job(task->job))) in.with.commit();
-  }
-}
-
-// Logs.
-
-void serve_append_logs(call_context& in, calls::AppendLogsParams::Reader params,
-                       calls::AppendLogsResults::Builder) {
-  const auto worker = string_of(params.getWorker());
-  check_owner(in.with, worker, in.call.session);
-  std::vector<log_chunk> chunks;
-  std::size_t bytes = 0;
-  for (const auto chunk : params.getChunks()) {
-    bytes += chunk.getData().size();
-    if (chunks.size() == max_log_chunks || bytes > max_log_call_bytes)
-      throw bad_call("a call may have at most " + std::to_string(max_log_chunks) + " chunks with " +
-                     std::to_string(max_log_call_bytes) + " bytes in all; split it");
-    const auto task = task_of(string_of(chunk.getName()));
-    if (!task || chunk.getOffset() >> 62 != 0)
-      throw bad_call("a chunk needs the name of its assignment, and an offset below 2^62");
-    chunks.push_back({*task, chunk.getAttempt(), chunk.getFence(), chunk.getOffset(),
-                      string_of(chunk.getData())});
-  }
-  append_logs(in.with, worker, chunks);
-}
-
 void serve_read_log(call_context& in, calls::ReadLogParams::Reader params,
                     calls::ReadLogResults::Builder results) {
   put_fields(
       read_log(in.with, task_param(params), params.getAttempt(), params.getOffset(), in.call.who),
       results.initPage());
+}
+
+// Workers.
+
+void plan_call(calls::PollParams::Reader params, call_plan& plan) {
+  plan.polling_worker = checked_name("worker", params.getWorker());
+}
+
+void plan_call(calls::ReportParams::Reader params, call_plan& plan) {
+  plan.reports = params.getReports().size();
+  if (plan.reports > 256) throw bad_call("a call may have at most 256 reports; split it");
 }
 
 sdk::recipe_method in_snake_case(sdk::recipe_method method) {

@@ -470,10 +470,15 @@ struct TriggerRecord {
   newestBegun @16 :Int64;
   failing @17 :Bool;
   lastSuccess @18 :Int64;
+  catchingUp @19 :Bool;
+  backfillNow @20 :Bool;
+  backfillForce @21 :Bool;
+  backfillUser @22 :Text;
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
   ranges @0 :List(Range);
+  runs @1 :List(Text);          # For each range, the dropped run if it is no fire time's.
 
   struct Range {
     first @0 :Int64;
@@ -484,6 +489,7 @@ struct DroppedRecord {          # instants that became no runs, oldest first
     waited @5 :Bool;            # of too_late: for other runs to end
     repeated @6 :Bool;          # They came again after a clock step backwards, and had runs.
     stepSeconds @7 :Int32;      # The clock step forwards that skipped them.
+    noRoom @8 :Bool;            # Their runs did not fit the tree or the mount.
   }
 }
 
@@ -504,6 +510,12 @@ struct RunRecord {
   retainedEnd @13 :Int64;       # Set once the run stays beyond `keep_runs`; elapsed time.
   repaired @14 :Int64;          # When a repair last made it active again; elapsed time.
   announced @15 :Bool;          # It had failed before that repair, and no task has died since.
+  waiting @16 :Bool;            # It starts no task before its turn.
+  overlaps @17 :Bool;           # It belongs to a backfill that does not take turns.
+  handlesFailure @18 :Bool;
+  released @19 :Int64;          # When it last stopped waiting; elapsed time.
+  startedBy @20 :Text;
+  repairedBy @21 :Text;
 }
 
 struct BulkRecord {             # an operation on a run that takes several transactions
@@ -555,6 +567,7 @@ struct TaskRecord {
   forgiven @24 :UInt32;
   overdue @25 :Bool;            # as of a run
   behind @26 :Bool;             # its items have yet to follow it
+  stale @27 :Bool;              # A repair repeats its inputs.
 }
 
 struct HoldingRecord {

@@ -1,5 +1,7 @@
 #include "codec/record_codec.hpp"
 
+#include <algorithm>
+
 #include <capnp/any.h>
 #include <schemas/scheduler.capnp.h>
 
@@ -54,7 +56,9 @@ troupe::blob encode(const trigger_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
     const bool is_extended = record.gaps != schedule_gaps{} || !record.newest_finished.empty() ||
                              record.last_success != 0;
-    auto root = init_record<wire::TriggerRecord>(pointer, is_extended, 5, 4);
+    const bool is_newest = record.catching_up || record.backfill != backfill_options{};
+    auto root = init_record<wire::TriggerRecord>(pointer, is_newest, is_extended ? 13 : 5,
+                                                 is_extended ? 5 : 4);
     root.setLast(record.last);
     root.setNext(record.next);
     put_texts(root.initActive(static_cast<unsigned>(record.active.size())), record.active);
@@ -67,6 +71,12 @@ troupe::blob encode(const trigger_record& record) {
     root.setTimer(text_of(record.timer));
     put_texts(root.initFollowing(static_cast<unsigned>(record.following.size())), record.following);
     root.setFence(record.fence);
+    if (is_newest) {
+      root.setCatchingUp(record.catching_up);
+      root.setBackfillNow(record.backfill.now);
+      root.setBackfillForce(record.backfill.force);
+      root.setBackfillUser(text_of(record.backfill.user));
+    }
     if (!is_extended) return;
     root.setClockOffset(record.gaps.clock_offset);
     root.setMissedUntil(record.gaps.missed_until);
@@ -102,12 +112,19 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.newest_begun = root.getNewestBegun();
     to.failing = root.getFailing();
     to.last_success = root.getLastSuccess();
+    to.catching_up = root.getCatchingUp();
+    to.backfill = {root.getBackfillNow(), root.getBackfillForce(),
+                   string_of(root.getBackfillUser())};
     return true;
   });
 }
 
 troupe::blob encode(const dropped_record& record) {
-  return encoded<wire::DroppedRecord>([&](wire::DroppedRecord::Builder root) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    const bool has_runs =
+        std::ranges::any_of(record.ranges, [](const auto& range) { return !range.run.empty(); });
+    auto root = init_record<wire::DroppedRecord>(pointer, has_runs, 0, 1);
+    if (has_runs) root.initRuns(static_cast<unsigned>(record.ranges.size()));
     auto ranges = root.initRanges(static_cast<unsigned>(record.ranges.size()));
     for (unsigned i = 0; i < ranges.size(); ++i) {
       const auto& one = record.ranges[i];
@@ -119,6 +136,8 @@ troupe::blob encode(const dropped_record& record) {
       ranges[i].setWaited(one.waited);
       ranges[i].setRepeated(one.repeated);
       ranges[i].setStepSeconds(one.step_seconds);
+      ranges[i].setNoRoom(one.no_room);
+      if (has_runs) root.getRuns().set(i, text_of(one.run));
     }
   });
 }
@@ -126,6 +145,7 @@ troupe::blob encode(const dropped_record& record) {
 bool decode(std::string_view bytes, dropped_record& to) {
   return read_into<wire::DroppedRecord>(bytes, [&](wire::DroppedRecord::Reader root) {
     to = {};
+    unsigned next_run = 0;
     for (const auto from : root.getRanges()) {
       dropped_range one{from.getFirst(),
                         from.getLast(),
@@ -134,7 +154,9 @@ bool decode(std::string_view bytes, dropped_record& to) {
                         string_of(from.getActive()),
                         from.getWaited(),
                         from.getRepeated(),
-                        from.getStepSeconds()};
+                        from.getStepSeconds(),
+                        from.getNoRoom()};
+      if (next_run < root.getRuns().size()) one.run = string_of(root.getRuns()[next_run++]);
       // A reason that is not known here stops no job: all this is for people.
       if (read_enum(from.getWhy(), drop_reasons, one.why)) to.ranges.push_back(std::move(one));
     }
@@ -145,7 +167,18 @@ bool decode(std::string_view bytes, dropped_record& to) {
 troupe::blob encode(const run_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
     const bool is_extended = record.retained_end != 0 || record.repaired != 0;
-    auto root = init_record<wire::RunRecord>(pointer, is_extended, 6, 1);
+    const bool is_newest = record.waiting || record.overlaps || record.handles_failure ||
+                           record.released != 0 || !record.started_by.empty() ||
+                           !record.repaired_by.empty();
+    auto root = init_record<wire::RunRecord>(pointer, is_newest, is_extended ? 8 : 6, 1);
+    if (is_newest) {
+      root.setWaiting(record.waiting);
+      root.setOverlaps(record.overlaps);
+      root.setHandlesFailure(record.handles_failure);
+      root.setReleased(record.released);
+      root.setStartedBy(text_of(record.started_by));
+      root.setRepairedBy(text_of(record.repaired_by));
+    }
     if (is_extended) {
       root.setRetainedEnd(record.retained_end);
       root.setRepaired(record.repaired);
@@ -183,6 +216,12 @@ bool decode(std::string_view bytes, run_record& to) {
     to.retained_end = root.getRetainedEnd();
     to.repaired = root.getRepaired();
     to.announced = root.getAnnounced();
+    to.waiting = root.getWaiting();
+    to.overlaps = root.getOverlaps();
+    to.handles_failure = root.getHandlesFailure();
+    to.released = root.getReleased();
+    to.started_by = string_of(root.getStartedBy());
+    to.repaired_by = string_of(root.getRepairedBy());
     return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
   });
 }
@@ -330,6 +369,7 @@ troupe::blob encode(const task_record& record) {
     root.setItems(record.items);
     root.setExpanded(record.expanded);
     root.setBehind(record.behind);
+    root.setStale(record.stale);
     root.setItem(data_of(record.item));
     root.setProgress(data_of(record.progress));
     root.setResult(data_of(record.result));
@@ -359,6 +399,7 @@ bool decode(std::string_view bytes, task_record& to) {
     to.items = root.getItems();
     to.expanded = root.getExpanded();
     to.behind = root.getBehind();
+    to.stale = root.getStale();
     to.item = string_of(root.getItem());
     to.progress = string_of(root.getProgress());
     to.result = string_of(root.getResult());

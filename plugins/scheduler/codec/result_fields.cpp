@@ -79,6 +79,9 @@ void put_fields(const run_facts& run, wire::RunFacts::Builder to) {
   to.setJob(text_of(run.job));
   to.setRevision(run.revision);
   to.setArchived(run.archived);
+  to.setWaiting(text_of(run.waiting));
+  to.setStartedBy(text_of(run.started_by));
+  to.setRepairedBy(text_of(run.repaired_by));
 }
 
 void put_fields(const task_details& task, wire::TaskDetails::Builder to) {

@@ -10,6 +10,8 @@ namespace {
 
 bool continues_series(const dropped_range& series, const dropped_range& more) {
   constexpr duration max_gap = 3'600'000;
+  if (!series.run.empty() || !more.run.empty()) return false;
+  if (more.no_room) return series.no_room;
   if (!more.repeated) return !more.active.empty() && series.why == more.why;
   return series.repeated && more.first > series.last && more.first - series.last <= max_gap;
 }
@@ -50,6 +52,11 @@ std::string why_dropped(const dropped_range& what) {
   if (what.repeated) {
     return "the clock stepped back, and this fire time already has a run from before that step";
   }
+  if (what.no_room) {
+    return "its run did not fit the free space (max_mount_bytes, max_bytes of tree.znode, shards)";
+  }
+  if (!what.run.empty() && what.why == drop_reason::queue_full)
+    return "1,000 followed runs were waiting for this job already (overlap, max_active)";
   const auto missed =
       what.step_seconds > 0
           ? "the clock stepped forward by " + std::to_string(what.step_seconds) + " s, to " +

@@ -39,6 +39,8 @@ struct dropped_range {
   /// These fire times came again after a clock step backwards, and already had runs.
   bool repeated = false;
   std::int32_t step_seconds = 0;  ///< The clock step forwards that skipped them; 0 for none.
+  bool no_room = false;           ///< Their runs did not fit the tree or the mount.
+  std::string run = {};           ///< Set for an event or a followed run, which is no fire time.
   bool operator==(const dropped_range&) const = default;
 };
 

@@ -48,24 +48,4 @@ due_instants due_within(const schedule& when, instant last, instant now, const m
   return result;
 }
 
-overlap_verdict decide_overlap(const overlap_rules& rules, std::size_t active,
-                               std::size_t queued) noexcept {
-  switch (rules.policy) {
-  case overlap_policy::allow:
-    return active < rules.most_active ? overlap_verdict::start : overlap_verdict::drop;
-  case overlap_policy::forbid:
-    return active == 0 ? overlap_verdict::start : overlap_verdict::drop;
-  case overlap_policy::replace:
-    return active == 0 ? overlap_verdict::start : overlap_verdict::replace;
-  case overlap_policy::queue:
-    break;
-  }
-  if (active == 0 && queued == 0) return overlap_verdict::start;
-  return queued < rules.most_queued ? overlap_verdict::enqueue : overlap_verdict::drop;
-}
-
-bool may_dequeue(const overlap_rules& rules, std::size_t active) noexcept {
-  return active == 0 || (rules.policy == overlap_policy::allow && active < rules.most_active);
-}
-
 }  // namespace scheduler

@@ -57,14 +57,4 @@ struct overlap_rules {
   bool operator==(const overlap_rules&) const = default;
 };
 
-enum class overlap_verdict : std::uint8_t { start, drop, enqueue, replace };
-
-/// What becomes of an instant while `active` runs are, and `queued` instants wait.
-overlap_verdict decide_overlap(const overlap_rules& rules, std::size_t active,
-                               std::size_t queued) noexcept;
-
-/// Whether a waiting instant may become a run. It may have begun to wait under an earlier
-/// definition of its job, with another policy.
-bool may_dequeue(const overlap_rules& rules, std::size_t active) noexcept;
-
 }  // namespace scheduler

@@ -33,6 +33,13 @@ struct schedule_gaps {
   bool operator==(const schedule_gaps&) const = default;
 };
 
+struct backfill_options {
+  bool now = false;    ///< The runs neither wait for the job's other runs, nor delay them.
+  bool force = false;  ///< The range includes the fire times whose history was evicted.
+  std::string user = {};
+  bool operator==(const backfill_options&) const = default;
+};
+
 /// triggers/<job>: when it is due, and which of its runs are not over.
 struct trigger_record {
   instant last = 0;                 ///< the newest instant that was dealt with
@@ -52,6 +59,8 @@ struct trigger_record {
   instant newest_begun = 0;          ///< When that run began.
   bool failing = false;              ///< That run has failed.
   instant last_success = 0;          ///< When a run last ended with success.
+  bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
+  backfill_options backfill = {};
   bool operator==(const trigger_record&) const = default;
 };
 
@@ -78,6 +87,11 @@ struct run_record {
   instant retained_end = 0;
   instant repaired = 0;    ///< When a repair last made it active again, in elapsed time.
   bool announced = false;  ///< It had failed before that repair, and no task has died since.
+  bool waiting = false;    ///< It is active, but starts no task before its turn (admission.hpp).
+  bool overlaps = false;   ///< It belongs to a backfill that does not take turns.
+  bool handles_failure = false;  ///< Another job's `on_failure` has started it.
+  instant released = 0;          ///< When it last stopped waiting, in elapsed time.
+  std::string started_by = {}, repaired_by = {};  ///< Users; empty without a login.
   bool operator==(const run_record&) const = default;
 };
 
@@ -93,8 +107,9 @@ enum class repair_step : std::uint8_t {
   new_items,      ///< Like `all`, but deletes the items, because their source is repeated.
   succeed_items,  ///< Marks the dead and cancelled items as succeeded.
   skip_items,     ///< Skips the dead and cancelled items.
+  drop_items,     ///< Deletes the items, and keeps the outcome of their group. Needs level 5.
 };
-inline constexpr std::size_t repair_steps = 7;
+inline constexpr std::size_t repair_steps = 8;
 
 /// runs/<job>/<run>/~bulk: an operation on the whole run that takes several transactions. It has a
 /// znode of its own because a leader of release 0.1.0 would drop new fields of the run's record.
@@ -153,6 +168,8 @@ struct task_record {
   bool overdue = false;                  ///< it is later than promised, and that was told
   /// It is many, and they have yet to go, be skipped or be cancelled; its timer is due.
   bool behind = false;
+  /// A repair repeats the inputs of its current attempt, or of the items of this ended group.
+  bool stale = false;
   bool operator==(const task_record&) const = default;
 };
 inline constexpr std::size_t most_result = 64 * 1024;  ///< bytes

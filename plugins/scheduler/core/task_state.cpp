@@ -100,6 +100,9 @@ constexpr edge allowed[] = {
     {s::succeeded, s::blocked, r::rerun},
     {s::skipped, s::blocked, r::rerun},
     {s::cancelled, s::blocked, r::rerun},
+    {s::scheduled, s::blocked, r::rerun},
+    {s::ready, s::blocked, r::rerun},
+    {s::retry_wait, s::blocked, r::rerun},
     {s::dead, s::ready, r::rerun},
     {s::cancelled, s::ready, r::rerun},
 };

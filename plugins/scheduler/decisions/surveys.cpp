@@ -1,18 +1,13 @@
 #include "decisions/surveys.hpp"
 
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/triggers.hpp"
 #include "decisions/workers/roster.hpp"
 
 namespace scheduler {
 namespace {
 
 constexpr std::size_t census_workers = 256, census_classes = 1'000;
-
-/// The other fire times already had runs, or were dropped by the job's overlap rule.
-bool was_missed(const dropped_range& range) {
-  return range.why != drop_reason::most_active && range.why != drop_reason::forbidden &&
-         range.why != drop_reason::queue_full && !range.repeated;
-}
 
 job_health health_of_job(book& with, const std::string& job) {
   const auto* const record = with.job(job);
@@ -26,10 +21,11 @@ job_health health_of_job(book& with, const std::string& job) {
                    has_open_acl(with.paths().folder("jobs")) &&
                    has_open_acl(with.paths().job(job)) &&
                    has_open_acl(with.paths().definition(job, record->revision));
-  health.is_quota_full = with.tree().is_quota_full(with.paths().job(job));
+  health.is_quota_full =
+      with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
   if (const auto* const dropped = with.dropped(job)) {
     for (const auto& range : dropped->ranges)
-      if (was_missed(range)) health.last_missed = range.noticed;
+      if (!range.repeated) health.last_missed = range.noticed;
   }
   return health;
 }

@@ -87,13 +87,8 @@ TEST_CASE("a failure's event has the failed tasks and the end of their logs", "[
   CHECK(event.at("failed_tasks").at(0).at("log").get<std::string>() ==
         std::string(992, 'x') + "the end\xef\xbf\xbd");
 
-  const auto dropped = run.decide([&](book& with) {
-    note_dropped_announcement(with, "handler", R"({"id":"1","event":"created"})");
-    note_dropped_announcement(with, "handler", events.first.json);
-    return with.seen;
-  });
-  REQUIRE(dropped.notices.size() == 1);
-  CHECK(dropped.notices[0].job == "j");
+  CHECK(!failed_run_in(R"({"id":"1","event":"created"})"));
+  CHECK(failed_run_in(events.first.json) == run_name{"j", "k-1"});
 }
 
 TEST_CASE("a run ends, and says so and retries, if its announcement is refused", "[failures]") {

@@ -92,21 +92,4 @@ TEST_CASE("each instant is fired at most once, however time is cut into pieces",
   CHECK(held);
 }
 
-TEST_CASE("overlapping runs", "[firing]") {
-  using v = overlap_verdict;
-  CHECK(decide_overlap({overlap_policy::allow, 2, 0}, 1, 0) == v::start);
-  CHECK(decide_overlap({overlap_policy::allow, 2, 0}, 2, 0) == v::drop);
-  CHECK(decide_overlap({overlap_policy::forbid, 9, 0}, 0, 0) == v::start);
-  CHECK(decide_overlap({overlap_policy::forbid, 9, 0}, 1, 0) == v::drop);
-  CHECK(decide_overlap({overlap_policy::replace, 9, 0}, 1, 0) == v::replace);
-  CHECK(decide_overlap({overlap_policy::queue, 9, 2}, 0, 0) == v::start);
-  CHECK(decide_overlap({overlap_policy::queue, 9, 2}, 0, 1) == v::enqueue);
-  CHECK(decide_overlap({overlap_policy::queue, 9, 2}, 1, 1) == v::enqueue);
-  CHECK(decide_overlap({overlap_policy::queue, 9, 2}, 1, 2) == v::drop);
-  CHECK(may_dequeue({overlap_policy::queue, 9, 2}, 0));
-  CHECK_FALSE(may_dequeue({overlap_policy::queue, 9, 2}, 1));
-  CHECK(may_dequeue({overlap_policy::allow, 9, 2}, 8));
-  CHECK_FALSE(may_dequeue({overlap_policy::allow, 9, 2}, 9));
-}
-
 }  // namespace

@@ -141,6 +141,20 @@ void for_each_record(F f) {
   run.overdue = true;
   run.timer = "/timer";
   f("run-2", run);
+  run.waiting = run.overlaps = run.handles_failure = true;
+  run.released = 6;
+  run.started_by = "ops";
+  run.repaired_by = "admin";
+  f("run-3", run);
+  trigger_record delayed;
+  delayed.catching_up = true;
+  delayed.backfill = {true, true, "ops"};
+  f("trigger-3", delayed);
+  f("dropped-2",
+    dropped_record{{{1, 1, 3, drop_reason::missed, "", false, false, 0, true, "k-2"}}});
+  auto stale = fuller_task();
+  stale.stale = true;
+  f("task-3", stale);
   f("bulk-1", bulk_record{bulk_phase::release, reason::run_replaced, 3, 700});
   f("task-1", sample_task());
   f("task-2", fuller_task());

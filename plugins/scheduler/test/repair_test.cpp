@@ -106,6 +106,41 @@ task_definition sharded(const std::string& name, std::vector<std::string> upstre
   return parts;
 }
 
+TEST_CASE("a task below a skip that a failure caused runs after its input", "[repair]") {
+  const auto rule = GENERATE(dependency_rule::none_failed, dependency_rule::all_done);
+  repair_bench f{{task("extract"), task("transform", {"extract"}),
+                  with_rule(task("publish", {"transform"}), rule)}};
+  CHECK(f.execute({"extract"}).contains("publish") == (rule == dependency_rule::all_done));
+  f.succeed("extract");
+  CHECK(f.state("publish") == task_state::blocked);
+  CHECK(f.execute() == executed{"transform", "publish"});
+}
+
+TEST_CASE("an attempt whose input a repair repeats does not count", "[repair]") {
+  repair_bench f{{task("a"), with_rule(task("clean", {"a"}), dependency_rule::all_done)}};
+  f.decide([&](book& with) { cancel_task(with, f.name("a")); });
+  f.assign();
+  CHECK(f.repeat() == 2);
+  CHECK(f.complete("clean", {"w", 1, 1}) == hearing::accepted);
+  CHECK(f.state("clean") == task_state::blocked);
+  CHECK(f.execute() == executed{"a", "clean"});
+}
+
+TEST_CASE("items run although their group could end before its source", "[repair]") {
+  auto each = with_rule(for_each_listed("each"), dependency_rule::one_success);
+  each.upstream.emplace_back("fast");
+  repair_bench f{{task("list"), task("fast"), each}};
+  f.items = {"x", "y"};
+  f.succeed("fast");
+  REQUIRE(f.state("each") == task_state::blocked);
+  if (GENERATE(false, true)) {
+    f.succeed("each");
+    REQUIRE(f.execute() == executed{"list"});
+    f.repeat("each");
+  }
+  CHECK(f.execute().contains("each~1"));
+}
+
 TEST_CASE("a rerun repeats the tasks that have run on the failure", "[repair]") {
   repair_bench f{
       {task("a"), task("b"), with_rule(task("clean", {"a", "b"}), dependency_rule::all_done),

@@ -173,7 +173,7 @@ TEST_CASE("several large runs are replaced, one after the other", "[large]") {
   }
   f.define(what);
   for (std::size_t i = 0; i < runs; ++i) {
-    f.decide([&](book& with) { request_run(with, {"j", std::to_string(i), ""}); });
+    f.decide([&](book& with) { request_run(with, {"j", std::to_string(i), "", true}); });
     f.assign();
   }
   const auto last = "k-" + std::to_string(runs - 1);

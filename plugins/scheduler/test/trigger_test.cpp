@@ -135,10 +135,10 @@ TEST_CASE("large runs replace each other, also while workers give up slowly", "[
     f.tick();
     f.pass(100);
     f.tick();
-    CHECK(f.assign(2).given_out == 2);  // so no run is over
+    CHECK(f.assign(2).given_out == (i == 0 ? 2 : 0));  // The later runs wait for the first.
   }
   CHECK(f.runs().size() == 10);
-  CHECK(f.trigger().active.size() == 10);
+  CHECK(f.trigger().active.size() == 2);
   CHECK(f.tree.stats.max_accesses < 20'000);
 }
 
@@ -218,7 +218,8 @@ TEST_CASE("an instant that waits, and that a backfill begins, is one run", "[tri
     f.tick();
   }
   REQUIRE(f.trigger().queued.size() == 1);
-  f.decide([](book& with) { backfill(with, "j", 1'000'002 * minute, 1'000'002 * minute, 1); });
+  const auto due = 1'000'002 * minute;
+  f.decide([&](book& with) { backfill(with, "j", due, due, 1, {.now = true}); });
   f.pass(100);
   f.tick();
   finish(run_of(1'000'002 * minute));

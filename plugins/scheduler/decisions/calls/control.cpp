@@ -25,10 +25,12 @@ task_record& existing(book& with, const task_name& name) {
   return *task;
 }
 
-void override_outcome(book& with, const task_name& name, task_state to) {
+void override_outcome(book& with, const task_name& name, task_state to,
+                      const rerun_options& options) {
   auto& task = existing(with, name);
-  if (task.state == task_state::dead) return resolve_dead_task(with, name, to);
+  if (task.state == task_state::dead) return resolve_dead_task(with, name, to, options);
   end_by_request(with, name, task, to);
+  with.run(name.job, name.run)->repaired_by = options.user;
   settle(with);
 }
 
@@ -153,12 +155,12 @@ void cancel_all(book& with, const std::string& job, const std::string& run) {
   cancel_run(with, job, run, reason::cancel_requested);
 }
 
-void skip_task(book& with, const task_name& name) {
-  override_outcome(with, name, task_state::skipped);
+void skip_task(book& with, const task_name& name, const rerun_options& options) {
+  override_outcome(with, name, task_state::skipped, options);
 }
 
-void mark_success(book& with, const task_name& name) {
-  override_outcome(with, name, task_state::succeeded);
+void mark_success(book& with, const task_name& name, const rerun_options& options) {
+  override_outcome(with, name, task_state::succeeded, options);
 }
 
 void set_priority(book& with, const task_name& name, std::int32_t priority) {

@@ -36,8 +36,8 @@ void cancel_all(book& with, const std::string& job, const std::string& run);
 
 /// Ends a task that no worker has as if it were not needed, or as if it had succeeded. The task
 /// may also be dead; its run then goes on.
-void skip_task(book& with, const task_name& name);
-void mark_success(book& with, const task_name& name);
+void skip_task(book& with, const task_name& name, const rerun_options& options = {});
+void mark_success(book& with, const task_name& name, const rerun_options& options = {});
 
 /// Also of a task that waits, and of its shards and items.
 void set_priority(book& with, const task_name& name, std::int32_t priority);

@@ -22,6 +22,7 @@ std::shared_ptr<const known_job> definition_cache::read(const std::string& path,
   if (!job || !check_job(*job)) return nullptr;
   auto known = std::make_shared<known_job>();
   known->downstream = downstream_of(job->tasks);
+  known->graph = graph_of(job->tasks);
   for (const auto& task : job->tasks) {
     known->demands.push_back(demand_with_features(*job, task));
     known->uses_near = known->uses_near || !task.near.empty();

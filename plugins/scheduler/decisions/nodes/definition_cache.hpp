@@ -9,6 +9,7 @@
 #include <troupe/base/blob.hpp>
 
 #include "core/job.hpp"
+#include "core/readiness.hpp"
 
 namespace scheduler {
 
@@ -18,6 +19,7 @@ struct known_job {
   std::vector<std::vector<std::uint32_t>> downstream;
   std::vector<demand> demands = {};  ///< Of each task, with the worker features that it needs.
   bool uses_near = false;            ///< A task has `near`.
+  task_graph graph = {};
 };
 
 /// Reading the definition of a thousand tasks takes longer than everything else that a decision

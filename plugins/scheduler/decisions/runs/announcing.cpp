@@ -239,13 +239,4 @@ void retry_announcement(book& with, const std::string& job, const std::string& r
   if (!is_being_deleted(with, job, run)) try_announcing(with, job, run);
 }
 
-void note_dropped_announcement(book& with, const std::string& job, std::string_view event) {
-  const auto failed = failed_run_in(event);
-  if (!failed) return;
-  note_unannounced(with, failed->job, failed->run,
-                   "job " + job +
-                       " has dropped the event, because it had an active run; give that job "
-                       "`overlap: queue`");
-}
-
 }  // namespace scheduler

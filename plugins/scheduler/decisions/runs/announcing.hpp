@@ -28,7 +28,4 @@ void announce_failure(book& with, const std::string& job, const std::string& run
 /// Handles the timer of a failed run. Another refusal arms it again, without a notice.
 void retry_announcement(book& with, const std::string& job, const std::string& run);
 
-/// Adds a notice if `event`, which the overlap rule of `job` has dropped, announces a failure.
-void note_dropped_announcement(book& with, const std::string& job, std::string_view event);
-
 }  // namespace scheduler

@@ -4,9 +4,10 @@
 
 #include <troupe/base/check.hpp>
 
+#include "core/repair_plan.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/repair_rules.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
@@ -87,17 +88,17 @@ private:
   bool advance() {
     // A plan resets a source before it deletes the source's items. If a cancellation interrupts
     // it, the next rerun therefore deletes the remaining ones.
-    const auto order = bulk_.plan.empty() ? std::vector<std::uint32_t>{} : upstream_first(known_);
+    const auto& order = known_.graph.upstream_first;
     const auto& tasks = known_.job.tasks;
     for (; bulk_.definition < tasks.size(); ++bulk_.definition, bulk_.position = 0) {
-      const auto index = order.empty() ? bulk_.definition : order[bulk_.definition];
-      const auto step = order.empty() ? repair_step::unsuccessful : bulk_.plan[index];
+      const auto index = bulk_.plan.empty() ? bulk_.definition : order[bulk_.definition];
+      const auto step = bulk_.plan.empty() ? repair_step::unsuccessful : bulk_.plan[index];
       if (step == repair_step::keep) continue;
       const task_name group{job_, run_name_, tasks[index].name};
       auto* record = with_.task(group);
       if (record == nullptr) continue;  // A leader of release 0.1.0 has begun to archive the run.
       for (; bulk_.position <= record->items; ++bulk_.position) {
-        if (step == repair_step::new_items && bulk_.position > 0) {
+        if (deletes_items(step) && bulk_.position > 0) {
           if (!delete_items(group, *record)) return false;
           break;
         }
@@ -158,10 +159,12 @@ private:
                             step == repair_step::skip_items ? task_state::skipped
                                                             : task_state::succeeded);
     }
-    if (!is_repeated(step, task, group_record(with_, name))) return;
-    reset_task(with_, name, task);
+    if (step != repair_step::drop_items) {
+      if (!is_repeated(step, task, group_record(with_, name))) return;
+      reset_task(with_, name, task);
+    }
     if (!task.expanded || step == repair_step::unsuccessful) return;
-    task.expanded = false;
+    task.expanded = task.stale = false;
     count_upstream_anew(with_, name, task);
   }
 
@@ -186,15 +189,20 @@ void cancel_run(book& with, const std::string& job, const std::string& run, reas
 
 void reset_task(book& with, const task_name& name, task_record& task) {
   count_in_batch(with, task);
-  auto& run = *with.run(name.job, name.run);
-  reactivate_run(with, name.job, name.run, run);
-  uncount_outcome(with, name, task, run);
+  task.stale = is_held(task.state);
+  if (task.stale) return;
+  forget_attempts(task);
+  if (is_over(task.state)) {
+    admit_repair(with, name.job, name.run, false);  // A leader of 0.1.0 may have ended the run.
+    uncount_outcome(with, name, task, *with.run(name.job, name.run));
+  }
   if (task.state == task_state::succeeded && !task.expanded) count_upstream_anew(with, name, task);
-  task.forgiven = task.attempt;
-  task.losses = 0;
-  task.first_ready = 0;
-  task.result.clear();
-  move(with, name, task, task_state::blocked, reason::rerun);
+  if (task.state == task_state::paused) {
+    task.before = task_state::blocked;
+    rearm(with, name, task);
+  } else if (task.state != task_state::blocked) {
+    move(with, name, task, task_state::blocked, reason::rerun);
+  }
 }
 
 void end_by_request(book& with, const task_name& name, task_record& task, task_state to) {

@@ -15,8 +15,9 @@ namespace scheduler {
 /// cancellation that is in progress.
 void cancel_run(book& with, const std::string& job, const std::string& run, reason why);
 
-/// Makes a finished task BLOCKED, and takes its outcome back from its run and its successors. Its
-/// earlier attempts do not count. The run must be in the phase `reset`.
+/// Makes a task BLOCKED, and takes its outcome back from its run and its successors. Its earlier
+/// attempts do not count. A task that has a worker or is paused becomes BLOCKED when that ends.
+/// The run must be in the phase `reset`.
 void reset_task(book& with, const task_name& name, task_record& task);
 
 /// Makes an unfinished task without a worker SUCCEEDED or SKIPPED, as an operator has asked.

@@ -15,7 +15,10 @@ const dropped_range* series_of(const dropped_record* dropped, instant due) {
   if (dropped == nullptr) return nullptr;
   const auto found =
       std::find_if(dropped->ranges.rbegin(), dropped->ranges.rend(),
-                   [&](const auto& one) { return one.first <= due && due <= one.last; });
+                   [&](const auto& one) {
+                     if (!one.run.empty()) return one.run == run_of(due);
+                     return one.first <= due && due <= one.last;
+                   });
   return found == dropped->ranges.rend() ? nullptr : &*found;
 }
 
@@ -50,6 +53,7 @@ std::string why_none(book& with, const std::string& job, instant due) {
   }
   if (series != nullptr) return why_dropped(*series);
   if (std::count(trigger.queued.begin(), trigger.queued.end(), due) > 0) {
+    if (trigger.catching_up) return "it waits its turn, because a backfill has delayed the job";
     return "it waits until no other run is active (overlap: queue)";
   }
   if (due > trigger.last) return why_not_yet(with, job, due);
@@ -58,7 +62,7 @@ std::string why_none(book& with, const std::string& job, instant due) {
 }
 
 std::string line_of(const dropped_range& one) {
-  const auto from = run_of(one.first), until = run_of(one.last);
+  const auto from = one.run.empty() ? run_of(one.first) : one.run, until = run_of(one.last);
   return "no run " + from + (one.first == one.last ? "" : " to " + until) + ": " +
          why_dropped(one) + "\n";
 }
@@ -70,18 +74,27 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   auto* present = with.dropped(job);
   auto& record = present != nullptr ? *present : with.add_dropped(job);
   const auto why = why_dropped(what);
-  const auto run = run_of(what.last);
+  const auto run = what.run.empty() ? run_of(what.last) : what.run;
+  const std::string subject = what.run.empty() ? "the fire time" : "the event or followed run";
   const std::string advice =
       what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
-                    : "; to avoid this, change the job settings in parentheses";
+                    : "; to avoid this, change the settings in parentheses";
   if (remember(record, std::move(what))) {
     with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
-                                 "the fire time started no run: " + why + advice});
+                                 subject + " started no run: " + why + advice});
   }
 }
 
 std::string explain_no_run(book& with, const std::string& job, instant due) {
   return "no run " + run_of(due) + ": " + why_none(with, job, due) + "\n";
+}
+
+std::string explain_dropped_run(book& with, const std::string& job, const std::string& run) {
+  std::string line;
+  if (const auto* dropped = with.dropped(job))
+    for (const auto& range : dropped->ranges)
+      if (range.run == run) line = line_of(range);
+  return line;
 }
 
 std::string explain_job(book& with, const std::string& job) {

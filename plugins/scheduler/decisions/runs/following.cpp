@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/dependency.hpp"
+#include "decisions/runs/explaining.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/queries.hpp"
 #include "decisions/runs/runs.hpp"
@@ -77,7 +78,10 @@ void tell_follower(book& with, const std::string& job, const std::string& follow
   if (known || !is_due_to_follow(with, definition, run, repaired)) return;
   if (trigger.following.size() >= most_following) {
     ++with.seen.dropped;
-    return;
+    const auto due = due_of(run).value_or(with.now());
+    dropped_range dropped{due, due, 0, drop_reason::queue_full, ""};
+    dropped.run = run;
+    return note_dropped(with, follower, std::move(dropped));
   }
   trigger.following.push_back(run);
   arm_trigger(with, follower);
@@ -107,10 +111,22 @@ void tell_followers(book& with, const std::string& job, const std::string& run) 
   for (const auto& follower : with.job(job)->followers) {
     if (with.aside().has_job(with.paths(), follower)) {
       ++with.seen.dropped;
+      with.seen.notices.push_back({"scheduler_follower_not_started", follower, run, "",
+                                   "the job is quarantined; start its run when it is restored"});
       continue;
     }
     on_behalf_of(with.paths().job(follower), [&] { tell_follower(with, job, follower, run); });
   }
+}
+
+std::vector<std::string> followers_of_run(book& with, const std::string& job,
+                                          const std::string& run) {
+  auto followers = with.job(job)->followers;
+  std::erase_if(followers, [&](const std::string& follower) {
+    return with.aside().has_run(with.paths(), follower, run) ||
+           !state_of_namesake(with, follower, run, with.run(job, run));
+  });
+  return followers;
 }
 
 void check_follows(book& with, const job_definition& job, const std::vector<std::string>& pending) {

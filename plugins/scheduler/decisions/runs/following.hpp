@@ -30,4 +30,8 @@ void unfollow(book& with, const job_definition& job);
 /// that are set aside do not hear of it, or this job would have to wait for them.
 void tell_followers(book& with, const std::string& job, const std::string& run);
 
+/// Returns the jobs that have followed this run already. A repair does not start them again.
+std::vector<std::string> followers_of_run(book& with, const std::string& job,
+                                          const std::string& run);
+
 }  // namespace scheduler

@@ -76,8 +76,12 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
                                  outcome_form form) {
   const auto* const record = with.run(job, run);
   if (record == nullptr) return {};
-  auto outcome = begin_outcome({run, record->state, record->due, record->begun, record->ended,
-                                record->tasks, record->overdue, "", record->revision});
+  auto outcome = begin_outcome(summary_of(with, job, run, *record));
+  if (form == outcome_form::stored) {
+    outcome.text.insert(outcome.text.size() - 1,
+                        quoted_field("started_by", record->started_by, form) +
+                            quoted_field("repaired_by", record->repaired_by, form));
+  }
   const auto names = tasks_of(with, job, run);
   auto name = names.begin();
   for (; name != names.end() && outcome.text.size() <= max_outcome_bytes; ++name) {
@@ -170,6 +174,8 @@ std::optional<run_facts> facts_in(std::string_view outcome) {
   run.tasks = stored_number<std::uint32_t>(line, "tasks");
   run.revision = stored_number<std::uint32_t>(line, "revision");
   run.overdue = line.field("overdue") != nullptr;
+  run.started_by = stored_text(line, "started_by");
+  run.repaired_by = stored_text(line, "repaired_by");
   return run;
 }
 
@@ -185,6 +191,8 @@ run_outcome load_outcome(book& with, const std::string& job, const std::string& 
     if (const auto node = with.tree().node(history + "/" + date + "/" + run))
       return decode_history(node->data.view());
   if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
+  if (auto line = explain_dropped_run(with, job, run); !line.empty())
+    return {.text = std::move(line)};
   refuse(troupe::error_code::no_node,
          "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
 }

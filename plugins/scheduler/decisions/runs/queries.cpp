@@ -2,8 +2,11 @@
 
 #include <algorithm>
 
+#include <troupe/base/znode_path.hpp>
+
 #include "codec/record_codec.hpp"
 #include "decisions/calls/rights.hpp"
+#include "decisions/runs/admitting.hpp"
 
 namespace scheduler {
 
@@ -133,8 +136,17 @@ std::optional<run_facts> read_run(book& with, const std::string& folder, const s
   }
   run_record run;
   if (!decode(node->data.view(), run)) return std::nullopt;
-  return run_facts{name,      run.state,   run.due, run.begun,   run.ended,
-                   run.tasks, run.overdue, {},      run.revision};
+  return summary_of(with, std::string{troupe::base_name(folder)}, name, run);
+}
+
+run_facts summary_of(book& with, const std::string& job, const std::string& name,
+                     const run_record& run) {
+  run_facts summary{name,      run.state,   run.due, run.begun,   run.ended,
+                    run.tasks, run.overdue, {},      run.revision};
+  if (run.waiting) summary.waiting = waiting_reason(with, job, name);
+  summary.started_by = run.started_by;
+  summary.repaired_by = run.repaired_by;
+  return summary;
 }
 
 run_page list_runs(book& with, const run_query& query) {

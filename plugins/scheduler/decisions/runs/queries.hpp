@@ -29,7 +29,11 @@ struct run_facts {
   std::string job = {};
   std::uint32_t revision = 0;  ///< The revision of the definition that the run uses.
   bool archived = false;       ///< The run is in the history.
+  std::string waiting = {};    ///< Why the run has to wait its turn, if it does.
+  std::string started_by = {}, repaired_by = {};
 };
+run_facts summary_of(book& with, const std::string& job, const std::string& name,
+                     const run_record& run);
 
 struct run_page {
   std::vector<run_facts> runs;

@@ -7,31 +7,22 @@
 
 #include <troupe/base/check.hpp>
 
+#include "core/repair_plan.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/repair_rules.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/tasks/settle.hpp"
 
 namespace scheduler {
 namespace {
 
-/// The planner's input for one task of the job's definition and its items.
+/// What a repair has to know about one task of the job's definition and its items.
 struct task_survey {
-  task_record record;
-  std::string started;  ///< The task or an item, if it has left BLOCKED and has not ended.
+  std::string started;                               ///< The task or an item, if it is under way.
+  std::string started_item;                          ///< An item that is under way.
   std::array<std::size_t, repair_steps> repeated{};  ///< How many tasks each step would repeat.
 };
-
-bool is_under_way(const task_record& task) {
-  if (is_over(task.state)) return false;
-  const auto state = task.state == task_state::paused ? task.before : task.state;
-  return state != task_state::blocked || task.expanded;
-}
-
-bool is_marked_success(const task_record& task) {
-  return task.state == task_state::succeeded && task.why == reason::marked_success;
-}
 
 /// Reads a task without keeping it in the transaction context, which would encode it again.
 task_record read_for_repair(book& with, const task_name& name) {
@@ -47,18 +38,18 @@ task_record read_for_repair(book& with, const task_name& name) {
   return task;
 }
 
-task_survey survey_task(book& with, const task_name& name) {
+task_survey survey_task(book& with, const task_name& name, const task_record& record) {
   task_survey survey;
-  survey.record = read_for_repair(with, name);
   const auto note = [&](const task_name& part, const task_record& task, const task_record* group) {
     if (is_under_way(task)) survey.started = part.task;
+    if (is_under_way(task) && group != nullptr) survey.started_item = part.task;
     for (std::size_t step = 0; step < repair_steps; ++step)
       survey.repeated.at(step) += is_repeated(static_cast<repair_step>(step), task, group) ? 1 : 0;
   };
-  note(name, survey.record, nullptr);
-  for (std::uint32_t i = 0; i < survey.record.items; ++i) {
+  note(name, record, nullptr);
+  for (std::uint32_t i = 0; i < record.items; ++i) {
     const auto item = item_name(name, i);
-    note(item, read_for_repair(with, item), &survey.record);
+    note(item, read_for_repair(with, item), &record);
   }
   return survey;
 }
@@ -79,16 +70,18 @@ run_record& repairable_run(book& with, const std::string& job, const std::string
   return *record;
 }
 
-/// The plan of one repair. Nothing changes until `start`.
-class repair_planner {
+/// Reads a run for `plan_repair`, and checks and stores the plan. Nothing changes until `start`.
+class run_repair {
 public:
-  repair_planner(book& with, std::string job, std::string run)
+  run_repair(book& with, std::string job, std::string run)
       : with_(with), job_(std::move(job)), run_name_(std::move(run)),
-        run_(repairable_run(with, job_, run_name_)), known_(&with.definition(job_, run_.revision)),
-        plan_(tasks().size(), repair_step::keep) {
+        run_(repairable_run(with, job_, run_name_)), known_(&with.definition(job_, run_.revision)) {
     with.commit();
-    for (const auto& task : tasks())
-      surveys_.push_back(survey_task(with, {job_, run_name_, task.name}));
+    for (const auto& task : tasks()) {
+      const task_name name{job_, run_name_, task.name};
+      records_.push_back(read_for_repair(with, name));
+      surveys_.push_back(survey_task(with, name, records_.back()));
+    }
   }
 
   /// Plans with the job's current definition, if that fits.
@@ -104,83 +97,66 @@ public:
     }
     // The ready index, the pools and the workers count started tasks by their definitions.
     for (const auto& survey : surveys_)
-      refuse_if_started(survey, "--latest changes its definition");
+      refuse_if_started(survey.started, "--latest changes its definition");
     known_ = &latest;
     new_revision_ = newest;
   }
 
   void plan_unsuccessful() {
-    std::ranges::fill(plan_, repair_step::unsuccessful);
-    if (!with_.tree().has_level(troupe::feature_level::v0_4)) return;
-    std::vector<bool> stale(plan_.size());
-    for (const auto i : upstream_first(*known_)) {
-      const auto& task = surveys_[i].record;
-      if (stale[i] && surveys_[i].started.empty() && !is_marked_success(task)) {
-        if (has_stale_items(i)) {
-          plan_[i] = repair_step::new_items;
-        } else if (task.state == task_state::succeeded || task.expanded) {
-          plan_[i] = repair_step::all;
-        }
-      }
-      if (!is_repeated(plan_[i], task, nullptr)) continue;
-      for (const auto next : known_->downstream[i]) {
-        // `one_success` did not wait for a task that has failed.
-        stale[next] = stale[next] || task.state == task_state::succeeded ||
-                      tasks()[next].rule != dependency_rule::one_success ||
-                      tasks()[next].each_of == tasks()[i].name;
-      }
-    }
+    if (with_.tree().has_level(troupe::feature_level::v0_4)) return plan({});
+    plan_.steps.assign(tasks().size(), repair_step::unsuccessful);
   }
 
   void plan_from(const task_name& name) {
-    const auto root = index_of(name);
-    if (name.task != tasks()[root].name) {
-      plan_item(name, root);
+    repair_request request{repair_kind::from_task, index_of(name)};
+    if (name.task != tasks()[request.root].name) {
+      plan_item(name, request.root);
     } else {
-      refuse_if_started(surveys_[root], "the rerun would repeat it");
-      refuse_if_skipped_again(root);
-      plan_[root] = repair_step::all;
+      refuse_if_skipped_again(request.root);
+      refuse_if_items_are_lost(request.root);
+      request.root_step = repair_step::all;
     }
-    plan_below(root, [&](std::uint32_t i) {
-      refuse_if_started(surveys_[i], "the rerun would repeat it");
-      return has_stale_items(i) ? repair_step::new_items : repair_step::all;
-    });
+    plan(request);
   }
 
   void plan_resolution(const task_name& name, task_state to) {
     const auto root = index_of(name);
-    const task_name group{job_, run_name_, tasks()[root].name};
+    repair_request request{repair_kind::resolve, root, repair_step::keep, records_[root].state};
     first_.push_back(name);
-    if (name == group) {
-      plan_[root] =
+    if (name.task == tasks()[root].name) {
+      request.root_state = to;
+      request.root_step =
           to == task_state::succeeded ? repair_step::succeed_items : repair_step::skip_items;
-    } else if (surveys_[root].record.state == task_state::dead) {
-      first_.push_back(group);
-    } else {
-      return;
+    } else if (records_[root].state == task_state::dead) {
+      auto items = records_[root].upstream;
+      items.take_back(task_state::dead);
+      items.add(to);
+      request.root_state = state_of_group(items);
+      first_.push_back({job_, run_name_, tasks()[root].name});
     }
-    plan_below(root, [&](std::uint32_t i) {
-      const bool was_skipped = is_repeated(repair_step::skipped, surveys_[i].record, nullptr);
-      return was_skipped ? repair_step::skipped : repair_step::keep;
-    });
+    plan(request);
   }
 
   [[nodiscard]] std::size_t count() const {
     auto count = first_.size();
-    for (std::size_t i = 0; i < plan_.size(); ++i)
-      count += surveys_[i].repeated.at(static_cast<std::size_t>(plan_[i]));
+    for (std::size_t i = 0; i < surveys_.size(); ++i)
+      count += surveys_[i].repeated.at(static_cast<std::size_t>(plan_.steps[i]));
     return count;
   }
 
   /// Stores the plan, which freezes the run. The caller does the first batch.
-  void start() {
+  void start(const rerun_options& options) {
     if (new_revision_ != 0) run_.revision = new_revision_;
     run_.withdrawn = false;
-    reactivate_run(with_, job_, run_name_, run_);
+    run_.repaired_by = options.user;
+    admit_repair(with_, job_, run_name_, options.now);
     bulk_record bulk{bulk_phase::reset};
-    if (std::ranges::any_of(plan_, [](auto step) { return step != repair_step::unsuccessful; }))
-      bulk.plan = plan_;
+    const auto& steps = plan_.steps;
+    if (std::ranges::any_of(steps, [](auto step) { return step != repair_step::unsuccessful; }))
+      bulk.plan = steps;
     with_.set_bulk(job_, run_name_, std::move(bulk));
+    for (const auto i : plan_.stale_groups)
+      with_.task({job_, run_name_, tasks()[i].name})->stale = true;
     for (const auto& name : first_)
       reset_task(with_, name, *with_.task(name));
   }
@@ -195,34 +171,29 @@ private:
       refuse(troupe::error_code::no_node,
              "there is no task " + entry_of(name) + "; `troupe tasks explain` lists the tasks");
     }
-    if (task->definition >= plan_.size()) refuse_unreadable(with_.paths().task(name));
+    if (task->definition >= records_.size()) refuse_unreadable(with_.paths().task(name));
     return task->definition;
   }
 
-  /// Whether the task has the items of a source that is repeated. The source is planned already.
-  [[nodiscard]] bool has_stale_items(std::uint32_t group) const {
-    const auto& record = surveys_[group].record;
-    if (tasks()[group].each_of.empty() || (record.items == 0 && !record.expanded)) return false;
-    const auto source = std::ranges::find(tasks(), tasks()[group].each_of, &task_definition::name);
-    const auto i = static_cast<std::size_t>(source - tasks().begin());
-    return is_repeated(plan_.at(i), surveys_.at(i).record, nullptr);
-  }
-
-  /// Asks `choose` for the step of each task below `root`. A path ends at a task that is kept.
-  template <class Choose>
-  void plan_below(std::uint32_t root, Choose choose) {
-    std::vector<bool> reached(plan_.size());
-    for (const auto i : upstream_first(*known_)) {
-      if (reached[i]) plan_[i] = choose(i);
-      if (i != root && plan_[i] == repair_step::keep) continue;
-      for (const auto next : known_->downstream[i])
-        reached[next] = true;
+  void plan(repair_request request) {
+    request.can_drop_items = with_.tree().has_level(troupe::feature_level::v0_5);
+    plan_ = plan_repair(known_->graph, records_, request);
+    for (std::size_t i = 0; i < surveys_.size(); ++i) {
+      if (request.kind == repair_kind::from_task && plan_.steps[i] != repair_step::keep)
+        refuse_if_started(surveys_[i].started, "the rerun would repeat it");
+      if (deletes_items(plan_.steps[i]))
+        refuse_if_started(surveys_[i].started_item, "the repair would replace it");
     }
   }
 
   /// The group waits for this item again, and keeps its other items.
   void plan_item(const task_name& name, std::uint32_t group) {
-    const auto& record = surveys_[group].record;
+    const auto& record = records_[group];
+    if (record.stale) {
+      refuse(troupe::error_code::bad_arguments, "a repair has repeated the inputs of \"" +
+                                                    tasks()[group].name +
+                                                    "\"; rerun it as a whole");
+    }
     if (!record.expanded || !is_over(with_.task(name)->state)) {
       refuse(troupe::error_code::bad_arguments,
              "the task " + entry_of(name) + " has not run to its end; wait for it, or rerun \"" +
@@ -232,27 +203,36 @@ private:
     if (is_over(record.state)) first_.push_back({job_, run_name_, tasks()[group].name});
   }
 
-  void refuse_if_started(const task_survey& survey, const std::string& conflict) const {
-    if (survey.started.empty()) return;
-    refuse(troupe::error_code::bad_arguments,
-           "the task " + entry_of({job_, run_name_, survey.started}) + " has not ended, and " +
-               conflict + "; let it finish, or cancel it");
+  void refuse_if_started(const std::string& started, const std::string& conflict) const {
+    if (started.empty()) return;
+    refuse(troupe::error_code::bad_arguments, "the task " + entry_of({job_, run_name_, started}) +
+                                                  " has not ended, and " + conflict +
+                                                  "; let it finish, or cancel it");
   }
 
   void refuse_if_skipped_again(std::uint32_t root) const {
-    upstream_counts counts{static_cast<std::uint32_t>(tasks()[root].upstream.size()), 0, 0, 0};
+    const auto read = [&](std::uint32_t i) { return standing_of(records_[i]); };
+    if (derive_readiness(known_->graph, root, read) != readiness::skip) return;
     std::string obstacle;
-    for (std::size_t i = 0; i < tasks().size(); ++i) {
-      const auto state = surveys_[i].record.state;
-      if (!is_over(state) || std::ranges::count(known_->downstream[i], root) == 0) continue;
-      counts.add(state);
-      if (state != task_state::succeeded && (obstacle.empty() || state != task_state::skipped))
+    for (const auto i : known_->graph.nodes[root].upstream) {
+      const auto state = records_[i].state;
+      if (!is_over(state) || state == task_state::succeeded) continue;
+      if (obstacle.empty() || state != task_state::skipped)
         obstacle = "\"" + tasks()[i].name + "\" is " + std::string{to_string(state)};
     }
-    if (judge(tasks()[root].rule, counts) != readiness::skip) return;
     refuse(troupe::error_code::bad_arguments, "the task \"" + tasks()[root].name +
                                                   "\" would be skipped, because " + obstacle +
                                                   "; rerun that task instead");
+  }
+
+  /// Releases before 0.5.0 discarded the items of a task that was marked as succeeded.
+  void refuse_if_items_are_lost(std::uint32_t root) const {
+    const auto source = known_->graph.nodes[root].source;
+    if (!source || records_[*source].why != reason::completed) return;
+    if (records_[root].why != reason::marked_success || records_[root].items > 0) return;
+    refuse(troupe::error_code::bad_arguments, "the task \"" + tasks()[root].name +
+                                                  "\" has no items; rerun their source \"" +
+                                                  tasks()[*source].name + "\" instead");
   }
 
   book& with_;
@@ -261,7 +241,8 @@ private:
   const known_job* known_;
   std::uint32_t new_revision_ = 0;  ///< 0: the run keeps its revision.
   std::vector<task_survey> surveys_;
-  std::vector<repair_step> plan_;
+  std::vector<task_record> records_;
+  repair_plan plan_;
   std::vector<task_name> first_;  ///< Tasks that are reset apart from the plan, before it.
 };
 
@@ -269,27 +250,29 @@ private:
 
 std::size_t rerun(book& with, const std::string& job, const std::string& run,
                   const rerun_options& options) {
-  repair_planner planner{with, job, run};
-  if (options.latest) planner.use_latest();
+  run_repair repair{with, job, run};
+  if (options.latest) repair.use_latest();
   if (options.task.empty()) {
-    planner.plan_unsuccessful();
+    repair.plan_unsuccessful();
   } else {
     with.tree().require_level(troupe::feature_level::v0_4, "rerunning a single task");
-    planner.plan_from({job, run, options.task});
+    repair.plan_from({job, run, options.task});
   }
-  const auto count = planner.count();
-  if (count == 0) return 0;
-  planner.start();
-  continue_bulk(with, job, run);
+  const auto count = repair.count();
+  if (count > 0) repair.start(options);
+  if (options.now) release_run(with, job, run);
+  if (count > 0) continue_bulk(with, job, run);
   return count;
 }
 
-void resolve_dead_task(book& with, const task_name& name, task_state to) {
+void resolve_dead_task(book& with, const task_name& name, task_state to,
+                       const rerun_options& options) {
   TROUPE_CHECK(with.task(name)->state == task_state::dead, "a task that is not dead is resolved");
   with.tree().require_level(troupe::feature_level::v0_4, "skipping or marking a dead task");
-  repair_planner planner{with, name.job, name.run};
-  planner.plan_resolution(name, to);
-  planner.start();
+  run_repair repair{with, name.job, name.run};
+  repair.plan_resolution(name, to);
+  repair.start(options);
+  if (options.now) release_run(with, name.job, name.run);
   end_by_request(with, name, *with.task(name), to);
   settle(with);
   continue_bulk(with, name.job, name.run);

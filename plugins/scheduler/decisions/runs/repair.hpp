@@ -17,6 +17,8 @@ struct rerun_options {
   /// success, and those that have run on their outcomes.
   std::string task = {};
   bool latest = false;  ///< The run continues with the job's current definition.
+  bool now = false;     ///< The run does not wait its turn.
+  std::string user = {};
 };
 
 /// Returns the number of repeated tasks, whose earlier attempts do not count. If that is 0, nothing
@@ -25,7 +27,9 @@ std::size_t rerun(book& with, const std::string& job, const std::string& run,
                   const rerun_options& options = {});
 
 /// Makes a dead task, with its dead and cancelled items, SUCCEEDED or SKIPPED. The tasks that were
-/// skipped because of it are judged by their rules again.
-void resolve_dead_task(book& with, const task_name& name, task_state to);
+/// skipped because of it are judged by their rules again, and the tasks that have run on those
+/// skips are repeated. Of the options, only `now` and `user` apply.
+void resolve_dead_task(book& with, const task_name& name, task_state to,
+                       const rerun_options& options);
 
 }  // namespace scheduler

@@ -4,11 +4,10 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/triggers.hpp"
-#include "decisions/tasks/life.hpp"
-#include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/settle.hpp"
 
 namespace scheduler {
@@ -22,27 +21,6 @@ std::uint32_t first_fence(book& with) {
   const auto folder = with.tree().node(with.paths().folder("triggers"));
   trigger_record kept;
   return folder && decode(folder->data.view(), kept) ? kept.fence : 1;
-}
-
-void make_tasks(book& with, const std::string& job, const std::string& run,
-                const job_definition& definition) {
-  const auto fence = trigger_of(with, job).fence;
-  for (std::uint32_t i = 0; i < definition.tasks.size(); ++i) {
-    const auto& one = definition.tasks[i];
-    task_record task;
-    task.definition = i;
-    task.priority = one.priority;
-    task.fence = fence;
-    task.upstream.total = static_cast<std::uint32_t>(one.upstream.size());
-    auto& made = with.add_task({job, run, one.name}, std::move(task));
-    if (one.shards > 0) make_shards(with, {job, run, one.name}, made);
-  }
-  // Only now, because what may go at once may be over at once.
-  for (const auto& one : definition.tasks) {
-    if (!one.upstream.empty()) continue;
-    const task_name name{job, run, one.name};
-    reconsider(with, name, *with.task(name));
-  }
 }
 
 }  // namespace
@@ -91,38 +69,6 @@ bool is_full(book& with, const std::string& job) {
   if (with.tree().is_quota_full(with.paths().job(job))) return true;
   const auto facts = with.tree().node(with.paths().runs(job));
   return facts && static_cast<std::size_t>(facts->stat.num_children) >= most_runs_of_job;
-}
-
-bool has_room(book& with, const std::string& job) {
-  if (with.copied >= most_copied || is_full(with, job)) return false;
-  return with.begun_tasks == 0 ||
-         with.begun_tasks + tasks_at_first(newest_definition(with, job)) <= most_tasks_begun;
-}
-
-bool begin_run(book& with, const std::string& job, const std::string& run, instant due,
-               run_cause cause, std::string_view parameters) {
-  vacate_key(with, job, run);
-  if (with.run(job, run) != nullptr) return false;
-  const auto revision = with.job(job)->revision;
-  const auto& definition = with.definition(job, revision).job;
-  run_record record;
-  record.revision = revision;
-  record.due = due;
-  record.begun = with.now();
-  record.cause = cause;
-  record.tasks = static_cast<std::uint32_t>(definition.tasks.size());
-  auto& made = with.add_run(job, run, std::move(record));
-  with.begun_tasks += tasks_at_first(definition);
-  with.seen.lateness.push_back(std::max<duration>(made.begun - due, 0));
-  trigger_of(with, job).active.push_back(run);
-  if (parameters.empty()) parameters = definition.parameters;
-  if (!parameters.empty()) {
-    with.create_later(with.paths().run(job, run) + "/~params", std::string{parameters});
-    with.copied += parameters.size();
-  }
-  arm_promise(with, job, run, made);
-  make_tasks(with, job, run, definition);
-  return true;
 }
 
 void make_folders(book& with) {
@@ -230,7 +176,10 @@ run_reply request_run(book& with, const run_request& request) {
                std::to_string(most_parameters) +
                    " are allowed, so pass a reference to the data instead");
   }
-  if (current_run(with, request.job, run) != nullptr) return {run, false};
+  if (current_run(with, request.job, run) != nullptr) {
+    if (request.now) release_run(with, request.job, run);
+    return {run, false};
+  }
   if (with.job(request.job)->deleted) {
     refuse(error_code::no_node, "job \"" + request.job +
         "\" is being deleted; define it again when it is gone");
@@ -242,14 +191,15 @@ run_reply request_run(book& with, const run_request& request) {
                                            " runs, which is the limit; try again in a minute, when "
                                            "ended runs have moved to the history");
   }
-  if (active_beside_backfill(with, request.job).size() >= definition.overlap.most_active) {
+  const run_offer offer{
+      {run_source::manual, request.now}, run, with.now(), request.parameters, request.user};
+  if (offer_run(with, request.job, offer) == admission::refuse) {
     refuse(error_code::quota_exceeded,
            "job \"" + request.job + "\" has reached its limit of " +
                std::to_string(definition.overlap.most_active) +
                (definition.overlap.most_active == 1 ? " active run" : " active runs") +
                " (max_active); try again when fewer runs are active");
   }
-  begin_run(with, request.job, run, with.now(), run_cause::request, request.parameters);
   settle(with);
   return {run, true};
 }
@@ -260,17 +210,6 @@ std::vector<task_name> tasks_of(book& with, const std::string& job, const std::s
   for (auto& name : with.tree().children(with.paths().run(job, run)))
     if (!name.starts_with('~')) names.push_back({job, run, std::move(name)});
   return names;
-}
-
-void reactivate_run(book& with, const std::string& job, const std::string& run,
-                    run_record& record) {
-  if (record.state == run_state::active) return;
-  record.repaired = with.elapsed();
-  record.announced = record.state == run_state::failed;
-  record.state = run_state::active;
-  record.ended = record.retained_end = 0;
-  trigger_of(with, job).active.push_back(run);
-  arm_promise(with, job, run, record);
 }
 
 }  // namespace scheduler

@@ -34,20 +34,19 @@ struct run_request {
   /// Equal keys are one run, as long as that is remembered: who asks again gets the same one.
   std::string key;
   std::string parameters;  ///< kept beside the tasks
+  bool now = false;        ///< The run does not wait its turn, even if it exists already.
+  std::string user = {};
 };
 /// At most this many bytes.
 inline constexpr std::size_t most_parameters = 64 * 1024;
 
-/// Returns the run's name, and whether this began it. No policy of overlap applies but the limit of
-/// active runs.
+/// Returns the run's name, and whether this began it.
 struct run_reply {
   std::string run;
   bool begun = false;
+  bool reused_key = false;  ///< An earlier run had the key.
 };
 run_reply request_run(book& with, const run_request& request);
-
-/// Makes a finished run active again. Does nothing to an active run.
-void reactivate_run(book& with, const std::string& job, const std::string& run, run_record& record);
 
 /// The tasks of a run, in the order of their names.
 std::vector<task_name> tasks_of(book& with, const std::string& job, const std::string& run);
@@ -65,14 +64,10 @@ void bequeath_fence(book& with, const std::string& job);
 /// One decision begins runs with so many tasks together, or a single larger one: what more there
 /// is has to wait for the next. So it has if the decision has copied much.
 inline constexpr std::size_t most_tasks_begun = 1000;
-bool has_room(book& with, const std::string& job);
 /// Runs of a job that are not in the history. Then it begins no more, until some are.
 inline constexpr std::size_t most_runs_of_job = 8'000;
 bool is_full(book& with, const std::string& job);
 /// Refuses the decision if a hard quota of the job is full. `is_full` then holds too.
 void require_quota(book& with, const std::string& job);
-/// Begins a run; false if it was begun before.
-bool begin_run(book& with, const std::string& job, const std::string& run, instant due,
-               run_cause cause, std::string_view parameters = {});
 
 }  // namespace scheduler

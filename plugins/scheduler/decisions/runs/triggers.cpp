@@ -6,15 +6,13 @@
 
 #include "core/firing.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/runs/announcing.hpp"
-#include "decisions/runs/bulk.hpp"
-#include "decisions/runs/deleting.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/explaining.hpp"
+#include "decisions/runs/failure_event.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/stepping.hpp"
-#include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
 
 namespace scheduler {
@@ -32,72 +30,6 @@ constexpr duration look_again = 1'000;
 /// A decision leaves the fire times beyond this value of `history_checks` to the next one.
 constexpr std::size_t max_history_checks = 4'000;
 constexpr duration one_day = 86'400'000;
-
-/// What becomes of something that could begin a run now.
-enum class admission : std::uint8_t { start, wait, drop };
-
-admission admit(const overlap_rules& rules, std::size_t active) {
-  if (active == 0) return admission::start;
-  switch (rules.policy) {
-  case overlap_policy::allow:
-    return active < rules.most_active ? admission::start : admission::wait;
-  case overlap_policy::forbid:
-    return admission::drop;
-  case overlap_policy::replace:
-    return admission::start;
-  case overlap_policy::queue:
-    break;
-  }
-  return admission::wait;
-}
-
-/// Whether this decision can cancel a run as well. What that will write is not known before, so
-/// most of the bytes have to be left.
-bool can_cancel(book& with, const run_record& run) {
-  if (with.begun_tasks == 0) return true;
-  return with.copied < most_copied / 8 && with.begun_tasks + run.tasks <= most_tasks_begun;
-}
-
-/// Cancels the active runs, as many as this decision can; true if that was all. They count as if
-/// they were begun, so that what replaces a large one waits for the next decision. What ends at
-/// once is over before the next one begins.
-bool make_way(book& with, const std::string& job) {
-  for (const auto& run : active_beside_backfill(with, job)) {
-    const auto* record = with.run(job, run);
-    if (record == nullptr || record->withdrawn || is_being_deleted(with, job, run)) continue;
-    if (!can_cancel(with, *record)) return false;
-    cancel_run(with, job, run, reason::run_replaced);
-    if (is_stopping(with, job, run)) return false;
-  }
-  return true;
-}
-
-/// For a run that is going to begin: whether it can in this decision. Under `replace` the active
-/// ones make way for it.
-bool make_room(book& with, const std::string& job, const overlap_rules& rules) {
-  if (is_full(with, job)) return false;
-  return (rules.policy != overlap_policy::replace || make_way(with, job)) && has_room(with, job);
-}
-
-void begin_or_not(book& with, const std::string& job, instant due, const overlap_rules& rules) {
-  auto& trigger = trigger_of(with, job);
-  const auto active = active_beside_backfill(with, job);
-  switch (decide_overlap(rules, active.size(), trigger.queued.size())) {
-  case overlap_verdict::replace:  // those are on their way out
-  case overlap_verdict::start:
-    begin_run(with, job, run_of(due), due, run_cause::trigger);
-    break;
-  case overlap_verdict::enqueue:
-    trigger.queued.push_back(due);
-    break;
-  case overlap_verdict::drop:
-    ++with.seen.dropped;
-    note_dropped(
-        with, job,
-        {due, due, 0, reason_of(rules.policy), active.empty() ? std::string{} : active.back()});
-    break;
-  }
-}
 
 /// Whether the run of an instant is history. It is in the folder of a day on which it ended.
 /// @param days folders of the job's history; those that are looked at are added to `spent`.
@@ -173,66 +105,55 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
       note_existing_run(with, job, one);
       continue;
     }
-    if (later || !make_room(with, job, definition.overlap)) {
+    if (!later) end_catching_up_if_slow(with, job, *when, one);
+    const run_offer offer{{run_source::fire_time}, run_of(one), one};
+    if (later || offer_run(with, job, offer) == admission::hold) {
       newest = one - 1;  // not yet, and what comes after it has to wait, too
       break;
     }
-    begin_or_not(with, job, one, definition.overlap);
   }
   trigger.last = std::max(trigger.last, newest);
 }
 
-std::size_t active_backfills(book& with, const std::string& job) {
-  return trigger_of(with, job).active.size() - active_beside_backfill(with, job).size();
+admission_request backfill_request(const trigger_record& trigger) {
+  return {run_source::backfill, trigger.backfill.now || trigger.backfill_active > 1};
 }
 
-/// So many runs of the backfill may be active together.
-std::size_t most_backfills(const trigger_record& trigger, const overlap_rules& rules) {
-  return std::min(trigger.backfill_active, rules.most_active);
+void end_backfill(trigger_record& trigger) {
+  trigger.backfill_from = trigger.backfill_until = 0;
+  trigger.backfill = {};
 }
 
-/// Begins runs of a range that is made up for, up to its limit.
-void go_on_with_backfill(book& with, const std::string& job, const job_definition& definition) {
+/// Offers the fire times of a backfill's range that have had no run.
+void offer_backfill(book& with, const std::string& job, const job_definition& definition) {
   auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from == 0) return;
   const auto when = schedule_of(with, definition);
   const auto days = with.tree().children(with.paths().history(job));
-  auto active = active_backfills(with, job);
-  std::size_t spent = 0;
-  while (trigger.backfill_from != 0 && active < most_backfills(trigger, definition.overlap) &&
-         has_room(with, job) && spent < most_looked_at) {
+  const auto request = backfill_request(trigger);
+  for (std::size_t spent = 0; spent < most_looked_at && !would_hold(with, job, request); ++spent) {
     const auto due = when ? next_after(*when, trigger.backfill_from - 1) : std::nullopt;
-    if (!due || *due > trigger.backfill_until) {
-      trigger.backfill_from = trigger.backfill_until = 0;
-      return;
+    if (!due || *due > trigger.backfill_until) return end_backfill(trigger);
+    if (!was_run(with, job, *due, days, spent) && with.run(job, run_of(*due)) == nullptr) {
+      const run_offer offer{request, run_of(*due), *due, {}, trigger.backfill.user};
+      if (offer_run(with, job, offer) == admission::hold) return;
+      std::erase(trigger.queued, *due);  // else it would begin again when this run is history
     }
     trigger.backfill_from = *due + 1;
-    ++spent;
-    if (was_run(with, job, *due, days, spent)) continue;
-    std::erase(trigger.queued, *due);  // else it would begin again when this run is history
-    if (begin_run(with, job, run_of(*due), *due, run_cause::backfill)) ++active;
   }
 }
 
-/// Begins the runs that follow runs of other jobs, which are called as those are.
-void begin_following(book& with, const std::string& job, const job_definition& definition) {
-  auto& trigger = trigger_of(with, job);
-  while (!trigger.following.empty()) {
-    const auto verdict = admit(definition.overlap, active_beside_backfill(with, job).size());
-    if (verdict == admission::wait) return;
-    const auto run = trigger.following.front();
-    const bool begins = verdict == admission::start && current_run(with, job, run) == nullptr;
-    if (begins && !make_room(with, job, definition.overlap)) return;
-    trigger.following.erase(trigger.following.begin());
-    if (verdict == admission::drop) {
-      ++with.seen.dropped;
-      continue;
-    }
+/// Offers the runs that follow runs of other jobs, and have their names.
+void offer_followed_runs(book& with, const std::string& job, const job_definition& definition) {
+  auto& pending = trigger_of(with, job).following;
+  for (; !pending.empty(); pending.erase(pending.begin())) {
+    const auto run = pending.front();
+    if (current_run(with, job, run) != nullptr) continue;
     const run_record* before = nullptr;
     for (const auto& followed : definition.follows)
       if (before == nullptr) before = current_run(with, followed, run);
     const auto due = before != nullptr ? before->due : due_of(run).value_or(with.now());
-    begin_run(with, job, run, due, run_cause::upstream);
+    if (offer_run(with, job, {{run_source::follows}, run, due}) == admission::hold) return;
   }
 }
 
@@ -245,80 +166,44 @@ std::string problem_of_event(const std::string& run, const troupe::blob& paramet
          std::to_string(most_parameters) + " are allowed as parameters, so send less data";
 }
 
-/// Begins the runs that nodes below events/<job> stand for, and takes the nodes away.
-void begin_by_events(book& with, const std::string& job, const job_definition& definition) {
+admission_request event_request(const troupe::blob& data) {
+  return {failed_run_in(data.view()) ? run_source::failure : run_source::event};
+}
+
+/// Offers a run for each znode below events/<job>, and deletes the znodes that are dealt with.
+void offer_events(book& with, const std::string& job) {
   const auto folder = with.paths().events(job);
   const auto present = with.tree().node(folder);
   if (!present || present->stat.num_children == 0) return;
   for (const auto& key : with.tree().children(folder)) {
-    const auto verdict = admit(definition.overlap, active_beside_backfill(with, job).size());
-    if (verdict == admission::wait) return;
     const auto path = folder + "/" + key;
-    const auto facts = with.tree().node(path);
-    if (!facts) continue;
+    const auto event = with.tree().node(path);
+    if (!event) continue;
     const auto run = run_of_key(key);
-    auto problem = problem_of_event(run, facts->data);
-    const bool dropped = verdict == admission::drop || !problem.empty();
-    const bool begins = !dropped && current_run(with, job, run) == nullptr;
-    if (begins && !make_room(with, job, definition.overlap)) return;
-    must(with.tree().remove(path, troupe::any_version), "remove", path);
-    if (dropped) {
-      note_dropped_announcement(with, job, facts->data.view());
+    if (auto problem = problem_of_event(run, event->data); !problem.empty()) {
       ++with.seen.dropped;
-      if (!problem.empty())
-        with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
-      continue;
+      with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
+    } else if (current_run(with, job, run) == nullptr) {
+      const auto created = with.tree().elapsed_at(event->stat.czxid, {event->stat.ctime_ms});
+      const run_offer offer{event_request(event->data), run, created.ms + with.clock_offset(),
+                            event->data.view()};
+      if (offer_run(with, job, offer) == admission::hold) return;
     }
-    const auto created = with.tree().elapsed_at(facts->stat.czxid, {facts->stat.ctime_ms});
-    begin_run(with, job, run, created.ms + with.clock_offset(), run_cause::event,
-              facts->data.view());
+    must(with.tree().remove(path, troupe::any_version), "remove", path);
   }
 }
 
-/// Drops the instants that have waited for longer than they may begin late. All at once, because
-/// only some series of them are remembered.
-void drop_late(book& with, const std::string& job, const job_definition& definition) {
-  const auto deadline = definition.misfire.start_deadline;
-  if (deadline == 0) return;
-  const auto oldest = with.now() - deadline - definition.spread;
-  auto& queued = trigger_of(with, job).queued;
-  const auto in_time =
-      std::find_if(queued.begin(), queued.end(), [&](instant due) { return due >= oldest; });
-  if (in_time == queued.begin()) return;
-  with.seen.dropped += static_cast<std::size_t>(in_time - queued.begin());
-  note_dropped(with, job, {queued.front(), *(in_time - 1), 0, drop_reason::too_late, "", true});
-  queued.erase(queued.begin(), in_time);
-}
-
-void begin_waiting(book& with, const std::string& job, const job_definition& definition) {
-  auto& trigger = trigger_of(with, job);
-  const auto may_begin = [&] {
-    return may_dequeue(definition.overlap, active_beside_backfill(with, job).size());
-  };
-  if (may_begin()) drop_late(with, job, definition);
-  while (!trigger.queued.empty() && may_begin() && has_room(with, job)) {
-    const auto due = trigger.queued.front();
-    trigger.queued.erase(trigger.queued.begin());
-    begin_run(with, job, run_of(due), due, run_cause::trigger);
-  }
-  begin_following(with, job, definition);
-  begin_by_events(with, job, definition);
-  go_on_with_backfill(with, job, definition);
-}
-
-/// Whether something could begin now, for which there was no room before.
-bool waits(book& with, const std::string& job, const job_definition& definition) {
+/// Whether a source other than the schedule has a request that needs only room.
+bool has_admissible_request(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
-  const auto active = active_beside_backfill(with, job).size();
-  if (!trigger.queued.empty() && may_dequeue(definition.overlap, active)) return true;
-  const auto backfills = trigger.active.size() - active;
-  if (trigger.backfill_from != 0 && backfills < most_backfills(trigger, definition.overlap)) {
-    return true;
-  }
-  if (admit(definition.overlap, active) == admission::wait) return false;
-  if (!trigger.following.empty()) return true;
-  const auto events = with.tree().node(with.paths().events(job));
-  return events && events->stat.num_children > 0;
+  if (trigger.backfill_from != 0 && !would_hold(with, job, backfill_request(trigger))) return true;
+  if (!trigger.following.empty() && !would_hold(with, job, {run_source::follows})) return true;
+  const auto folder = with.paths().events(job);
+  const auto events = with.tree().node(folder);
+  if (!events || events->stat.num_children == 0) return false;
+  const auto first = with.tree().children_after(folder, {}, 1);
+  const auto event = first.empty() ? std::nullopt : with.tree().node(folder + "/" + first.front());
+  return event && !would_hold(with, job, event_request(event->data));
 }
 
 }  // namespace
@@ -340,14 +225,8 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job) {
   return std::move(*when);
 }
 
-std::vector<std::string> active_beside_backfill(book& with, const std::string& job) {
-  auto runs = trigger_of(with, job).active;
-  std::erase_if(runs, [&](const std::string& run) {
-    if (with.aside().has_run(with.paths(), job, run)) return false;
-    const auto* record = with.run(job, run);
-    return record != nullptr && record->cause == run_cause::backfill;
-  });
-  return runs;
+bool waits_for_room(book& with, const std::string& job) {
+  return has_admissible_request(with, job) && !run_fits_tree(with, job);
 }
 
 bool all_are_paused(book& with) {
@@ -370,7 +249,13 @@ void arm_trigger(book& with, const std::string& job) {
   const auto next = when ? next_after(*when, trigger.last) : std::nullopt;
   trigger.next = next.value_or(0);
   auto at = next ? *next + jitter(job, *next, definition.spread) : 0;
-  if (waits(with, job, definition)) at = with.now();
+  if (can_advance_line(with, job)) {
+    at = with.now();
+  } else if (has_admissible_request(with, job)) {
+    at = with.now() + (run_fits_tree(with, job) ? 0 : look_again);
+  } else {
+    end_catching_up_if_idle(with, job);
+  }
   if (at != 0 && is_full(with, job)) at = std::max(at, with.now() + look_again);
   if (at != 0 && all_are_paused(with)) at = std::max(at, with.now() + look_at_paused);
   arm(with, timer_of(job), at == 0 ? 0 : at - with.clock_offset(), trigger.timer);
@@ -392,8 +277,11 @@ void fire(book& with, const std::string& job) {
   const bool is_on = !record->paused && !record->deleted;
   if (is_on && !all_are_paused(with)) {
     const auto& definition = newest_definition(with, job);
+    advance_line(with, job);
     begin_due(with, job, definition, step);
-    begin_waiting(with, job, definition);
+    offer_followed_runs(with, job, definition);
+    offer_events(with, job);
+    offer_backfill(with, job, definition);
   } else if (auto& trigger = trigger_of(with, job);
              is_on && trigger.next != 0 && trigger.next <= with.now()) {
     // The mount may be resumed before the timer rings again, so later fire times are not missed.
@@ -425,7 +313,7 @@ std::vector<instant> backfill_times(book& with, const std::string& job, instant 
 }
 
 void backfill(book& with, const std::string& job, instant from, instant until,
-              std::uint32_t at_a_time) {
+              std::uint32_t at_a_time, const backfill_options& options) {
   const auto& definition = newest_definition(with, job);
   auto& trigger = trigger_of(with, job);
   if (definition.schedule.empty() || from <= 0 || until < from || from > with.now() ||
@@ -447,6 +335,7 @@ void backfill(book& with, const std::string& job, instant from, instant until,
   trigger.backfill_from = from;
   trigger.backfill_until = std::min(until, with.now());  // what is not due yet comes by itself
   trigger.backfill_active = at_a_time;
+  trigger.backfill = options;
   arm_trigger(with, job);
 }
 
@@ -456,14 +345,16 @@ void stop_backfill(book& with, const std::string& job) {
     refuse(error_code::no_node,
            "job \"" + job + "\" has no backfill runs left to start, so there is nothing to stop");
   }
-  trigger.backfill_from = trigger.backfill_until = 0;
+  end_backfill(trigger);
 }
 
 void run_ended(book& with, const std::string& job, const std::string& run) {
   auto& trigger = trigger_of(with, job);
   std::erase(trigger.active, run);
   const auto* record = with.job(job);
-  if (!record->paused && !record->deleted && waits(with, job, newest_definition(with, job))) {
+  if (!can_advance_line(with, job) && !has_admissible_request(with, job)) {
+    end_catching_up_if_idle(with, job);
+  } else if (!record->paused && !record->deleted) {
     arm(with, timer_of(job), with.elapsed(), trigger.timer);
   }
   tell_followers(with, job, run);

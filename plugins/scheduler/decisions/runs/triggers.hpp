@@ -17,9 +17,8 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job);
 /// As much as fits one decision; the trigger is armed for the rest. Does nothing without the job.
 void fire(book& with, const std::string& job);
 
-/// The active runs that a job's rule of overlap is about, oldest first. A backfill has a limit of
-/// its own: it neither keeps other runs from beginning, nor makes room for them.
-std::vector<std::string> active_beside_backfill(book& with, const std::string& job);
+/// Whether an event, a followed run or a backfill is pending because its run does not fit the tree.
+bool waits_for_room(book& with, const std::string& job);
 
 /// Whether all jobs are paused (control.hpp).
 bool all_are_paused(book& with);
@@ -46,7 +45,7 @@ std::vector<instant> backfill_times(book& with, const std::string& job, instant 
 /// Makes up for the past instants of [from, until] that are due by the schedule and have had no
 /// run, `at_a_time` runs together. Refuses while another backfill of the job goes on.
 void backfill(book& with, const std::string& job, instant from, instant until,
-              std::uint32_t at_a_time);
+              std::uint32_t at_a_time, const backfill_options& options = {});
 
 /// Begins no more of them; those that are active go on. Refuses if there is no backfill.
 void stop_backfill(book& with, const std::string& job);

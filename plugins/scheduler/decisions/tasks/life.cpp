@@ -10,6 +10,7 @@
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/tasks/promises.hpp"
+#include "decisions/tasks/settle.hpp"
 #include "decisions/tasks/suspects.hpp"
 
 namespace scheduler {
@@ -116,7 +117,24 @@ void release(book& with, const task_name& name, task_record& task, reason why) {
   if (holding->gone) clear_away(with, attempt.worker);
 }
 
+/// The attempt that has just ended ran on inputs that a repair repeats, so its outcome is void.
+void block_stale_task(book& with, const task_name& name, task_record& task) {
+  forget_attempts(task);
+  task.state = task_state::blocked;
+  task.why = reason::rerun;
+  rearm(with, name, task);
+  reconsider(with, name, task);
+  settle(with);
+}
+
 }  // namespace
+
+void forget_attempts(task_record& task) {
+  task.forgiven = task.attempt;
+  task.losses = 0;
+  task.first_ready = 0;
+  task.result.clear();
+}
 
 void clear_away(book& with, const std::string& worker) {
   const auto* holding = with.holding(worker);
@@ -148,6 +166,10 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   if (is_over(to)) check_promise(with, name, task);
   if (from == task_state::ready) remove_ready(with, task);
   if (is_held(from) && !is_held(to)) release(with, name, task, why);
+  if (task.stale && !is_held(to) && to != task_state::failed) {
+    task.stale = false;
+    if (to != task_state::cancelled) return block_stale_task(with, name, task);
+  }
   // The count decides both what `release` frees and what `add_ready` demands.
   if (why == reason::grace_over) ++task.losses;
   task.state = to;
@@ -215,6 +237,7 @@ void hand_over(book& with, const task_name& name, task_record& task, const std::
   const auto since = task.ready;
   ++task.forgiven;
   move(with, name, task, task_state::ready, reason::withdrawn);
+  if (task.state != task_state::ready) return;  // It was stale.
   task.ready = since;
   hand_out(with, name, task, worker, explanation);
   ++with.seen.moved;

@@ -10,8 +10,12 @@ namespace scheduler {
 /// Makes the step, if the table of states has it; otherwise the decision is refused. Indexes,
 /// timers, the worker's inbox and what it holds, the pool, and the fence follow: whoever loses a
 /// task loses its fence at the same moment. Who enters a state that ends at a certain time sets
-/// `until` before. Those that are over go to `book::ended`.
+/// `until` before. Those that are over go to `book::ended`. A `stale` task becomes BLOCKED instead
+/// when its attempt ends, unless it is cancelled.
 void move(book& with, const task_name& name, task_record& task, task_state to, reason why);
+
+/// Gives a repeated task all its attempts and time again, and clears its result.
+void forget_attempts(task_record& task);
 
 /// Cancels the task at once, or asks its worker to stop within the job's `cancel_grace`.
 void cancel(book& with, const task_name& name, task_record& task, reason why);

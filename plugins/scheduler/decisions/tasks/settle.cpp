@@ -36,14 +36,24 @@ task_record& task_in(book& with, const task_name& name) {
 /// The one that stands for many ends with the last of them.
 void judge_group(book& with, const task_name& name, task_record& group) {
   if (group.state != task_state::blocked || !group.expanded) return;
-  const auto& ends = group.upstream;
-  if (ends.over() < ends.total || is_frozen(with, name.job, name.run)) return;
-  if (ends.succeeded == ends.total) {
-    move(with, name, group, task_state::succeeded, reason::upstream_done);
-  } else {
-    move(with, name, group, ends.failed > 0 ? task_state::dead : task_state::skipped,
-         reason::upstream_rule);
+  const auto state = state_of_group(group.upstream);
+  if (!is_over(state) || is_frozen(with, name.job, name.run)) return;
+  move(with, name, group, state,
+       state == task_state::succeeded ? reason::upstream_done : reason::upstream_rule);
+}
+
+/// An item follows its group. Any other task follows the graph.
+readiness stored_readiness(book& with, const task_name& name, const task_record& task) {
+  if (const auto group = group_of(name)) {
+    const auto& record = task_in(with, *group);
+    if (record.expanded) return readiness::go;
+    return is_over(record.state) ? readiness::skip : readiness::wait;
   }
+  const auto& known = with.definition(name.job, with.run(name.job, name.run)->revision);
+  const auto read = [&](std::uint32_t other) {
+    return standing_of(task_in(with, {name.job, name.run, known.job.tasks[other].name}));
+  };
+  return derive_readiness(known.graph, task.definition, read, task.upstream);
 }
 
 /// The tasks that this one stands for, each with its item.
@@ -156,6 +166,7 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   if (run.over < run.tasks || run.state != run_state::active) return;
   if (with.bulk(job, name) != nullptr) return;
   run.ended = with.now();
+  run.waiting = false;
   run.state = run.failed > 0      ? run_state::failed
               : run.cancelled > 0 ? run_state::cancelled
                                   : run_state::succeeded;
@@ -204,12 +215,11 @@ void reconsider(book& with, const task_name& name, task_record& task) {
   if (task.state != task_state::blocked || is_frozen(with, name.job, name.run)) return;
   if (task.expanded) return judge_group(with, name, task);
   const auto& definition = with.definition(name, task);
-  const auto group = group_of(name);
-  // One of many waits only for the one that stands for them.
-  const auto verdict = group ? (task_in(with, *group).expanded ? readiness::go : readiness::wait)
-                             : judge(definition.rule, task.upstream);
+  const auto verdict = stored_readiness(with, name, task);
   if (verdict == readiness::wait) return;
-  const bool many = !group && (!definition.each_of.empty() || definition.shards > 0);
+  const bool many = !group_of(name) && (!definition.each_of.empty() || definition.shards > 0);
+  const bool executes = verdict == readiness::go && (!many || task.items > 0);
+  if (executes && with.run(name.job, name.run)->waiting) return;
   if (verdict == readiness::skip) {
     move(with, name, task, task_state::skipped, reason::upstream_rule);
   } else if (many) {
@@ -243,7 +253,13 @@ void make_items(book& with, const task_name& name, const std::vector<std::string
     if (tasks[i].each_of != name.task) continue;
     const task_name group{name.job, name.run, tasks[i].name};
     auto& many = task_in(with, group);
-    if (many.state == task_state::succeeded || many.items > 0) continue;
+    if (many.items > 0) continue;
+    if (many.expanded && many.state == task_state::succeeded) {
+      many.expanded = false;
+      with.seen.notices.push_back({"scheduler_items_not_run", name.job, name.run, group.task,
+                                   "an earlier release ended this task before it had its items; "
+                                   "run them with `troupe tasks rerun --task`"});
+    }
     make_many(with, group, many, items);
     if (is_over(many.state)) skip_group(with, group, many);  // a rerun needs them
   }

@@ -161,6 +161,7 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
   }
   auto* task = begun(with, name, by);
   if (task == nullptr) return hearing::stale;
+  if (task->stale && task->state == task_state::cancelling) return give_up(with, name, by);
   if (with.definition(name, *task).discards_result) result = {};
   with.copied += result.size();
   const auto problem = problem_of(with, name, *task, result, items);
@@ -168,7 +169,8 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
     fail_now(with, name, *task, reason::fan_out_exceeded, "", problem);
   } else {
     task->result = result;
-    make_items(with, name, items);  // also if it was to be cancelled: what follows goes on
+    // also if it was to be cancelled: what follows goes on
+    if (!task->stale) make_items(with, name, items);
     move(with, name, *task, task_state::succeeded, reason::completed);
   }
   settle(with);

@@ -1,0 +1,326 @@
+#include "decisions/runs/admitting.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include <troupe/base/check.hpp>
+
+#include "decisions/runs/bulk.hpp"
+#include "decisions/runs/deleting.hpp"
+#include "decisions/runs/explaining.hpp"
+#include "decisions/runs/history.hpp"
+#include "decisions/runs/runs.hpp"
+#include "decisions/runs/triggers.hpp"
+#include "decisions/tasks/life.hpp"
+#include "decisions/tasks/promises.hpp"
+#include "decisions/tasks/settle.hpp"
+
+namespace scheduler {
+namespace {
+
+/// An estimate of what the record of a new run or task, with its index entry, adds to the tree.
+constexpr std::size_t new_record_bytes = 384;
+
+/// Returns null for a quarantined run, which counts as executing.
+const run_record* readable_run(book& with, const std::string& job, const std::string& run) {
+  return with.aside().has_run(with.paths(), job, run) ? nullptr : with.run(job, run);
+}
+
+/// The calendar time since which the run has been waiting, or executing.
+instant turn_time(const book& with, const run_record& run) {
+  const auto changed = std::max(run.repaired, run.released);
+  return changed == 0 ? run.begun : changed + with.clock_offset();
+}
+
+struct job_line {
+  overlap_rules rules;
+  job_load load = {};
+  std::string last_executing = {}, first_waiting = {};
+};
+
+job_line line_of_job(book& with, const std::string& job) {
+  const auto& trigger = trigger_of(with, job);
+  job_line line{newest_definition(with, job).overlap};
+  auto& load = line.load;
+  load.queued = trigger.queued.size();
+  load.max_backfills = trigger.backfill_active;
+  load.catching_up = trigger.catching_up;
+  load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
+  for (const auto& name : trigger.active) {
+    const auto* run = readable_run(with, job, name);
+    const bool is_backfill = run != nullptr && run->cause == run_cause::backfill;
+    ++(is_backfill ? load.backfills : load.active);
+    if (run != nullptr && run->waiting) {
+      if (load.waiting++ == 0) line.first_waiting = name;
+    } else if (run == nullptr || !run->overlaps) {
+      ++load.executing;
+      line.last_executing = name;
+      load.catching_up = load.catching_up || is_backfill;
+    }
+  }
+  return line;
+}
+
+/// Returns the kind of the line's first entry, if that may start now.
+std::optional<run_source> next_in_line(book& with, const std::string& job, const job_line& line) {
+  const auto& queued = trigger_of(with, job).queued;
+  if (line.load.waiting == 0 && queued.empty()) return std::nullopt;
+  // Under `allow`, waiting runs could keep a queued fire time at `max_active` for ever.
+  const bool is_run_first = line.load.waiting > 0 &&
+                            (queued.empty() || line.rules.policy == overlap_policy::allow ||
+                             turn_time(with, *with.run(job, line.first_waiting)) < queued.front());
+  const auto source = is_run_first ? run_source::waiting_run : run_source::queued_time;
+  if (admit(line.rules, line.load, {source}) != admission::start) return std::nullopt;
+  return source;
+}
+
+/// A decision handles runs with `most_tasks_begun` tasks in all, or a single larger one.
+bool fits_decision(const book& with, std::size_t tasks, std::size_t max_copied = most_copied) {
+  if (with.begun_tasks == 0) return with.copied < most_copied;
+  return with.copied < max_copied && with.begun_tasks + tasks <= most_tasks_begun;
+}
+
+enum class run_room : std::uint8_t { fits, later, none };
+
+run_room room_for_run(book& with, const std::string& job) {
+  if (is_full(with, job) || !fits_decision(with, tasks_at_first(newest_definition(with, job))))
+    return run_room::later;
+  if (run_fits_tree(with, job)) return run_room::fits;
+  return with.begun_tasks > 0 ? run_room::later : run_room::none;
+}
+
+bool is_spared(const run_record& run) {
+  return run.repaired != 0 || run.handles_failure || run.cause == run_cause::backfill ||
+         (run.waiting && run.cause == run_cause::request);
+}
+
+/// Cancels the runs that `replace` does not spare. Returns false if that needs more decisions.
+bool replace_runs(book& with, const std::string& job) {
+  const auto active = trigger_of(with, job).active;  // A cancellation changes the list.
+  return std::ranges::all_of(active, [&](const std::string& name) {
+    const auto* run = readable_run(with, job, name);
+    if (run == nullptr || run->withdrawn || is_spared(*run) || is_being_deleted(with, job, name))
+      return true;
+    // The bytes that a cancellation writes are not known in advance.
+    if (!fits_decision(with, run->tasks, most_copied / 8)) return false;
+    cancel_run(with, job, name, reason::run_replaced);
+    return !is_stopping(with, job, name);
+  });
+}
+
+run_cause cause_of(run_source source) {
+  TROUPE_CHECK(source != run_source::repair && source != run_source::waiting_run,
+               "an existing run is offered as a new one");
+  if (source == run_source::manual) return run_cause::request;
+  if (source == run_source::backfill) return run_cause::backfill;
+  if (source == run_source::follows) return run_cause::upstream;
+  const bool is_event = source == run_source::event || source == run_source::failure;
+  return is_event ? run_cause::event : run_cause::trigger;
+}
+
+void create_tasks(book& with, const std::string& job, const std::string& run,
+                  const job_definition& definition) {
+  for (std::uint32_t i = 0; i < definition.tasks.size(); ++i) {
+    const auto& defined = definition.tasks[i];
+    auto& task = with.add_task({job, run, defined.name}, {});
+    task.definition = i;
+    task.priority = defined.priority;
+    task.fence = trigger_of(with, job).fence;
+    task.upstream.total = static_cast<std::uint32_t>(defined.upstream.size());
+    if (defined.shards > 0) make_shards(with, {job, run, defined.name}, task);
+  }
+  for (const auto& defined : definition.tasks) {
+    const task_name name{job, run, defined.name};
+    if (defined.upstream.empty()) reconsider(with, name, *with.task(name));
+  }
+}
+
+/// A backfill that takes turns delays the job's other runs.
+void note_turn(book& with, const std::string& job, const run_record& run) {
+  if (run.cause == run_cause::backfill && !run.overlaps &&
+      newest_definition(with, job).overlap.policy != overlap_policy::allow)
+    trigger_of(with, job).catching_up = true;
+}
+
+void create_run(book& with, const std::string& job, const run_offer& offer, bool waits) {
+  vacate_key(with, job, offer.run);
+  TROUPE_CHECK(with.run(job, offer.run) == nullptr, "a run is created twice");
+  const auto& definition = newest_definition(with, job);
+  auto& run = with.add_run(job, offer.run, {with.job(job)->revision, offer.due, with.now()});
+  run.cause = cause_of(offer.request.source);
+  run.tasks = static_cast<std::uint32_t>(definition.tasks.size());
+  run.waiting = waits;
+  run.overlaps = run.cause == run_cause::backfill && offer.request.now;
+  run.handles_failure = offer.request.source == run_source::failure;
+  run.started_by = offer.user;
+  with.begun_tasks += tasks_at_first(definition);
+  with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
+  trigger_of(with, job).active.push_back(offer.run);
+  note_turn(with, job, run);
+  const auto parameters = offer.parameters.empty() ? definition.parameters : offer.parameters;
+  if (!parameters.empty()) {
+    with.create_later(with.paths().run(job, offer.run) + "/~params", std::string{parameters});
+    with.copied += parameters.size();
+  }
+  arm_promise(with, job, offer.run, run);
+  create_tasks(with, job, offer.run, definition);
+}
+
+void note_overlap(book& with, const std::string& job, const run_offer& offer,
+                  const job_line& line) {
+  const auto& obstacle = line.load.executing > 0 ? line.last_executing : line.first_waiting;
+  dropped_range dropped{offer.due, offer.due, 0, reason_of(line.rules.policy), obstacle};
+  if (offer.request.source != run_source::fire_time) dropped.run = offer.run;
+  ++with.seen.dropped;
+  note_dropped(with, job, std::move(dropped));
+}
+
+/// A fire time is missed, so that the schedule goes on. Other requests stay with their sources.
+admission miss_for_lack_of_room(book& with, const std::string& job, const run_offer& offer) {
+  if (cause_of(offer.request.source) != run_cause::trigger) return admission::hold;
+  dropped_range missed{offer.due, offer.due, 0, drop_reason::missed, ""};
+  missed.no_room = true;
+  ++with.seen.missed;
+  ++with.seen.missed_fire_times;
+  note_dropped(with, job, std::move(missed));
+  return admission::drop;
+}
+
+/// Drops the queued fire times that are past the job's `start_deadline`, as one series.
+void drop_late_fire_times(book& with, const std::string& job) {
+  const auto& definition = newest_definition(with, job);
+  if (definition.misfire.start_deadline == 0) return;
+  const auto oldest = with.now() - definition.misfire.start_deadline - definition.spread;
+  auto& queued = trigger_of(with, job).queued;
+  const auto in_time = std::ranges::find_if(queued, [&](instant due) { return due >= oldest; });
+  if (in_time == queued.begin()) return;
+  with.seen.dropped += static_cast<std::size_t>(in_time - queued.begin());
+  note_dropped(with, job, {queued.front(), *(in_time - 1), 0, drop_reason::too_late, "", true});
+  queued.erase(queued.begin(), in_time);
+}
+
+/// Returns whether the line has become shorter.
+bool start_next_in_line(book& with, const std::string& job) {
+  const auto line = line_of_job(with, job);
+  const auto source = next_in_line(with, job, line);
+  if (!source) return false;
+  if (*source == run_source::queued_time) {
+    auto& queued = trigger_of(with, job).queued;
+    const auto run = run_of(queued.front());
+    if (with.run(job, run) != nullptr ||
+        offer_run(with, job, {{*source}, run, queued.front()}) != admission::hold) {
+      queued.erase(queued.begin());
+      return true;
+    }
+    // A waiting run is stored already, and its end may free the room that the fire time lacks.
+    if (line.load.waiting == 0 || !is_full(with, job)) return false;
+  }
+  if (!fits_decision(with, with.run(job, line.first_waiting)->tasks)) return false;
+  release_run(with, job, line.first_waiting);
+  return true;
+}
+
+}  // namespace
+
+admission offer_run(book& with, const std::string& job, const run_offer& offer) {
+  const auto line = line_of_job(with, job);
+  auto verdict = admit(line.rules, line.load, offer.request);
+  if (verdict == admission::drop) note_overlap(with, job, offer, line);
+  if (verdict == admission::enqueue) {
+    trigger_of(with, job).queued.push_back(offer.due);
+    trigger_of(with, job).catching_up = line.load.catching_up;
+  }
+  if (verdict != admission::start && verdict != admission::wait && verdict != admission::replace)
+    return verdict;
+  // The tree itself refuses a call for which it has no room.
+  const auto room =
+      offer.request.source == run_source::manual ? run_room::fits : room_for_run(with, job);
+  if (room == run_room::later) return admission::hold;
+  if (room == run_room::none) return miss_for_lack_of_room(with, job, offer);
+  if (verdict == admission::replace) {
+    if (!replace_runs(with, job) || room_for_run(with, job) != run_room::fits)
+      return admission::hold;
+    verdict = admit(line.rules, line_of_job(with, job).load,
+                    {.source = offer.request.source, .has_replaced = true});
+  }
+  create_run(with, job, offer, verdict == admission::wait);
+  return verdict;
+}
+
+bool would_hold(book& with, const std::string& job, const admission_request& request) {
+  const auto line = line_of_job(with, job);
+  return admit(line.rules, line.load, request) == admission::hold;
+}
+
+void admit_repair(book& with, const std::string& job, const std::string& run, bool now) {
+  auto& record = *with.run(job, run);
+  if (record.state == run_state::active) return;
+  const auto line = line_of_job(with, job);
+  record.waiting = admit(line.rules, line.load, {run_source::repair, now}) == admission::wait;
+  record.overlaps = false;
+  record.repaired = with.elapsed();
+  record.announced = record.state == run_state::failed;
+  record.state = run_state::active;
+  record.ended = record.retained_end = 0;
+  trigger_of(with, job).active.push_back(run);
+  arm_promise(with, job, run, record);
+}
+
+void release_run(book& with, const std::string& job, const std::string& run) {
+  auto& record = *with.run(job, run);
+  if (!std::exchange(record.waiting, false)) return;
+  record.released = with.elapsed();
+  note_turn(with, job, record);
+  if (is_frozen(with, job, run)) return;  // Its bulk operation ends the tasks, or releases them.
+  with.begun_tasks += record.tasks;
+  with.set_bulk(job, run, {bulk_phase::release});
+  continue_bulk(with, job, run);
+}
+
+void advance_line(book& with, const std::string& job) {
+  if (!can_advance_line(with, job)) return;
+  drop_late_fire_times(with, job);
+  while (start_next_in_line(with, job)) {
+  }
+}
+
+bool can_advance_line(book& with, const std::string& job) {
+  return next_in_line(with, job, line_of_job(with, job)).has_value();
+}
+
+void end_catching_up_if_idle(book& with, const std::string& job) {
+  auto& trigger = trigger_of(with, job);
+  if (trigger.catching_up && line_of_job(with, job).load.is_idle()) trigger.catching_up = false;
+}
+
+void end_catching_up_if_slow(book& with, const std::string& job, const schedule& when,
+                             instant due) {
+  auto& trigger = trigger_of(with, job);
+  if (!trigger.catching_up) return;
+  trigger.catching_up = std::ranges::none_of(trigger.active, [&](const std::string& name) {
+    const auto* run = readable_run(with, job, name);
+    if (run == nullptr || run->waiting || run->cause == run_cause::backfill) return false;
+    return next_after(when, turn_time(with, *run)).value_or(due) < due;
+  });
+}
+
+std::string waiting_reason(book& with, const std::string& job, const std::string& run) {
+  const auto* record = readable_run(with, job, run);
+  if (record == nullptr || !record->waiting) return {};
+  const auto line = line_of_job(with, job);
+  if (line.load.executing > 0)
+    return "run " + line.last_executing + " is active, and the job's runs must not overlap";
+  if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
+  return "the job's runs start one at a time, in the order of their requests";
+}
+
+bool run_fits_tree(book& with, const std::string& job) {
+  const auto& definition = newest_definition(with, job);
+  // The tree does not have the records of this decision yet.
+  const auto records = with.begun_tasks + tasks_at_first(definition) + 1;
+  return with.tree().has_room(with.paths().folder("runs"),
+                              records * new_record_bytes + definition.parameters.size());
+}
+
+}  // namespace scheduler

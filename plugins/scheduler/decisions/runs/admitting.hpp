@@ -1,0 +1,50 @@
+/// Applies `admit` (core/admission.hpp) to a job's znodes. Every run is created here, and gets its
+/// turn here. Waiting runs and queued fire times form one line, in the order of their arrival.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "core/admission.hpp"
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+struct run_offer {
+  admission_request request;
+  std::string run;
+  instant due = 0;
+  std::string_view parameters = {};
+  std::string user = {};
+};
+
+/// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is
+/// no room for the run yet, the verdict is `hold`.
+admission offer_run(book& with, const std::string& job, const run_offer& offer);
+
+/// Whether `admit` would leave such a request with its source.
+bool would_hold(book& with, const std::string& job, const admission_request& request);
+
+/// Makes a finished run active again, in its turn. An active run stays as it is.
+void admit_repair(book& with, const std::string& job, const std::string& run, bool now);
+
+/// Lets a waiting run start its tasks. Any other run stays as it is.
+void release_run(book& with, const std::string& job, const std::string& run);
+
+/// Starts the waiting runs and queued fire times whose turn has come.
+void advance_line(book& with, const std::string& job);
+bool can_advance_line(book& with, const std::string& job);
+
+/// Ends the job's catching up if it is idle. Call it when no source has a request left.
+void end_catching_up_if_idle(book& with, const std::string& job);
+/// Ends it if a run other than a backfill's has outlasted a whole period of the schedule before
+/// `due`. The job then overlaps by itself, and its queue would never drain.
+void end_catching_up_if_slow(book& with, const std::string& job, const schedule& when, instant due);
+
+/// Returns why a run waits its turn, or an empty text if it does not.
+std::string waiting_reason(book& with, const std::string& job, const std::string& run);
+
+/// Whether the tree and the mount have room for one more run of the job.
+bool run_fits_tree(book& with, const std::string& job);
+
+}  // namespace scheduler

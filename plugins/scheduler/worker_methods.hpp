@@ -1,0 +1,19 @@
+/// The handlers of the methods that workers call.
+#pragma once
+
+#include <schemas/scheduler.capnp.h>
+
+#include "methods.hpp"
+
+namespace scheduler {
+
+void serve_register(call_context& in, wire::Scheduler::RegisterParams::Reader params,
+                    wire::Scheduler::RegisterResults::Builder results);
+void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
+                wire::Scheduler::PollResults::Builder results);
+void serve_report(call_context& in, wire::Scheduler::ReportParams::Reader params,
+                  wire::Scheduler::ReportResults::Builder results);
+void serve_append_logs(call_context& in, wire::Scheduler::AppendLogsParams::Reader params,
+                       wire::Scheduler::AppendLogsResults::Builder results);
+
+}  // namespace scheduler
