@@ -16,7 +16,7 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/core/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/codec/*.cpp"
-     "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*.cpp"
+     "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/leader/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*/*.cpp")
 file(GLOB_RECURSE commands CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/client/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/commands/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/worker/*.cpp")

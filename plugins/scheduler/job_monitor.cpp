@@ -20,11 +20,11 @@ troupe::sdk::metric_labels labels_of_job(const job_health& health) {
            health.is_open ? troupe::sdk::client_readers : troupe::sdk::admin_readers}};
 }
 
-/// The finding counts all `jobs`. Its detail names the first ones that every client may read.
+/// The finding counts all `jobs` and `others`. It names the first jobs that every client may read.
 void add_job_finding(std::vector<std::pair<std::string, std::string>>& facts,
                      const troupe::health::recipe_finding& kind,
-                     const std::vector<const job_health*>& jobs) {
-  troupe::health::add_finding(facts, kind, jobs.size());
+                     const std::vector<const job_health*>& jobs, std::size_t others = 0) {
+  troupe::health::add_finding(facts, kind, jobs.size() + others);
   std::string names;
   std::size_t named = 0;
   for (const auto* const health : jobs)
@@ -119,6 +119,19 @@ void job_monitor::hide(job_entry& entry) {
        {"scheduler_job_failing", "scheduler_job_last_success_timestamp_seconds",
         "scheduler_job_last_missed_timestamp_seconds", "scheduler_job_failed_runs_total"})
     troupe::sdk::remove_series(*metrics_, name, labels_of_job(entry.health));
+}
+
+void job_monitor::add_quarantine_finding(std::vector<std::pair<std::string, std::string>>& facts,
+                                         std::size_t scopes,
+                                         const std::set<std::string>& jobs) const {
+  std::vector<const job_health*> known;
+  for (const auto& job : jobs)
+    if (const auto found = jobs_.find(job); found != jobs_.end())
+      known.push_back(&found->second.health);
+  add_job_finding(facts,
+                  {"scheduler_quarantined", "quarantined jobs, runs or workers",
+                   "the event `scheduler_set_aside` in the log gives the reason"},
+                  known, scopes - known.size());
 }
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,

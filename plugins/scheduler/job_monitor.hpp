@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -32,6 +33,9 @@ public:
 
   void add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                     troupe::monotonic_time now) const;
+  /// The finding counts the quarantined `scopes`, and names the `jobs` that they belong to.
+  void add_quarantine_finding(std::vector<std::pair<std::string, std::string>>& facts,
+                              std::size_t scopes, const std::set<std::string>& jobs) const;
 
 private:
   struct job_entry {

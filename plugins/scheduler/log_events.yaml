@@ -56,10 +56,11 @@ sections:
     scheduler_work_failed:
       meaning: A decision failed, for example on a full disk; the scheduler retries it in parts.
     scheduler_work_left:
-      meaning: One part of a failed decision still fails; the scheduler retries it every minute.
+      meaning: One part of a failed decision still fails; the scheduler retries it with backoff.
       action: Follow `reason`, or report a bug.
 
 indirect:
-  scheduler_telling.cpp:
+  leader/leader_term.cpp:
+    'effects_\.warnings\.push_back\(\s*\{': warning
     'notices\.push_back\(\s*\{': warning
     'complain\(': warning

@@ -62,6 +62,7 @@ bool is_one_fire(const work& what) {
 void fire_all(book& with, const work& what) {
   for (const auto& job : what.fire) {
     if (with.aside().has_job(with.paths(), job)) continue;
+    if (with.aside().has(with.paths().trigger(job))) continue;
     on_behalf_of(with.paths().job(job), [&] {
       fire(with, job);
       if (is_one_fire(what)) with.commit();  // all that is written is the job's doing

@@ -65,14 +65,16 @@ struct world {
   using reporter = std::function<void(troupe::testing::sim_client& client,
                                       const std::string& assignment, const report_text& said)>;
 
-  explicit world(std::uint64_t seed, std::uint32_t members = 1, const std::string& options = "")
+  explicit world(std::uint64_t seed, std::uint32_t members = 1, const std::string& options = "",
+                 const std::string& tree_options = "")
       : ensemble(seed, {.members = members,
                         .components = "  scraper: { type: test.scraper }\n"
                                       "  tasks: { type: recipe.scheduler, mount: /tasks" +
                                       options + " }\n",
                         .add = [this](troupe::sdk::catalog& types) { types.add(scraper.type()); },
                         .host = true,
-                        .plugins = "{ path: " SCHEDULER_PLUGIN " }"}) {
+                        .plugins = "{ path: " SCHEDULER_PLUGIN " }",
+                        .tree_options = tree_options}) {
     troupe::sdk::log::set_level(troupe::sdk::log::level::none);
     REQUIRE(ensemble.start());
     REQUIRE(

@@ -140,6 +140,9 @@ public:
   /// The failed runs that this decision has described, and about how many accesses that took.
   std::size_t announced_runs = 0, announcing_cost = 0;
   tally seen;
+  /// The path of the timer or ready task that this decision has handled last. If a decision with
+  /// one step fails, the leader continues without that entry's scope.
+  std::string subject;
 
   /// Tasks that are over, and whose successors and run have not heard of it.
   std::deque<task_name> ended;

@@ -45,6 +45,7 @@ constexpr std::size_t most_aside = 512;
 
 bool is_aside(book& with, std::string_view entry) {
   if (with.aside().scopes().empty()) return false;
+  if (with.aside().has(scope_of_timer(with.paths(), entry))) return true;
   const auto owner = owner_of(troupe::base_name(entry));
   if (owner.task) return with.aside().has_run(with.paths(), owner.task->job, owner.task->run);
   if (owner.run) return with.aside().has_run(with.paths(), owner.run->job, owner.run->run);
@@ -79,6 +80,12 @@ timer_owner owner_of(std::string_view entry) {
   }
   if (entry.starts_with("j.") && is_name(entry.substr(2))) owner.job = entry.substr(2);
   return owner;
+}
+
+std::string scope_of_timer(const layout& paths, std::string_view path) {
+  if (const auto job = owner_of(troupe::base_name(path)).job) return paths.trigger(*job);
+  const auto run = scope_of(paths, path);
+  return run ? *run + "/~timers" : std::string{path};
 }
 
 void arm(book& with, const std::string& entry, instant at, std::string& present) {

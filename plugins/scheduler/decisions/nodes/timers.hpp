@@ -32,6 +32,8 @@ struct timer_owner {
 };
 /// Nobody's, for other texts.
 timer_owner owner_of(std::string_view entry);
+/// Returns the scope whose quarantine postpones the entry at `path`, but not its owner's tasks.
+std::string scope_of_timer(const layout& paths, std::string_view path);
 
 /// Sees to it that `entry` comes up at `at` or before (0: not at all). `present` is its path, or
 /// empty, and is kept up to date. An entry that comes up too early is armed again.

@@ -139,6 +139,7 @@ tick_reply tick(book& with, std::size_t most) {
   for (const auto& entry : due_timers(with, most)) {
     if (with.copied >= most_copied) break;  // the next one is due at once
     ++reply.handled;
+    with.subject = entry;
     on_behalf_of(entry, [&] {
       ring_entry(with, entry);
       if (most > 1) return;

@@ -178,6 +178,7 @@ batch_reply assign_batch(book& with, const batch_limits& limits, std::string_vie
   for (std::size_t i = 0; i < chosen.size() && with.copied < most_copied; ++i) {
     if (!given[i]) continue;
     const auto& name = chosen[i].which->name;
+    with.subject = chosen[i].which->entry;
     auto* task = with.task(name);
     if (task == nullptr || task->place != chosen[i].which->entry) {
       // Somebody has removed the task, or put back an older one.

@@ -1,0 +1,56 @@
+#include "leader/call_decision.hpp"
+
+#include <troupe/sdk/call_record.hpp>
+
+#include "decisions/calls/asked.hpp"
+
+namespace scheduler {
+namespace {
+
+call_reply run_call(troupe::decision_tree& tree, const settings& common, const served_call& served,
+                    const troupe::sdk::recipe_call& call, const call_plan& plan) {
+  const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
+  call_reply reply;
+  troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
+  auto before = served.writes ? record.recall() : std::nullopt;
+  if (!before) before = answered_before(tree, common.paths, asked);
+  if (before) {
+    reply.bytes = std::move(*before);
+  } else {
+    const auto grant = demand_right(tree, common.paths, call.who, served.needs, plan.object);
+    if (plan.adds_work) tree.spare_reserve();
+    book with{tree, common, call.number};
+    call_context in{with, call};
+    try {
+      reply.bytes = served.run(in);
+    } catch (const troupe::sdk::bad_call& wrong) {
+      refuse(troupe::error_code::bad_arguments, wrong.what());
+    }
+    with.commit();
+    // A method that is idempotent anyway needs a record only for a key that its client has sent.
+    const bool has_key = call.scope && call.scope != troupe::retry_scope::member;
+    // A delayed `register` would undo the worker's next one.
+    if (served.keeps_results || served.needs == right::to_work || (served.writes && has_key))
+      record.remember(reply.bytes, {}, {&grant, 1});
+    if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
+    reply.seen = std::move(with.seen);
+    reply.waits = in.unchanged;
+  }
+  if (plan.awaits)
+    reply.waits = tree.node(common.paths.bulk(plan.awaits->job, plan.awaits->run)).has_value();
+  return reply;
+}
+
+}  // namespace
+
+void submit_call(const term_context& term, const planned_call& planned,
+                 std::function<void(const call_outcome&)> then) {
+  term.transact(
+      planned.served->method.name,
+      [common = term.shared.snapshot(), planned](troupe::decision_tree& tree) {
+        return run_call(tree, *common, *planned.served, planned.call, planned.plan);
+      },
+      std::move(then));
+}
+
+}  // namespace scheduler

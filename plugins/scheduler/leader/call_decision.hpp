@@ -1,0 +1,29 @@
+/// The decision that serves a client's call.
+#pragma once
+
+#include <functional>
+
+#include "leader/term_context.hpp"
+#include "methods.hpp"
+
+namespace scheduler {
+
+struct planned_call {
+  troupe::sdk::recipe_call call;
+  const served_call* served = nullptr;
+  call_plan plan = {};
+};
+
+struct call_reply {
+  troupe::blob bytes;
+  tally seen = {};
+  bool waits = false;  ///< A bulk operation is unfinished, or a poll has found nothing new.
+};
+
+using call_outcome = troupe::sdk::decided<call_reply>;
+
+/// A retry gets its stored results instead of running the handler.
+void submit_call(const term_context& term, const planned_call& planned,
+                 std::function<void(const call_outcome&)> then);
+
+}  // namespace scheduler

@@ -1,0 +1,201 @@
+#include "leader/leader_term.hpp"
+
+#include <algorithm>
+
+#include <kj/common.h>
+#include <troupe/sdk/log.hpp>
+
+#include "alerts.hpp"
+
+namespace scheduler {
+namespace {
+
+loop_options loop_options_of(const troupe::sdk::option_values& options) {
+  return {.limits = {.tasks = static_cast<std::size_t>(options.integer("batch"))},
+          .keep_runs = milliseconds_option(options, "keep_runs"),
+          .rebalance = milliseconds_option(options, "rebalance"),
+          .preempt = options.boolean("preempt")};
+}
+
+bool is_alert(std::string_view event) {
+  return event == "scheduler_overdue" || event == "scheduler_run_failed" ||
+         event == "scheduler_instant_dropped" || event == "scheduler_failure_not_announced";
+}
+
+}  // namespace
+
+leader_term::leader_term(term_context context, job_monitor& monitor, alert_sender* alerts)
+    : term_(std::move(context)), monitor_(monitor), alerts_(alerts),
+      loop_(term_.paths, loop_options_of(term_.actor.context().options)) {
+  scanner_.start();
+}
+
+void leader_term::on_change(const troupe::sdk::recipe_change& event) {
+  const mount_change change{term_.paths, event.path, event.kind};
+  if (change.name.empty()) return;
+  if (change.parent == "jobs" || change.parent == "triggers")
+    jobs_.mark_changed(std::string{change.name});
+  if (change.parent == "inbox" && !change.rest.empty() && !change.rest.ends_with("/report"))
+    polls_.on_inbox_change(std::string{change.name});
+  loop_.on_change(change);
+  advance();
+}
+
+void leader_term::on_policy_change() {
+  jobs_.survey_soon();             // Access control decides whether findings name jobs.
+  loop_.add({step_kind::assign});  // A worker may have gained the permission for waiting tasks.
+  advance();
+}
+
+// ---------------------------------------------------------------- the loop
+
+void leader_term::advance() {
+  if (loop_.state() == loop_state::starting) return;
+  apply(loop_.take_effects());
+  gate_.on_started();
+  if (auto batch = loop_.next_decision()) submit_work(std::move(batch->request));
+  if (timer_due_ == loop_.deadline()) return;
+  timer_due_ = loop_.deadline();
+  timer_ = term_.actor.after(std::max(timer_due_ - term_.now(), troupe::nanoseconds{0}), [this] {
+    loop_.on_deadline(std::max(std::exchange(timer_due_, no_deadline), term_.now()));
+    advance();
+  });
+}
+
+void leader_term::apply(const loop_effects& effects) {
+  const auto& quarantine = loop_.quarantine();
+  if (effects.exclusions_changed)
+    term_.shared.update([&](settings& next) { next.aside = set_aside{quarantine.excluded()}; });
+  term_.metrics.set_aside.set(static_cast<std::uint64_t>(quarantine.size()));
+  for (const auto& warning : effects.warnings) {
+    std::vector<troupe::sdk::log::field> fields{{"mount", term_.paths.root()}};
+    for (const auto& [name, value] : warning.fields)
+      fields.emplace_back(name, value);
+    troupe::sdk::log::write(troupe::sdk::log::level::warning, warning.event, fields);
+  }
+  if (effects.bulk_ended) end_bulk_calls(*effects.bulk_ended);
+  if (effects.scan_inboxes) scanner_.scan_inboxes();
+  if (effects.scan_schedules) scanner_.scan_schedules();
+  if (effects.scan_jobs) scanner_.scan_jobs();
+  if (!effects.reload_zones.empty()) scanner_.reload_zones(effects.reload_zones);
+}
+
+void leader_term::submit_work(work request) {
+  const auto reports = request.reports.size();
+  const auto subject = std::make_shared<std::string>();  // A failed decision returns no value.
+  term_.transact(
+      "work",
+      [common = term_.shared.snapshot(), steps = std::move(request),
+       subject](troupe::decision_tree& tree) {
+        // The zxid alone stays the same as long as nothing changes.
+        const auto seed = tree.next_zxid().value ^ static_cast<std::uint64_t>(tree.now().ms);
+        book with{tree, *common, seed};
+        KJ_DEFER(*subject = std::move(with.subject));
+        return do_work(with, steps);
+      },
+      [this, reports, subject](const troupe::sdk::decided<work_done>& outcome) {
+        if (outcome.value != nullptr) {
+          term_.metrics.reports.add(reports - outcome.value->reports_again.size());
+          on_work_done(*outcome.value);
+        } else {
+          auto failure = failure_in(outcome);
+          // Without a reason, the tree may still be running the decision.
+          if (!outcome.why.empty()) failure.subject = *subject;
+          loop_.on_failed(failure, term_.now());
+        }
+        advance();
+      });
+}
+
+void leader_term::on_work_done(const work_done& done) {
+  loop_.on_committed(done, term_.now());
+  publish(done.seen);
+  for (const auto& problem : done.problems)
+    troupe::sdk::log::warning("scheduler_report_refused",
+                              {{"mount", term_.paths.root()}, {"reason", problem}});
+  if (!done.assigned) return;
+  term_.metrics.given_out.add(done.assigned->given_out);
+  load_.show(*done.assigned);
+}
+
+// ---------------------------------------------------------------- calls
+
+void leader_term::serve(const planned_call& planned) {
+  term_.metrics.reports.add(planned.plan.reports);
+  if (planned.plan.polling_worker.empty()) return decide_call(planned);
+  polls_.add(planned);
+}
+
+void leader_term::decide_call(const planned_call& planned) {
+  submit_call(term_, planned, [this, planned](const call_outcome& outcome) {
+    const auto number = planned.call.number;
+    if (outcome.value == nullptr) {
+      if (!loop_.on_call_failed(failure_in(outcome), term_.now()))
+        return term_.actor.refuse(number, outcome.error, outcome.why);
+      advance();
+      return decide_call(planned);
+    }
+    publish(outcome.value->seen);
+    if (!outcome.value->waits) return term_.actor.answer(number, outcome.value->bytes);
+    const auto& run = planned.plan.awaits.value();
+    term_.actor.note_effect(number);
+    bulk_replies_.emplace(number, bulk_reply{run, outcome.value->bytes});
+    loop_.add({step_kind::bulk, run.job, run.run});
+    advance();
+  });
+}
+
+void leader_term::end_bulk_calls(const loop_effects::bulk_outcome& outcome) {
+  std::map<std::uint64_t, troupe::blob> ended;
+  for (const auto& [number, reply] : bulk_replies_)
+    if (reply.run == outcome.run) ended.emplace(number, reply.bytes);
+  for (const auto& [number, bytes] : ended) {
+    bulk_replies_.erase(number);
+    if (outcome.failure)
+      term_.actor.refuse(number, outcome.failure->error,
+                         "the operation is incomplete, and is retried at least every minute; if it "
+                         "keeps failing, report a bug or fix this cause: " +
+                             outcome.failure->reason);
+    else
+      term_.actor.answer(number, bytes);
+  }
+}
+
+bool leader_term::remove_call(std::uint64_t number) {
+  return polls_.remove(number) || gate_.remove(number) || bulk_replies_.erase(number) > 0;
+}
+
+// ---------------------------------------------------------------- monitoring
+
+void leader_term::publish(const tally& seen) {
+  term_.metrics.count(seen);
+  for (const auto& entry : seen.notices) {
+    std::vector<troupe::sdk::log::field> fields{
+        {"mount", term_.paths.root()}, {"job", entry.job}, {"run", entry.run}};
+    if (!entry.task.empty()) fields.emplace_back("task", entry.task);
+    fields.emplace_back("reason", entry.reason);
+    troupe::sdk::log::write(troupe::sdk::log::level::warning, entry.event, fields);
+    if (alerts_ != nullptr && is_alert(entry.event)) alerts_->tell(entry);
+    if (entry.event != "scheduler_run_failed") continue;
+    monitor_.count_failed_run(entry.job);
+    jobs_.mark_changed(entry.job);
+  }
+}
+
+void leader_term::add_facts(status_facts& facts) {
+  facts.emplace_back("workers_polling", std::to_string(polls_.size()));
+  std::set<std::string> quarantined_jobs;
+  for (const auto& scope : loop_.quarantine().listed()) {
+    facts.emplace_back("set_aside", scope);
+    if (const auto job = job_of_scope(term_.paths, scope)) quarantined_jobs.insert(*job);
+  }
+  if (loop_.state() == loop_state::starting && !scanner_.start_error().empty())
+    facts.emplace_back("warning", "scheduler_cannot_begin: " + scanner_.start_error());
+  facts.emplace_back("reports_waiting", std::to_string(loop_.pending().count(step_kind::report)));
+  for (auto& job : monitor_.take_stale_jobs(term_.now()))
+    jobs_.mark_changed(std::move(job));
+  monitor_.add_findings(facts, term_.now());
+  monitor_.add_quarantine_finding(facts, loop_.quarantine().size(), quarantined_jobs);
+}
+
+}  // namespace scheduler

@@ -1,0 +1,103 @@
+#include "leader/surveyors.hpp"
+
+#include <algorithm>
+
+namespace scheduler {
+namespace {
+
+constexpr troupe::milliseconds survey_pause{1'000}, census_pause{5'000}, queue_age_period{10'000};
+
+}  // namespace
+
+job_surveyor::job_surveyor(const term_context& term, job_monitor& monitor)
+    : term_(term), monitor_(monitor) {
+  survey_all();
+}
+
+void job_surveyor::mark_changed(std::string job) {
+  changed_.insert(std::move(job));
+  survey_soon();
+}
+
+void job_surveyor::survey_soon() {
+  if (std::exchange(is_active_, true)) return;
+  timer_ = term_.actor.after(survey_pause, [this] { survey(); });
+}
+
+void job_surveyor::survey_all() {
+  term_.decide("jobs", all_job_names,
+               [this](const troupe::sdk::decided<std::vector<std::string>>& jobs) {
+                 if (jobs.value == nullptr) {
+                   timer_ = term_.actor.after(survey_pause, [this] { survey_all(); });
+                   return;
+                 }
+                 changed_.insert(jobs.value->begin(), jobs.value->end());
+                 survey();
+               });
+}
+
+void job_surveyor::survey() {
+  std::vector<std::string> jobs;
+  while (!changed_.empty() && jobs.size() < max_surveyed_jobs)
+    jobs.push_back(std::move(changed_.extract(changed_.begin()).value()));
+  term_.decide(
+      "survey", [jobs](book& with) { return survey_jobs(with, jobs); },
+      [this, jobs](const troupe::sdk::decided<job_survey>& outcome) {
+        if (outcome.value == nullptr) {
+          changed_.insert(jobs.begin(), jobs.end());
+        } else {
+          monitor_.update(*outcome.value, term_.now());
+          if (jobs.size() == max_surveyed_jobs) return survey();
+        }
+        is_active_ = false;
+        if (!changed_.empty()) survey_soon();
+      });
+}
+
+load_surveyor::load_surveyor(const term_context& term) : term_(term) { measure_age_later(); }
+
+void load_surveyor::show(const batch_reply& batch) {
+  term_.metrics.show(batch);
+  coverage_ = batch.saw_all ? coverage::complete : coverage::partial;
+  census_soon();
+}
+
+void load_surveyor::census_soon() {
+  if (coverage_ != coverage::partial || census_timer_) return;
+  census_timer_ = term_.actor.after(census_pause, [this] {
+    if (coverage_ == coverage::partial) coverage_ = coverage::counted;
+    take_census({});
+  });
+}
+
+void load_surveyor::take_census(const census& so_far) {
+  term_.decide(
+      "census", [so_far](book& with) { return continue_census(with, so_far); },
+      [this](const troupe::sdk::decided<census>& outcome) {
+        if (coverage_ == coverage::complete) return census_timer_.reset();
+        if (outcome.value == nullptr)
+          coverage_ = coverage::partial;
+        else if (outcome.value->is_complete)
+          term_.metrics.show(outcome.value->totals);
+        else
+          return take_census(*outcome.value);
+        census_timer_.reset();
+        census_soon();
+      });
+}
+
+void load_surveyor::measure_age_later() {
+  age_timer_ = term_.actor.after(queue_age_period, [this] {
+    term_.decide(
+        "measure", [from = age_.after](book& with) { return queue_age_after(with, from); },
+        [this](const troupe::sdk::decided<queue_age>& page) {
+          measure_age_later();
+          if (page.value == nullptr) return;
+          age_ = {std::max(age_.oldest, page.value->oldest), page.value->after};
+          if (age_.after.empty())
+            term_.metrics.oldest.set(static_cast<double>(std::exchange(age_.oldest, 0)) / 1e3);
+        });
+  });
+}
+
+}  // namespace scheduler

@@ -1,0 +1,59 @@
+/// Keeps the leader's gauges and findings up to date, with read-only decisions beside the loop.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "decisions/nodes/ready_index.hpp"
+#include "job_monitor.hpp"
+#include "leader/term_context.hpp"
+
+namespace scheduler {
+
+/// Reads the health of all jobs into the monitor, and then that of the jobs that change.
+class job_surveyor {
+public:
+  job_surveyor(const term_context& term, job_monitor& monitor);
+
+  /// The survey follows after a pause, so that many changes share a decision.
+  void mark_changed(std::string job);
+  void survey_soon();
+
+private:
+  void survey_all();
+  void survey();
+
+  const term_context& term_;
+  job_monitor& monitor_;
+  std::set<std::string> changed_;
+  bool is_active_ = true;  ///< A survey is planned or in flight.
+  troupe::sdk::timer timer_;
+};
+
+/// Sets the gauges of workers and waiting tasks.
+class load_surveyor {
+public:
+  explicit load_surveyor(const term_context& term);
+
+  /// Shows what an assignment has seen. If that was not everything, a census follows.
+  void show(const batch_reply& batch);
+
+private:
+  enum class coverage : std::uint8_t {
+    complete,  ///< The newest assignment has seen everything.
+    partial,   ///< It has not, and no census has begun since.
+    counted,   ///< It has not, but a census has begun since.
+  };
+
+  void census_soon();
+  void take_census(const census& so_far);
+  void measure_age_later();
+
+  const term_context& term_;
+  coverage coverage_ = coverage::complete;
+  troupe::sdk::timer census_timer_;  ///< Set while a census is planned or in flight.
+  queue_age age_;                    ///< Of the queues that the current pass has read.
+  troupe::sdk::timer age_timer_;
+};
+
+}  // namespace scheduler
