@@ -8,6 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
+from kazoo.exceptions import KazooException
+
 from support.api import Api
 from support.case import main
 from support.messaging import MessagingCase, drain
@@ -96,6 +98,25 @@ class JobFailures(MessagingCase):
     def test_define_refuses_what_could_not_be_delivered(self):
         self.assertIn("webhook_hosts", self.refusal(self.name, webhook="http://127.0.0.1:1/"))
         self.assertIn('no job "absent"', self.refusal(self.name, job="absent"))
+
+
+class FullTree(MessagingCase):
+
+    options = {"tree.max_bytes": "1MiB"}
+
+    def test_a_finding_names_the_job_whose_tasks_do_not_fit(self):
+        self.define("oversized", {"name": "t", "shards": 3, "payload": "x" * 64_000})
+        self.define("small", {"name": "t"})
+        for job in ("oversized", "small"):
+            self.troupe("tasks", "run", job, "--key", "1")
+        client = self.kazoo()
+        with self.assertRaises(KazooException):
+            for number in range(100):
+                client.create(f"/filler{number}", bytes(20_000))
+        client.delete("/filler0")
+        client.create("/troupe/tasks/workers/w", b"slots: 4", ephemeral=True)
+        wait_until(lambda: client.exists("/troupe/tasks/inbox/w/small.k-1.t"), "the other job")
+        wait_until(lambda: "oversized" in json.dumps(self.http.json("/health")), "the finding")
 
 
 class WithoutTriggers(unittest.TestCase):
