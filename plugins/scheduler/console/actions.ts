@@ -1,7 +1,7 @@
 // The buttons that control jobs, runs and tasks.
 
 import type { Child, Context, Field } from "troupe/console";
-import type { Job, JobDetails, Run, Task } from "./model";
+import { Job, JobDetails, Run, Task, runHref } from "./model";
 
 const ENDED = ["succeeded", "skipped", "cancelled", "dead"];
 /** The states in which an operator may decide a task's outcome. */
@@ -9,17 +9,18 @@ const DECIDABLE = ["blocked", "scheduled", "ready", "retry_wait", "paused", "dea
 
 async function start(context: Context, job: string): Promise<void> {
   const { ui } = context;
-  let run = "";
+  let [run, reused] = ["", false];
   const started = await ui.form({ title: `Run ${job}`, action: "Start" }, [
     { name: "key", label: "Key", value: `manual-${Date.now().toString(36)}`, required: true,
       help: "Names the run. The key can start another run once this one is in the history." },
     { name: "parameters", label: "Parameters", kind: "multiline" },
   ], async ({ key, parameters }) => {
-    const reply = await context.call<{ run: string; started: boolean }>(
+    const reply = await context.call<{ run: string; started: boolean; reused_key: boolean }>(
       "start_run", { job, key: key.trim(), parameters });
     if (!reply.started) throw new Error(`The run ${reply.run} exists already. Choose another key.`);
-    run = reply.run;
+    [run, reused] = [reply.run, reply.reused_key];
   });
+  if (reused) await ui.show(`Run ${run}`, "An earlier run had this key. All tasks run again.");
   if (started) context.go("job", job, run);
 }
 
@@ -32,6 +33,26 @@ export function jobButtons(context: Context, { job, paused }: Job): Child {
   ];
 }
 
+interface Repair {
+  followers?: string[];
+}
+
+/** Asks before a repair, and afterwards names the jobs that keep the run's old result. */
+async function repair(context: Context, run: string,
+                      question: { title: string; body: string; action: string }, fields: Field[],
+                      call: (latest: boolean) => Promise<Repair>): Promise<void> {
+  const { ui } = context;
+  let followers: string[] = [];
+  await ui.form(question, fields, async ({ latest }) => {
+    followers = (await call(Boolean(latest))).followers ?? [];
+  });
+  if (followers.length === 0) return;
+  await ui.show("Other jobs keep the old result", [
+    ui.h("p", null, "These jobs have followed this run. Rerun their tasks after the repair."),
+    followers.map(job => ui.h("p", null, ui.link(runHref(context, job, run), job))),
+  ]);
+}
+
 /** Repeats `task` and the tasks below it, or without one, the run's unsuccessful tasks. */
 async function rerun(context: Context, job: string, { run, revision }: Run,
                      task?: string): Promise<void> {
@@ -40,12 +61,12 @@ async function rerun(context: Context, job: string, { run, revision }: Run,
     name: "latest", kind: "checkbox", label: `Use the latest definition (revision ${newest})`,
     help: `The job has changed. Without this, the run keeps revision ${revision}.`,
   }];
-  await context.ui.form({
+  await repair(context, run, {
     title: `Rerun: ${job} ${run}${task ? ` ${task}` : ""}?`, action: "Rerun",
     body: task ? "This task and all tasks below it run again, even if they succeeded."
       : "The tasks that did not succeed run again. The others keep their results.",
-  }, fields, ({ latest }) => (task || latest
-    ? context.call("rerun", { job, run, task, latest: Boolean(latest) })
+  }, fields, latest => (task || latest
+    ? context.call("rerun", { job, run, task, latest })
     // A leader of release 0.3.0 has only this call.
     : context.call("control", { action: "rerun", job, run })));
 }
@@ -68,7 +89,7 @@ export function taskButtons(context: Context, job: string, summary: Run,
   const { ui } = context;
   const { run, archived } = summary;
   const decide = (label: string, action: string, body: string) => ui.button(label, () =>
-    ui.form({ title: `${label}: ${job} ${run} ${task}?`, body, action: label }, [],
+    repair(context, run, { title: `${label}: ${job} ${run} ${task}?`, body, action: label }, [],
       () => context.call("control", { action, job, run, task })));
   return !archived && [
     ENDED.includes(state) && ui.button("Rerun task", () => rerun(context, job, summary, task)),

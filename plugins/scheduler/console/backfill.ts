@@ -10,6 +10,7 @@ interface Backfill {
   fire_times: number;
   existing: Run[];
   more: boolean;
+  evicted_until_ms: number;
 }
 
 /** Returns a function that gives the date of a moment in `zone`, as that date's midnight in UTC. */
@@ -44,12 +45,21 @@ function parseDate(text: string): number {
   return date;
 }
 
-function report(context: Context, job: string, { fire_times, existing, more }: Backfill): Child {
-  const { ui } = context;
+async function report(context: Context,
+                      range: { job: string; from_ms: number; until_ms: number }): Promise<Child> {
+  const [{ ui }, { job }] = [context, range];
+  const check = (until_ms: number) =>
+    context.call<Backfill>("check_backfill", { ...range, until_ms });
+  const { fire_times, existing, more, evicted_until_ms } = await check(range.until_ms);
+  const old = evicted_until_ms >= Math.max(1, range.from_ms) &&
+    await check(Math.min(range.until_ms, evicted_until_ms));
+  const evicted = old ? old.fire_times - old.existing.length : 0;
   return [
     ui.stats([["Fire times", ui.format.count(fire_times)],
-      ["New runs", ui.format.count(fire_times - existing.length)],
+      ["New runs", ui.format.count(fire_times - existing.length - evicted)],
       ["Existing runs", ui.format.count(existing.length)]]),
+    evicted > 0 && ui.notice("warn", `Left out: ${evicted} of the fire times may have run, but ` +
+      "their history was evicted. “troupe tasks backfill --force” starts them."),
     more && ui.notice("info",
       "The range has further fire times. They are backfilled too, but not counted here."),
     existing.length > 0 && ui.card("These runs exist and are not repeated", ui.table([
@@ -76,7 +86,7 @@ export async function backfill(context: Context, { job, timezone }: Job): Promis
       job, from_ms: startOfDay(parseDate(from), zone),
       until_ms: startOfDay(parseDate(until) + DAY_MS, zone) - 1,
     };
-    outcome = report(context, job, await context.call<Backfill>("check_backfill", range));
+    outcome = await report(context, range);
     await context.call("backfill", { ...range, max_active: Number(max_active) });
   });
   if (started) await ui.show(`Backfill of ${job}`, outcome);

@@ -4,6 +4,7 @@ import type { Child, Context } from "troupe/console";
 import { jobButtons, runButton } from "./actions";
 import { backfill } from "./backfill";
 import { jobGraph } from "./dag";
+import { definitionCards } from "./definition_view";
 import { Environment, Job, JobDefinition, JobDetails, elapsed, runHref, stateBadge } from "./model";
 import { runGrid } from "./run_grid";
 
@@ -73,8 +74,10 @@ function runTable(context: Context, { job, runs }: Job): Child {
   const { ui } = context;
   return ui.card("Latest runs", ui.table([
     ["Run", ({ run }) => ui.link(runHref(context, job, run), run)],
-    ["State", run => stateBadge(context, run)],
-    ["Started", run => ui.time(run.started_ms)],
+    ["State", run => [stateBadge(context, run),
+      run.waiting && ui.h("div", { class: "muted" }, run.waiting)]],
+    ["Started", run => [ui.time(run.waiting ? 0 : run.started_ms),
+      run.started_by && ui.h("div", { class: "muted" }, `by ${run.started_by}`)]],
     ["Duration", run => elapsed(context, run.started_ms, run.ended_ms), "right"],
     ["Tasks", run => run.tasks, "right"],
     ["", run => runButton(context, job, run), "right"],
@@ -85,12 +88,17 @@ function jobHeader(context: Context, job: string, tab: string): Child {
   const { ui } = context;
   return [
     ui.header(job, { trail: [["Jobs", context.href()]] }),
-    ui.tabs([["Details", context.href("job", job)], ["Grid", context.href("grid", job)]], tab),
+    ui.tabs([["Details", context.href("job", job)], ["Grid", context.href("grid", job)],
+      ["Definition", context.href("definition", job)]], tab),
   ];
 }
 
 export function gridView(context: Context, job: string): Child {
   return [jobHeader(context, job, "Grid"), runGrid(context, job)];
+}
+
+export function definitionView(context: Context, job: string, revision: number): Child {
+  return [jobHeader(context, job, "Definition"), definitionCards(context, job, revision)];
 }
 
 export function jobView(context: Context, job: string): Child {
@@ -99,7 +107,7 @@ export function jobView(context: Context, job: string): Child {
   return [
     jobHeader(context, job, "Details"),
     context.live(load, ({ summary, definition }) => [
-      ui.card("Definition", jobProperties(context, { summary, definition }), [
+      ui.card("Overview", jobProperties(context, { summary, definition }), [
         jobButtons(context, summary),
         summary.schedule && ui.button("Backfill", () => backfill(context, summary)),
       ]),

@@ -12,6 +12,9 @@ export interface Run {
   overdue: boolean;
   revision: number;
   archived: boolean;
+  waiting?: string;
+  started_by?: string;
+  repaired_by?: string;
 }
 
 export interface Job {
@@ -38,6 +41,8 @@ export interface TaskDefinition extends Environment {
   name: string;
   command: string;
   depends_on: string[];
+  rule: string;
+  timeout_ms: number;
   for_each: string;
   shards: number;
   max_attempts: number;
@@ -83,6 +88,7 @@ export interface Task {
 const TONES: Record<string, Tone> = {
   active: "info", assigned: "info", running: "info", succeeded: "good", failed: "bad", dead: "bad",
   ready: "warn", retry_wait: "warn", lost: "warn", paused: "warn", cancelling: "warn",
+  waiting: "warn",
 };
 
 /** Returns the colour of a run's or task's state. */
@@ -91,7 +97,12 @@ export const toneOf = (state: string): Tone => TONES[state] ?? "neutral";
 /** Turns an identifier such as `retry_wait` into words. */
 export const words = (identifier: string): string => identifier.replace(/_/g, " ");
 
-export function stateBadge({ ui }: Context, { state, overdue }: Run | Task): Child {
+/** The API reports a run that waits its turn as active. */
+export const shownState = ({ state, waiting }: { state: string; waiting?: string }): string =>
+  waiting ? "waiting" : state;
+
+export function stateBadge({ ui }: Context, subject: Run | Task): Child {
+  const [state, overdue] = [shownState(subject), subject.overdue];
   return [ui.badge(words(state), toneOf(state)), overdue && [" ", ui.badge("overdue", "warn")]];
 }
 

@@ -2,7 +2,7 @@
 
 import type { Child, Context, Page } from "troupe/console";
 import { jobList, queryOf } from "./job_list";
-import { gridView, jobView } from "./job_views";
+import { definitionView, gridView, jobView } from "./job_views";
 import { runView } from "./run_view";
 import { logView } from "./task_log";
 import { workerList } from "./worker_list";
@@ -26,6 +26,7 @@ const page: Page = {
     if (query) {
       return withTabs(context, query.failing ? "Failed jobs" : "Jobs", jobList(context, query));
     }
+    if (view === "definition" && name) return definitionView(context, name, Number(run) || 0);
     if (view === "grid" && name) return gridView(context, name);
     if (view === "job" && part === "log") {
       return logView(context, name, run, task, Number(attempt) || 0);

@@ -3,8 +3,8 @@
 import type { Child, Context } from "troupe/console";
 import { runButton, taskButtons } from "./actions";
 import { runGraph } from "./dag";
-import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, stateBadge, toneOf,
-  words } from "./model";
+import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, shownState, stateBadge,
+  toneOf, words } from "./model";
 import { loadTask, taskCard } from "./task_card";
 import { LogReader, loadTail, logHref } from "./task_log";
 import { timeline } from "./timeline";
@@ -84,15 +84,21 @@ export function runView(context: Context, job: string, run: string, selected?: s
       if (!summary) return ui.card(null, ui.empty("There is no such run", explanation));
       const succeeded = tasks.filter(one => one.state === "succeeded").length;
       const buttons = (subject: Task) => taskButtons(context, job, summary, subject);
+      const startedMs = summary.waiting ? 0 : summary.started_ms;
       return [
         ui.stats([
-          ["State", words(summary.state), toneOf(summary.state)],
+          ["State", words(shownState(summary)), toneOf(shownState(summary))],
           ["Tasks succeeded", `${succeeded} of ${summary.tasks}`],
-          ["Started", ui.time(summary.started_ms)],
-          ["Duration", elapsed(context, summary.started_ms, summary.ended_ms || nowMs),
+          ["Started", ui.time(startedMs)],
+          ["Duration", elapsed(context, startedMs, summary.ended_ms || nowMs),
             summary.overdue ? "warn" : undefined],
-          ["Revision", summary.revision || "–"],
+          ...summary.started_by ? [["Started by", summary.started_by] as const] : [],
+          ...summary.repaired_by ? [["Repaired by", summary.repaired_by] as const] : [],
+          ["Revision", definition && summary.revision
+            ? ui.link(context.href("definition", job, `${summary.revision}`), summary.revision)
+            : summary.revision || "–"],
         ]),
+        summary.waiting && ui.notice("info", `This run waits its turn: ${summary.waiting}.`),
         summary.archived && ui.notice("info",
           "This run is in the history, which keeps only a summary. It cannot be repaired."),
         tasks.length < summary.tasks && ui.notice("info",

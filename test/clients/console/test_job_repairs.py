@@ -131,6 +131,38 @@ class JobRepairs(BrowserCase):
         self.assertEqual([part["state"] for part in (outcome["summary"], *outcome["tasks"])],
                          ["succeeded", "succeeded", "skipped"])
 
+    def test_a_waiting_repair_with_its_users_followers_and_definition(self):
+        browser = self.serve()
+        job = chain("etl", "extract", "load", overlap="forbid")
+        job["tasks"][1].update(command="load --all", timeout_ms=600_000)
+        self.call("define_job", job=job)
+        self.call("define_job", job=chain("mail", "send", follows=["etl"]))
+        self.api.post("/users/ann", {}).ok()
+        token = self.api.post("/users/ann/tokens", {}).ok().json["token"]
+        self.api = self.api.with_headers({"Authorization": f"Bearer {token}"})
+        self.run_job("etl", "a", extract="succeeded", load="succeeded", send="succeeded")
+        self.run_job("etl", "b")
+        self.open("job/etl/k-a/load")
+        browser.click("Rerun task")
+        browser.see("all tasks below it", within="dialog")
+        browser.click("Rerun")
+        browser.see("keep the old result", "mail", within="dialog")
+        browser.screenshot("rerun-followers")
+        browser.confirm("Close")
+        self.call("rerun", job="etl", run="k-a", task="extract")
+        browser.see("waits its turn", "k-b", within=".notice")
+        browser.see("waiting", "Started by", "Repaired by", "ann", within=".stats")
+        browser.screenshot("run-waiting")
+        browser.click("etl")
+        browser.see("waiting", "by ann", within="table")
+        browser.screenshot("job-waiting")
+        browser.click("Definition")
+        browser.see("load --all", '"overlap": "forbid"')
+        self.call("define_job", job=chain("etl", "other"))
+        self.open("definition/etl/1")
+        browser.see("load --all", "New runs use revision 2")
+        browser.screenshot("job-definition")
+
     def test_an_archived_run_offers_no_repair(self):
         browser = self.serve(**{"tasks.keep_runs": "0s"})
         self.call("define_job", job=chain("etl", "load"))
