@@ -292,6 +292,27 @@ func TestPanicRedeliversMessage(t *testing.T) {
 	equal(t, reason, "panic: no luck")
 }
 
+func TestRunOfTheOwnJobDoesNotWait(t *testing.T) {
+	ctx, c := connect(t)
+	must(c.Invoke(ctx, api.Call{Method: "POST", Target: "/v1/recipes/tasks/define_job",
+		Body: []byte(`{"job": {"name": "own", "overlap": "forbid", "tasks": [{"name": "only"}]}}`)}))
+	waits := func(ctx context.Context, key string) bool {
+		return must(api.NewTasks(c).StartRun(ctx, api.TasksStartRunParams{Job: "own", Key: key})).Waiting != ""
+	}
+	waits(ctx, "first")
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	var waited []bool
+	expect(t, c.Work(running, WorkerOptions{Jobs: []string{"own"}}, func(own context.Context, task *Task) ([]byte, error) {
+		if task.Run == "k-first" {
+			defer stop()
+			waited = []bool{waits(own, "inside"), waits(ctx, "outside")}
+		}
+		return nil, nil
+	}), nil)
+	equal(t, waited, []bool{false, true})
+}
+
 func TestWorkerOutcomes(t *testing.T) {
 	ctx, c := connect(t)
 	must(c.Invoke(ctx, api.Call{Method: "POST", Target: "/v1/recipes/tasks/define_job", Body: []byte(`{"job": {

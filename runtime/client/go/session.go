@@ -102,6 +102,12 @@ func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if immediate, ok := withNow(ctx, call); ok {
+		// Before 0.5.0, servers refuse "now", and no run waits.
+		if body, err := s.Invoke(ctx, immediate); !isUnsupported(err) || errors.Is(err, ErrOutcomeUnknown) {
+			return body, err
+		}
+	}
 	answer, err := s.send(ctx, request{Call: call})
 	if err != nil {
 		return nil, err

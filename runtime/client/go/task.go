@@ -139,7 +139,7 @@ func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Dura
 		if len(t.mask) > 0 {
 			defer t.maskPanic()
 		}
-		outcome.Output, err = t.worker.handler(ctx, t)
+		outcome.Output, err = t.worker.handler(context.WithValue(ctx, ownJobKey{}, t.Job), t)
 		return err
 	})
 	outcome.Output = t.mask.apply(outcome.Output)

@@ -180,6 +180,15 @@ class Java(PythonCase):
         proxy.drops = {}
         self.assertEqual(self.line(program), "result_gone=true")
 
+    def test_a_run_of_the_own_job_does_not_wait(self):
+        self.client.recipe("tasks").define_job(
+            job={"name": "own", "overlap": "forbid", "tasks": [{"name": "only"}]})
+        program = self.enterContext(subprocess.Popen(
+            ["java", *servers.JVM_FLAGS, "-cp", self.classpath, CASES.with_name("OwnRun.java"),
+             self.url], env=environment({}), stdout=subprocess.PIPE, encoding="utf-8"))
+        self.addCleanup(program.kill)
+        self.assertEqual(self.line(program), "false true")
+
     def test_cases(self):
         """One JVM runs all methods of Cases.java."""
         program = self.start("Cases")

@@ -362,12 +362,12 @@ class Cancellation(AioCase):
 
 class Workers(AioCase):
 
-    async def start(self, function, **task):
+    async def start(self, function, overlap="allow", **task):
         self.tasks = self.client.recipe("tasks")
         self.worker = asyncio.create_task(self.slow.worker(labels=[self.name])(function).run())
         self.addCleanup(self.worker.cancel)
         await self.tasks.define_job(job={"name": self.name, "worker_grace_ms": 1, "tasks": [
-            {"name": "only", "labels": [self.name], "backoff_ms": 1, **task}]})
+            {"name": "only", "labels": [self.name], "backoff_ms": 1, **task}], "overlap": overlap})
         self.run_name = (await self.tasks.start_run(job=self.name, key="1"))["run"]
 
     async def wait_for_state(self, state):
@@ -387,6 +387,12 @@ class Workers(AioCase):
         await self.start(work)
         await soon(begun.wait())
         return ended
+
+    async def test_a_run_of_the_own_job_does_not_wait(self):
+        async def work(task):
+            return [(await self.tasks.start_run(job=task.job, key="2")).get("waiting", "")]
+        await self.start(work, overlap="forbid")
+        self.assertEqual((await self.wait_for_state("succeeded"))["result"], '[""]')
 
     async def test_failures_and_output_reach_the_scheduler(self):
         async def fail():

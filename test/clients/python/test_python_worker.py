@@ -94,6 +94,14 @@ class PythonWorker(PythonCase):
         self.assertEqual([self.task(f"size~{item}")["result"] for item in (0, 1)],
                          ["listed 3", "listed 5"])
 
+    def test_a_run_of_the_own_job_waits_only_on_request(self):
+        def work(task):
+            return [bool(self.tasks.start_run(job=task.job, **fields).get("waiting"))
+                    for fields in ({"key": "2"}, {"key": "3", "now": False})]
+        self.start(work, [{"name": "only"}], overlap="forbid")
+        self.assertEqual(self.outcome(), "succeeded")
+        self.assertEqual(self.task("only")["result"], "[false, true]")
+
     def test_other_values_than_text_become_json(self):
         def work(task):
             if task.name == "list":

@@ -30,14 +30,15 @@ func (c Tasks) AppendLogs(ctx context.Context, p TasksAppendLogsParams) error {
 }
 
 // Backfill: Starts a run for each fire time in a range, with a limit on the runs that are active at
-// once.
+// once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
+// exceeds 1. `force` includes the fire times whose history was evicted, which may have run already.
 func (c Tasks) Backfill(ctx context.Context, p TasksBackfillParams) error {
 	return Do(ctx, c.Caller, c.route("backfill", false), p)
 }
 
 // CheckBackfill: Returns the number of fire times in a range, and those of their runs that exist,
 // which a backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further
-// ones.
+// ones. Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
 func (c Tasks) CheckBackfill(ctx context.Context, p TasksCheckBackfillParams) (TasksCheckBackfillResult, error) {
 	return Send[TasksCheckBackfillResult](ctx, c.Caller, c.route("check_backfill", false), p)
 }
@@ -50,7 +51,8 @@ func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
 
 // Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
 // the action does not need them. Returns the number of affected tasks, after the last batch of a
-// large run.
+// large run. For an action that repairs a run, `now`, `waiting` and `followers` are those of
+// `rerun`.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
 	return Send[TasksControlResult](ctx, c.Caller, c.route("control", false), p)
 }
@@ -143,7 +145,9 @@ func (c Tasks) Report(ctx context.Context, p TasksReportParams) (TasksReportResu
 // Rerun: Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after
 // them. With `latest`, the run continues with the job's current definition, which must fit its
 // graph. Returns the number of tasks, the revision that the run uses, and the job's current
-// revision.
+// revision. Unless `now` is set, a finished run waits its turn under the job's `overlap`; `waiting`
+// says why. `followers` names the jobs that have followed this run already. Their runs are not
+// repeated.
 func (c Tasks) Rerun(ctx context.Context, p TasksRerunParams) (TasksRerunResult, error) {
 	return Send[TasksRerunResult](ctx, c.Caller, c.route("rerun", false), p)
 }
@@ -161,7 +165,8 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 
 // StartRun: Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
 // same key starts no second run until its run is deleted or has been over for `keep_runs`. The key
-// is free earlier if the job has over 4,000 runs.
+// is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the
+// key. Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -186,9 +191,11 @@ type TasksLogChunk struct {
 }
 
 type TasksBackfillParams struct {
+	Force     *bool  `json:"force,omitempty"`
 	FromMs    *int64 `json:"from_ms,omitempty"`
 	Job       string `json:"job"`
 	MaxActive *int64 `json:"max_active,omitempty"`
+	Now       *bool  `json:"now,omitempty"`
 	UntilMs   int64  `json:"until_ms"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
@@ -201,9 +208,10 @@ type TasksCheckBackfillParams struct {
 }
 
 type TasksCheckBackfillResult struct {
-	Existing  []TasksRunFacts `json:"existing"`
-	FireTimes int64           `json:"fire_times"`
-	More      bool            `json:"more"`
+	EvictedUntilMs int64           `json:"evicted_until_ms"`
+	Existing       []TasksRunFacts `json:"existing"`
+	FireTimes      int64           `json:"fire_times"`
+	More           bool            `json:"more"`
 }
 
 type TasksRunFacts struct {
@@ -216,12 +224,18 @@ type TasksRunFacts struct {
 	Job string `json:"job"`
 	// The run has missed its SLA.
 	Overdue bool `json:"overdue"`
+	// The user who last repaired the run, if any.
+	RepairedBy string `json:"repaired_by"`
 	// The revision of the job's definition that the run uses.
-	Revision  int64              `json:"revision"`
-	Run       string             `json:"run"`
+	Revision int64  `json:"revision"`
+	Run      string `json:"run"`
+	// The user who requested the run, if any.
+	StartedBy string             `json:"started_by"`
 	StartedMs int64              `json:"started_ms"`
 	State     TasksRunFactsState `json:"state"`
 	Tasks     int64              `json:"tasks"`
+	// Why an active run has to wait its turn, if it does.
+	Waiting string `json:"waiting"`
 }
 
 type TasksCheckJobParams struct {
@@ -372,6 +386,7 @@ type TasksErrorRule struct {
 type TasksControlParams struct {
 	Action   TasksControlParamsAction `json:"action,omitempty"`
 	Job      string                   `json:"job,omitempty"`
+	Now      *bool                    `json:"now,omitempty"`
 	Priority *int64                   `json:"priority,omitempty"`
 	Run      string                   `json:"run,omitempty"`
 	Task     string                   `json:"task,omitempty"`
@@ -380,7 +395,9 @@ type TasksControlParams struct {
 }
 
 type TasksControlResult struct {
-	Tasks int64 `json:"tasks"`
+	Followers []string `json:"followers"`
+	Tasks     int64    `json:"tasks"`
+	Waiting   string   `json:"waiting"`
 }
 
 type TasksDefineJobParams struct {
@@ -702,6 +719,7 @@ type TasksReportResult struct {
 type TasksRerunParams struct {
 	Job    string `json:"job"`
 	Latest *bool  `json:"latest,omitempty"`
+	Now    *bool  `json:"now,omitempty"`
 	Run    string `json:"run"`
 	Task   string `json:"task,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
@@ -709,9 +727,11 @@ type TasksRerunParams struct {
 }
 
 type TasksRerunResult struct {
-	NewestRevision int64 `json:"newest_revision"`
-	Revision       int64 `json:"revision"`
-	Tasks          int64 `json:"tasks"`
+	Followers      []string `json:"followers"`
+	NewestRevision int64    `json:"newest_revision"`
+	Revision       int64    `json:"revision"`
+	Tasks          int64    `json:"tasks"`
+	Waiting        string   `json:"waiting"`
 }
 
 type TasksRunOnceParams struct {
@@ -737,14 +757,17 @@ type TasksSetPoolParams struct {
 type TasksStartRunParams struct {
 	Job        string `json:"job"`
 	Key        string `json:"key,omitempty"`
+	Now        *bool  `json:"now,omitempty"`
 	Parameters []byte `json:"parameters,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }
 
 type TasksStartRunResult struct {
-	Run     string `json:"run"`
-	Started bool   `json:"started"`
+	ReusedKey bool   `json:"reused_key"`
+	Run       string `json:"run"`
+	Started   bool   `json:"started"`
+	Waiting   string `json:"waiting"`
 }
 
 type TasksRunFactsState string

@@ -13,6 +13,7 @@ from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json, wait_seconds
+from .own_job import with_now
 from .transport import FAILURES, JSON_CONTENT, MAX_WAIT_MS, RETRY, Request, Response, Transport
 
 CLOSE_TIMEOUT_S = 3.0
@@ -131,6 +132,12 @@ class Session:
 
     async def _send(self, request: Request, key: str | None,
                     timeout: float | None = None) -> Response:
+        if immediate := with_now(request):
+            try:
+                return await self._send(immediate, key, timeout)
+            except Error as error:  # Before 0.5.0, servers refuse `now`, and no run waits.
+                if error.code not in ("unknown_field", "unimplemented"):
+                    raise
         headers = request.headers | self._header | ({"Idempotency-Key": key} if key else {})
         try:
             if not self.lost:

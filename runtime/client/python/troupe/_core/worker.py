@@ -21,6 +21,7 @@ from .._secrets import Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
 from .._values import Json, bytes_in, to_bytes
 from .components import Component, name_of
+from .own_job import executing
 from .port import Mutex
 from .runner import Runner
 from .session import RenewedSession, Session, Sessions
@@ -219,7 +220,7 @@ class _Attempt:
         self._port.spawn(self._supervise(self._registration.session, grace_s), self._name)
         sender = LogSender(self._port, self.task.log, self._send_output)
         try:
-            with capturing(self.task.log):
+            with capturing(self.task.log), executing(self.task.job):
                 try:
                     result: Any = await self._port.complete(self._function(self.task),
                                                             self.task.cancelled)

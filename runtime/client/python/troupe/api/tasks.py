@@ -29,22 +29,26 @@ class Tasks(_api.Calls[_api.CallerT]):
             "chunks": chunks, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
 
     @_api.method
-    def backfill(self, *, from_ms: int | None = None, job: str, max_active: int | None = None,
-                 until_ms: int, wait_ms: int | None = None) -> _api.Request[None]:
+    def backfill(self, *, force: bool | None = None, from_ms: int | None = None, job: str,
+                 max_active: int | None = None, now: bool | None = None, until_ms: int,
+                 wait_ms: int | None = None) -> _api.Request[None]:
         """Starts a run for each fire time in a range, with a limit on the runs that are active at
-        once.
+        once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
+        exceeds 1. `force` includes the fire times whose history was evicted, which may have run
+        already.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "backfill", None, {
-            "from_ms": from_ms, "job": job, "max_active": max_active, "until_ms": until_ms,
-            "wait_ms": wait_ms})
+            "force": force, "from_ms": from_ms, "job": job, "max_active": max_active, "now": now,
+            "until_ms": until_ms, "wait_ms": wait_ms})
 
     @_api.method
     def check_backfill(self, *, from_ms: int | None = None, job: str,
                        until_ms: int) -> _api.Request[CheckBackfillResult]:
         """Returns the number of fire times in a range, and those of their runs that exist, which a
         backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
+        Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
         """
         return _api.recipe(self, "check_backfill", CheckBackfillResult, {
             "from_ms": from_ms, "job": job, "until_ms": until_ms})
@@ -58,17 +62,18 @@ class Tasks(_api.Calls[_api.CallerT]):
 
     @_api.method
     def control(self, *, action: ControlParamsAction | None = None, job: str | None = None,
-                priority: int | None = None, run: str | None = None, task: str | None = None,
-                wait_ms: int | None = None) -> _api.Request[ControlResult]:
+                now: bool | None = None, priority: int | None = None, run: str | None = None,
+                task: str | None = None, wait_ms: int | None = None) -> _api.Request[ControlResult]:
         """Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
         action does not need them. Returns the number of affected tasks, after the last batch of a
-        large run.
+        large run. For an action that repairs a run, `now`, `waiting` and `followers` are those of
+        `rerun`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "control", ControlResult, {
-            "action": action, "job": job, "priority": priority, "run": run, "task": task,
-            "wait_ms": wait_ms})
+            "action": action, "job": job, "now": now, "priority": priority, "run": run,
+            "task": task, "wait_ms": wait_ms})
 
     @_api.method
     def define_job(self, *, job: Job, wait_ms: int | None = None) -> _api.Request[DefineJobResult]:
@@ -209,17 +214,19 @@ class Tasks(_api.Calls[_api.CallerT]):
             "reports": reports, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
 
     @_api.method
-    def rerun(self, *, job: str, latest: bool | None = None, run: str, task: str | None = None,
-              wait_ms: int | None = None) -> _api.Request[RerunResult]:
+    def rerun(self, *, job: str, latest: bool | None = None, now: bool | None = None, run: str,
+              task: str | None = None, wait_ms: int | None = None) -> _api.Request[RerunResult]:
         """Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after
         them. With `latest`, the run continues with the job's current definition, which must fit its
         graph. Returns the number of tasks, the revision that the run uses, and the job's current
-        revision.
+        revision. Unless `now` is set, a finished run waits its turn under the job's `overlap`;
+        `waiting` says why. `followers` names the jobs that have followed this run already. Their
+        runs are not repeated.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "rerun", RerunResult, {
-            "job": job, "latest": latest, "run": run, "task": task, "wait_ms": wait_ms})
+            "job": job, "latest": latest, "now": now, "run": run, "task": task, "wait_ms": wait_ms})
 
     @_api.method
     def run_once(self, *, name: str, slot: int | None = None,
@@ -243,16 +250,19 @@ class Tasks(_api.Calls[_api.CallerT]):
             "limit": limit, "paused": paused, "pool": pool, "wait_ms": wait_ms})
 
     @_api.method
-    def start_run(self, *, job: str, key: str | None = None, parameters: bytes | None = None,
+    def start_run(self, *, job: str, key: str | None = None, now: bool | None = None,
+                  parameters: bytes | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
         """Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
         same key starts no second run until its run is deleted or has been over for `keep_runs`. The
-        key is free earlier if the job has over 4,000 runs.
+        key is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run
+        had the key. Unless `now` is set, the run waits its turn under the job's `overlap`;
+        `waiting` says why.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "start_run", StartRunResult, {
-            "job": job, "key": key, "parameters": parameters, "wait_ms": wait_ms})
+            "job": job, "key": key, "now": now, "parameters": parameters, "wait_ms": wait_ms})
 
 
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
@@ -287,6 +297,7 @@ class LogChunk:
 
 @dataclass(frozen=True, kw_only=True)
 class CheckBackfillResult:
+    evicted_until_ms: int = 0
     existing: list[RunFacts]
     fire_times: int
     more: bool
@@ -299,18 +310,24 @@ class RunFacts:
     due_ms: The fire time.
     job: The job's name. It is set only in a list of runs.
     overdue: The run has missed its SLA.
+    repaired_by: The user who last repaired the run, if any.
     revision: The revision of the job's definition that the run uses.
+    started_by: The user who requested the run, if any.
+    waiting: Why an active run has to wait its turn, if it does.
     """
     archived: bool = False
     due_ms: int
     ended_ms: int
     job: str
     overdue: bool
+    repaired_by: str = ""
     revision: int
     run: str
+    started_by: str = ""
     started_ms: int
     state: RunFactsState
     tasks: int
+    waiting: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -467,7 +484,9 @@ class ErrorRule:
 
 @dataclass(frozen=True, kw_only=True)
 class ControlResult:
+    followers: list[str] = _api.empty_list()
     tasks: int
+    waiting: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -729,9 +748,11 @@ class ReportResult:
 
 @dataclass(frozen=True, kw_only=True)
 class RerunResult:
+    followers: list[str] = _api.empty_list()
     newest_revision: int
     revision: int
     tasks: int
+    waiting: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -742,5 +763,7 @@ class RunOnceResult:
 
 @dataclass(frozen=True, kw_only=True)
 class StartRunResult:
+    reused_key: bool = False
     run: str
     started: bool
+    waiting: str = ""

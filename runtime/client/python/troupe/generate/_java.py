@@ -115,7 +115,8 @@ def _members(struct: Struct) -> list[tuple[Field, str, str]]:
 
 def _record(struct: Struct) -> list[str]:
     members = _members(struct)
-    body = _released_constructor(struct) if struct.added_fields else []
+    body = [line for omitted in struct.omitted_fields
+            for line in _released_constructor(struct, omitted)]
     return [*_javadoc("  ", struct.doc, {name: field.doc for field, name, _ in members}),
             *listed(f"  public record {struct.name}(",
                     (f"{annotation}{_type(field, field.is_nullable)} {name}"
@@ -123,10 +124,10 @@ def _record(struct: Struct) -> list[str]:
             *body, *["  }"] * bool(body)]
 
 
-def _released_constructor(struct: Struct) -> list[str]:
+def _released_constructor(struct: Struct, omitted: set[str]) -> list[str]:
     parameters, arguments = [], []
     for field, name, _ in _members(struct):
-        if field.name in struct.added_fields:
+        if field.name in omitted:
             empty = {"bool": "false", "int": "0L", "string": '""'}.get(str(field.type), "null")
             arguments.append("List.of()" if field.depth else empty)
         else:

@@ -15,13 +15,19 @@ HAND_WRITTEN = {"read_znode", "write_znode", "delete_znode", "watch", "open_sess
 # The generated code of some language uses each of these types.
 RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json", "JsonNode",
                   "List", "Literal", "Long", "None", "Route", "Sequence", "String", "True"}
-# Fields that shipped result types have gained since their first release. Programs that construct
-# such a type, as tests do, need not give them.
-ADDED_FIELDS = {"Assignment": {"date", "env", "fire_time", "secrets"},
-                "Caller": {"grants"},
-                "JobFacts": {"failing", "job_set", "last_success_ms"},
-                "Message": {"alone"}, "RunFacts": {"archived"}, "TakeResult": {"stale"},
-                "WorkerFacts": {"features"}}
+# Fields that shipped result types have gained, with one set for each release that added any.
+# Programs that construct such a type, as tests do, need not give them.
+ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}],
+                "Caller": [{"grants"}],
+                "CheckBackfillResult": [{"evicted_until_ms"}],
+                "ControlResult": [{"followers", "waiting"}],
+                "JobFacts": [{"failing", "job_set", "last_success_ms"}],
+                "Message": [{"alone"}],
+                "RerunResult": [{"followers", "waiting"}],
+                "RunFacts": [{"archived"}, {"repaired_by", "started_by", "waiting"}],
+                "StartRunResult": [{"reused_key", "waiting"}],
+                "TakeResult": [{"stale"}],
+                "WorkerFacts": [{"features"}]}
 
 Scalar = Literal["bool", "int", "uint", "float", "string", "bytes", "empty", "json"]
 SCALARS: dict[str, Scalar] = {"boolean": "bool", "integer": "int", "number": "float",
@@ -47,11 +53,16 @@ class Struct:
     fields: list["Field"] = dataclasses.field(default_factory=list)
 
     @property
+    def omitted_fields(self) -> list[set[str]]:
+        """Returns the JSON names that each earlier form of the type lacks, the oldest first."""
+        names = set() if self.is_sent else {field.name for field in self.fields}
+        added = [each for each in ADDED_FIELDS.get(self.name, []) if each < names]
+        return [set().union(*added[first:]) for first in range(len(added))]
+
+    @property
     def added_fields(self) -> set[str]:
         """Returns the JSON names of the fields that a constructor may omit."""
-        added = ADDED_FIELDS.get(self.name, set())
-        is_shipped = not self.is_sent and added < {field.name for field in self.fields}
-        return added if is_shipped else set()
+        return set().union(*self.omitted_fields)
 
 
 @dataclasses.dataclass

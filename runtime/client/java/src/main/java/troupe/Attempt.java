@@ -123,6 +123,7 @@ final class Attempt implements Runnable {
 
   private void runHandler() {
     worker.isHandlerThread.set(true);
+    OwnJob.NAME.set(assignment.job());
     try {
       byte[] result = worker.handler.run(task);
       if (Thread.interrupted()) throw new InterruptedException("the handler was interrupted");

@@ -11,7 +11,7 @@ import troupe.api.Queues;
 
 /** A consumer's calls for its messages, in the form that the servers' release supports. */
 record Receipts(String component, String queue) {
-  private static final Set<String> UNSUPPORTED =
+  static final Set<String> UNSUPPORTED =
       Set.of("unknown_field", "unknown_method", "unimplemented");
 
   /** Recognises how a member or a leader of release 0.3.0 refuses a newer call. */

@@ -68,6 +68,12 @@ public final class Session implements Caller {
   /** Makes a call in this session, or throws SessionExpired. */
   @Override
   public byte[] invoke(Call call) {
+    Call immediate = OwnJob.withNow(call);
+    try {
+      if (immediate != null) return invoke(immediate);
+    } catch (TroupeException error) { // Before 0.5.0, servers refuse `now`, and no run waits.
+      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
+    }
     return send(Request.of(transport.components.withComponent(call)), transport.timeout).body();
   }
 

@@ -32,6 +32,8 @@ public final class Tasks {
 
   /**
    * Starts a run for each fire time in a range, with a limit on the runs that are active at once.
+   * Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds
+   * 1. `force` includes the fire times whose history was evicted, which may have run already.
    */
   public void backfill(BackfillParams params) {
     route("backfill", false).send(caller, params, Empty.class);
@@ -40,6 +42,7 @@ public final class Tasks {
   /**
    * Returns the number of fire times in a range, and those of their runs that exist, which a
    * backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
+   * Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
    */
   public CheckBackfillResult checkBackfill(CheckBackfillParams params) {
     return route("check_backfill", false).send(caller, params, CheckBackfillResult.class);
@@ -56,7 +59,8 @@ public final class Tasks {
   /**
    * Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
    * action does not need them. Returns the number of affected tasks, after the last batch of a
-   * large run.
+   * large run. For an action that repairs a run, `now`, `waiting` and `followers` are those of
+   * `rerun`.
    */
   public ControlResult control(ControlParams params) {
     return route("control", false).send(caller, params, ControlResult.class);
@@ -169,6 +173,9 @@ public final class Tasks {
    * Repeats a run's unsuccessful tasks, or else `task`, and the tasks that have run after them.
    * With `latest`, the run continues with the job's current definition, which must fit its graph.
    * Returns the number of tasks, the revision that the run uses, and the job's current revision.
+   * Unless `now` is set, a finished run waits its turn under the job's `overlap`; `waiting` says
+   * why. `followers` names the jobs that have followed this run already. Their runs are not
+   * repeated.
    */
   public RerunResult rerun(RerunParams params) {
     return route("rerun", false).send(caller, params, RerunResult.class);
@@ -190,7 +197,8 @@ public final class Tasks {
   /**
    * Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
    * starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
-   * earlier if the job has over 4,000 runs.
+   * earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
+   * Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -230,15 +238,19 @@ public final class Tasks {
   }
 
   public static final class BackfillParams {
+    private Boolean force;
     private Long fromMs;
     private String job;
     private Long maxActive;
+    private Boolean now;
     private Long untilMs;
     private Long waitMs;
+    public BackfillParams force(boolean value) { force = value; return this; }
     public BackfillParams fromMs(long value) { fromMs = value; return this; }
     /** Required. */
     public BackfillParams job(String value) { job = value; return this; }
     public BackfillParams maxActive(long value) { maxActive = value; return this; }
+    public BackfillParams now(boolean value) { now = value; return this; }
     /** Required. */
     public BackfillParams untilMs(long value) { untilMs = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
@@ -256,21 +268,37 @@ public final class Tasks {
     public CheckBackfillParams untilMs(long value) { untilMs = value; return this; }
   }
 
-  public record CheckBackfillResult(List<RunFacts> existing, long fireTimes, boolean more) {}
+  public record CheckBackfillResult(long evictedUntilMs, List<RunFacts> existing, long fireTimes,
+      boolean more) {
+    /** Leaves the components of later releases empty. */
+    public CheckBackfillResult(List<RunFacts> existing, long fireTimes, boolean more) {
+      this(0L, existing, fireTimes, more);
+    }
+  }
 
   /**
    * @param archived Only the run's summary is left, so it cannot be repaired.
    * @param dueMs The fire time.
    * @param job The job's name. It is set only in a list of runs.
    * @param overdue The run has missed its SLA.
+   * @param repairedBy The user who last repaired the run, if any.
    * @param revision The revision of the job's definition that the run uses.
+   * @param startedBy The user who requested the run, if any.
+   * @param waiting Why an active run has to wait its turn, if it does.
    */
   public record RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
-      long revision, String run, long startedMs, RunFactsState state, long tasks) {
+      String repairedBy, long revision, String run, String startedBy, long startedMs,
+      RunFactsState state, long tasks, String waiting) {
     /** Leaves the components of later releases empty. */
     public RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
         String run, long startedMs, RunFactsState state, long tasks) {
-      this(false, dueMs, endedMs, job, overdue, revision, run, startedMs, state, tasks);
+      this(false, dueMs, endedMs, job, overdue, "", revision, run, "", startedMs, state, tasks, "");
+    }
+    /** Leaves the components of later releases empty. */
+    public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
+        long revision, String run, long startedMs, RunFactsState state, long tasks) {
+      this(archived, dueMs, endedMs, job, overdue, "", revision, run, "", startedMs, state, tasks,
+          "");
     }
   }
 
@@ -561,12 +589,14 @@ public final class Tasks {
   public static final class ControlParams {
     private ControlParamsAction action;
     private String job;
+    private Boolean now;
     private Long priority;
     private String run;
     private String task;
     private Long waitMs;
     public ControlParams action(ControlParamsAction value) { action = value; return this; }
     public ControlParams job(String value) { job = value; return this; }
+    public ControlParams now(boolean value) { now = value; return this; }
     public ControlParams priority(long value) { priority = value; return this; }
     public ControlParams run(String value) { run = value; return this; }
     public ControlParams task(String value) { task = value; return this; }
@@ -574,7 +604,12 @@ public final class Tasks {
     public ControlParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record ControlResult(long tasks) {}
+  public record ControlResult(List<String> followers, long tasks, String waiting) {
+    /** Leaves the components of later releases empty. */
+    public ControlResult(long tasks) {
+      this(List.of(), tasks, "");
+    }
+  }
 
   public static final class DefineJobParams {
     private Job job;
@@ -909,12 +944,14 @@ public final class Tasks {
   public static final class RerunParams {
     private String job;
     private Boolean latest;
+    private Boolean now;
     private String run;
     private String task;
     private Long waitMs;
     /** Required. */
     public RerunParams job(String value) { job = value; return this; }
     public RerunParams latest(boolean value) { latest = value; return this; }
+    public RerunParams now(boolean value) { now = value; return this; }
     /** Required. */
     public RerunParams run(String value) { run = value; return this; }
     public RerunParams task(String value) { task = value; return this; }
@@ -922,7 +959,13 @@ public final class Tasks {
     public RerunParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record RerunResult(long newestRevision, long revision, long tasks) {}
+  public record RerunResult(List<String> followers, long newestRevision, long revision, long tasks,
+      String waiting) {
+    /** Leaves the components of later releases empty. */
+    public RerunResult(long newestRevision, long revision, long tasks) {
+      this(List.of(), newestRevision, revision, tasks, "");
+    }
+  }
 
   public static final class RunOnceParams {
     private String name;
@@ -952,17 +995,24 @@ public final class Tasks {
   public static final class StartRunParams {
     private String job;
     private String key;
+    private Boolean now;
     private byte[] parameters;
     private Long waitMs;
     /** Required. */
     public StartRunParams job(String value) { job = value; return this; }
     public StartRunParams key(String value) { key = value; return this; }
+    public StartRunParams now(boolean value) { now = value; return this; }
     public StartRunParams parameters(byte[] value) { parameters = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public StartRunParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record StartRunResult(String run, boolean started) {}
+  public record StartRunResult(boolean reusedKey, String run, boolean started, String waiting) {
+    /** Leaves the components of later releases empty. */
+    public StartRunResult(String run, boolean started) {
+      this(false, run, started, "");
+    }
+  }
 
   public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 

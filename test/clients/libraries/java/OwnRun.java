@@ -1,0 +1,32 @@
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import troupe.Client;
+import troupe.api.Tasks;
+
+/** Prints whether a run waits if a task of its job starts it, and if another thread does. */
+public final class OwnRun {
+  // The constructors of releases 0.3.0 and 0.4.0 must still compile.
+  static final List<Object> RELEASED = List.of(new Tasks.StartRunResult("k-1", true),
+      new Tasks.RunFacts(1, 3, "own", false, 1, "k-1", 2, null, 1),
+      new Tasks.RunFacts(false, 1, 3, "own", false, 1, "k-1", 2, null, 1));
+
+  private OwnRun() {}
+
+  public static void main(String[] arguments) {
+    try (var client = Client.connect(arguments[0])) {
+      Predicate<String> waits = key -> !new Tasks(client)
+          .startRun(new Tasks.StartRunParams().job("own").key(key)).waiting().isEmpty();
+      var printed = new CompletableFuture<String>();
+      waits.test("first");
+      try (var worker = client.worker(task -> {
+        printed.complete(waits.test("inside") + " "
+            + CompletableFuture.supplyAsync(() -> waits.test("outside")).get());
+        return null;
+      }).jobs("own")) {
+        new Thread(worker::run).start();
+        System.out.println(printed.join());
+      }
+    }
+  }
+}
