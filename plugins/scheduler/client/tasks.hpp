@@ -62,7 +62,17 @@ public:
 private:
   template <class Request>
   call_result<result_for<Request>> send(const Request& request) {
-    return by_.call([&](client::session& session) { return send_request(session, request); });
+    auto result =
+        by_.call([&](client::session& session) { return send_request(session, request); });
+    // A leader before 0.5.0 refuses `now`, but starts every run at once.
+    if constexpr (requires { request.now; }) {
+      if (request.now && !result && result.error().is(client::fault::unimplemented)) {
+        auto older = request;
+        older.now = false;
+        return send(older);
+      }
+    }
+    return result;
   }
   call_result<blob> send_encoded(const encoded_call& encoded);
 

@@ -231,6 +231,7 @@ private:
   void add_job(const std::string& schedule, std::string_view command) {
     auto job = pattern_;
     job.schedule = schedule;
+    job.repeat_dst = !job.zone.empty() && is_wildcard_schedule(schedule);
     auto& task = job.tasks.front();
     split_at_percent(command, task);
     if (task.command.empty() || task.command.starts_with('#'))
@@ -271,6 +272,13 @@ crontab parse_crontab(std::string_view text, bool has_user_column) {
   for (const auto line : lines)
     reader.read_line(line);
   return reader.take();
+}
+
+bool is_wildcard_schedule(std::string_view schedule) {
+  const auto fields = scheduler::cron_words(schedule);
+  if (fields.size() < 5) return scheduler::equal_ignoring_case(trim_blanks(schedule), "@hourly");
+  const std::size_t minute = fields.size() == 5 ? 0 : 1;  // Six fields start with the second.
+  return fields[minute].starts_with('*') || fields[minute + 1].starts_with('*');
 }
 
 bool has_crontab_line(std::string_view text) {

@@ -29,6 +29,10 @@ struct crontab {
 /// @param has_user_column is also assumed if a line runs as root, www-data or nobody.
 crontab parse_crontab(std::string_view text, bool has_user_column = false);
 
+/// Whether the minute or the hour starts with `*`. When the clocks go back, Debian's cron runs
+/// only such jobs in the repeated hour.
+bool is_wildcard_schedule(std::string_view schedule);
+
 /// Whether a line starts with a schedule, even with an invalid one.
 bool has_crontab_line(std::string_view text);
 

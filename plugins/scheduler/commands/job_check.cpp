@@ -6,6 +6,7 @@
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
+#include "commands/crontab.hpp"
 #include "commands/json_output.hpp"
 #include "core/portable_schedule.hpp"
 #include "core/schedule_warnings.hpp"
@@ -25,6 +26,7 @@ struct schedule_preview {
   std::vector<fire_time> times;
   std::vector<std::string> warnings;
   std::string zone;  ///< Empty for UTC.
+  bool pauses_for_dst = false;
 };
 
 /// The number of items is unknown until a run produces them, so the job itself is valid.
@@ -50,6 +52,22 @@ std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
   return warnings;
 }
 
+/// Whether `repeat_dst` would add a fire time at one of the zone's next two clock changes.
+bool omits_repeated_time(const scheduler::schedule& schedule, scheduler::instant now) {
+  auto repeating = schedule;
+  auto* const cron = std::get_if<scheduler::cron_schedule>(&repeating);
+  if (cron == nullptr) return false;
+  cron->repeat_dst = true;
+  auto change = now / 1000;
+  for (int i = 0; i < 2; ++i) {
+    change = cron->zone.at(change).end;
+    if (change == scheduler::time_zone::always) return false;
+    const auto before = change * 1000 - 1;
+    if (next_after(schedule, before) != next_after(repeating, before)) return true;
+  }
+  return false;
+}
+
 result<schedule_preview> preview_schedule(const scheduler::job_definition& job) {
   schedule_preview preview{{}, size_warnings(job), job.zone};
   auto text = job.schedule;
@@ -63,6 +81,7 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
   if (!schedule) return schedule.error();
   schedule->skipped = {*zone, job.skip_dates};
   const auto now = wall_clock_ms();
+  preview.pauses_for_dst = is_wildcard_schedule(text) && omits_repeated_time(*schedule, now);
   for (auto& warning : scheduler::schedule_warnings(text, *schedule, now))
     preview.warnings.push_back(std::move(warning));
   for (auto at = next_after(*schedule, now); at && preview.times.size() < fire_times_shown;
@@ -134,7 +153,12 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
     return exit_usage;
   }
   const auto& job = loaded.jobs.front().job;
-  print_job(name, job, *preview_schedule(job), at.show);
+  auto preview = *preview_schedule(job);
+  if (preview.pauses_for_dst)
+    preview.warnings.push_back(
+        "when the clocks go back in " + preview.zone +
+        ", the job does not fire in the repeated hour; set `repeat_dst: true` to keep it firing");
+  print_job(name, job, preview, at.show);
   return exit_ok;
 }
 

@@ -1,4 +1,4 @@
-/// The commands that make up for runs: `rerun` and `backfill`.
+/// The commands that make up for runs: `rerun`, `succeed`, `skip` and `backfill`.
 #include <algorithm>
 #include <ostream>
 
@@ -30,10 +30,32 @@ scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
   return *zone;
 }
 
-void print_backfill(const tasks::check_backfill_result& reply, const std::string& range,
-                    const task_wish& wish, workplace& at) {
+/// Says which fire times need `--force`, and returns their number.
+std::size_t report_evicted(const tasks::check_backfill& range, task_door& door, workplace& at) {
+  const auto reply = door.call(range);
+  if (reply.fire_times <= reply.existing.size()) return 0;
+  const auto count = reply.fire_times - reply.existing.size();
+  at.err
+      << "troupe: leaving out " << (reply.more ? "at least " : "") << count_of(count, "fire time")
+      << " up to " << utc_text(epoch_ms(range.until))
+      << ": that history was evicted, so a run could be a repeat; --force includes that period\n";
+  return count;
+}
+
+/// `reply` is the result of `rerun` or `control`.
+void report_repair(const auto& reply, const task_wish& wish, workplace& at) {
+  report_waiting(wish.on.run, reply.waiting, at);
+  for (const auto& job : reply.followers)
+    at.err << "troupe: the job " << harmless(job) << " has followed this run, and keeps its old "
+           << "result; after this repair, use `troupe tasks rerun " << harmless(job) << ' '
+           << wish.on.run << " --task TASK`\n";
+}
+
+void print_backfill(const tasks::check_backfill_result& reply, std::size_t evicted,
+                    const std::string& range, const task_wish& wish, workplace& at) {
   const std::size_t existing = reply.existing.size();
-  const auto started = reply.fire_times - std::min<std::size_t>(reply.fire_times, existing);
+  const auto started =
+      reply.fire_times - std::min<std::size_t>(reply.fire_times, existing + evicted);
   auto text = wish.on.job + " has " + (reply.more ? "more than " : "") +
               count_of(reply.fire_times, "fire time") + " " + range + "\nstarting " +
               (reply.more ? "at least " : "") + count_of(started, "run") +
@@ -65,17 +87,36 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto from = *range_start(wish.from, zone), until = *range_end(wish.until, zone);
   const auto reply = door.call_if_supported(
       tasks::check_backfill{wish.on.job, time_at(from), time_at(until), wish.mount});
+  const auto evicted_until = reply ? epoch_ms(reply->evicted_until) : 0;
+  const bool needs_force = evicted_until != 0 && from <= evicted_until;
+  const tasks::check_backfill evicted_range{wish.on.job, time_at(from),
+                                            time_at(std::min(until, evicted_until)), wish.mount};
+  const auto evicted = needs_force && !wish.force ? report_evicted(evicted_range, door, at) : 0;
   door.call(tasks::backfill{.job = wish.on.job,
                             .from = time_at(from),
                             .until = time_at(until),
                             .max_active = wish.at_a_time,
-                            .mount = wish.mount});
+                            .mount = wish.mount,
+                            .now = wish.now,
+                            .force = needs_force && wish.force});
   const auto end = std::min(until, wall_clock_ms());
   const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
   if (reply)
-    print_backfill(*reply, range, wish, at);
+    print_backfill(*reply, evicted, range, wish, at);
   else
     at.show.record("{}", "starting the missing runs of " + wish.on.job + " " + range + "\n");
+  return exit_ok;
+}
+
+int mark_task(tasks::action action, const task_wish& wish, task_door& door, workplace& at) {
+  const auto reply = door.call(tasks::control{.action = action,
+                                              .job = wish.on.job,
+                                              .run = wish.on.run,
+                                              .task = wish.on.task,
+                                              .mount = wish.mount,
+                                              .now = starts_now(wish)});
+  at.show.done();
+  report_repair(reply, wish, at);
   return exit_ok;
 }
 
@@ -84,7 +125,8 @@ int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
                                                    .run = wish.on.run,
                                                    .task = wish.on.task,
                                                    .latest = wish.latest,
-                                                   .mount = wish.mount});
+                                                   .mount = wish.mount,
+                                                   .now = starts_now(wish)});
   if (!reply && (wish.latest || !wish.on.task.empty()))
     throw call_refused("--task and --latest need release 0.4.0 on the servers; upgrade them, or "
                        "leave out these options");
@@ -108,6 +150,7 @@ int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
            << "`troupe tasks rerun " << run
            << (wish.on.task.empty() ? "" : " --task " + wish.on.task) << " --latest`\n";
   }
+  report_repair(*reply, wish, at);
   return waits ? wait_for_run(wish, door, at) : exit_ok;
 }
 

@@ -1,4 +1,6 @@
 /// The commands that follow one run: `explain`, `result` and `run --wait`.
+#include <unistd.h>
+
 #include <map>
 #include <mutex>
 #include <optional>
@@ -13,6 +15,7 @@
 #include "codec/record_codec.hpp"
 #include "commands/explanation.hpp"
 #include "commands/log_views.hpp"
+#include "commands/run_reports.hpp"
 #include "commands/task_verbs.hpp"
 #include "commands/wait_reporter.hpp"
 #include "core/layout.hpp"
@@ -229,7 +232,14 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   complete_errors(lines, wish, at);
   json_value object{{"explanation", run.text}};
   object.update(explanation_fields(lines));
-  at.show.record(json_line(object), readable_text(lines));
+  const auto summary = run.summary.value_or(tasks::run_facts{});
+  if (!summary.waiting.empty()) object["run"]["waiting"] = summary.waiting;
+  if (!summary.started_by.empty()) object["run"]["started_by"] = summary.started_by;
+  if (!summary.repaired_by.empty()) object["run"]["repaired_by"] = summary.repaired_by;
+  const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
+  at.show.record(json_line(object),
+                 is_terminal ? explanation_report(wish.on.job, object) : readable_text(lines));
+  if (!is_terminal) report_waiting(wish.on.run, summary.waiting, at);
   return exit_ok;
 }
 

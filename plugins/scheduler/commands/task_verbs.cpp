@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <cstdlib>
 #include <memory>
 #include <ostream>
 #include <random>
@@ -65,9 +66,18 @@ std::string new_key() {
 
 int run(const task_wish& wish, task_door& door, workplace& at) {
   const auto key = wish.key.empty() ? new_key() : wish.key;
-  const auto got = door.call(tasks::start_run{
-      .job = wish.on.job, .key = key, .parameters = wish.parameters, .mount = wish.mount});
+  const auto got = door.call(tasks::start_run{.job = wish.on.job,
+                                              .key = key,
+                                              .parameters = wish.parameters,
+                                              .mount = wish.mount,
+                                              .now = starts_now(wish)});
   if (!got.started) at.err << "troupe: a run with this key exists, so no new run was started\n";
+  if (got.started && got.reused_key)
+    at.err << "troupe: an earlier run had the key " << key << ", and all tasks run again; set "
+           << "`unique_keys: true` in the job to prevent this\n";
+  report_waiting(got.run, got.waiting, at);
+  if (!got.waiting.empty())
+    tell_terminal(at, "`troupe tasks run " + wish.on.job + " --key " + key + " --now` starts it");
   if (wish.wait || wish.max_wait_s >= 0) {
     auto begun = wish;
     begun.on.run = got.run;
@@ -128,10 +138,10 @@ int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::stop_backfill, wish, door, at);
 }
 int skip(const task_wish& wish, task_door& door, workplace& at) {
-  return act(tasks::action::skip_task, wish, door, at);
+  return mark_task(tasks::action::skip_task, wish, door, at);
 }
 int succeed(const task_wish& wish, task_door& door, workplace& at) {
-  return act(tasks::action::mark_success, wish, door, at);
+  return mark_task(tasks::action::mark_success, wish, door, at);
 }
 int set_priority(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::set_priority, wish, door, at);
@@ -188,7 +198,8 @@ public:
                     const std::string& example) {
     auto& command = *under_.add_subcommand(name, summary);
     command.example("tasks " + name + (example.empty() ? "" : " " + example));
-    command.callback([take = take_, wish = wish_, how] {
+    command.callback([take = take_, wish = wish_, how, &command] {
+      if (how == backfill_runs && command.get_option("--at-a-time")->given()) wish->now = true;
       take([wish, how](workplace& at) { return with_door(how, *wish, at); });
     });
     return command;
@@ -288,12 +299,12 @@ void add_beginnings(declarer& to) {
       .add_option("FILE", to.wish().file, "The job file, or - for stdin")
       ->required();
   auto& run_command =
-      to.about(to.add("run", "Start a run of a job now", run, "etl --key first --wait"), 1, 1);
+      to.about(to.add("run", "Start a run of a job", run, "etl --key first --wait"), 1, 1);
   run_command
       .add_option(
           "--key", to.wish().key,
           "The run's key; it starts no second run until that run is deleted or has been over for "
-          "the scheduler's keep_runs (default: a new key)")
+          "the scheduler's keep_runs, or with unique_keys for history_days (default: a new key)")
       ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
   add_waiting(run_command, to.wish());
@@ -308,8 +319,12 @@ void add_beginnings(declarer& to) {
   range.add_option("UNTIL", to.wish().until, "The last date or time, which is included")
       ->required()
       ->check(problem_of_time_or_date);
-  range.add_option("--at-a-time", to.wish().at_a_time, "The maximum number of active backfill runs")
+  range
+      .add_option("--at-a-time", to.wish().at_a_time,
+                  "The maximum number of active backfill runs; implies --now")
       ->show_default();
+  range.add_flag("--force", to.wish().force,
+                 "Include fire times whose history was evicted, although they may have run");
 }
 
 void add_controls(declarer& to) {
@@ -361,6 +376,16 @@ void tell_terminal(workplace& at, const std::string& sentence) {
   if (::isatty(STDERR_FILENO) != 0) at.err << harmless(sentence) << '\n';
 }
 
+bool starts_now(const task_wish& wish) {
+  const char* const own_job = std::getenv("TROUPE_JOB");
+  return wish.now || (own_job != nullptr && wish.on.job == own_job);
+}
+
+void report_waiting(const std::string& run, const std::string& reason, workplace& at) {
+  if (!reason.empty())
+    at.err << "troupe: the run " << harmless(run + " waits its turn: " + reason) << '\n';
+}
+
 void add_task_verbs(command_spec& app, const take_job& take) {
   auto& command = *app.add_subcommand("tasks", "Define, run and inspect the scheduler's jobs");
   command.require_subcommand();
@@ -369,6 +394,9 @@ void add_task_verbs(command_spec& app, const take_job& take) {
   add_apply(to);
   add_views(to);
   add_controls(to);
+  for (const char* const name : {"run", "backfill", "rerun", "skip", "succeed"})
+    command.find_subcommand(name)->add_flag(
+        "--now", to.wish().now, "Do not wait for the job's other runs, whatever its overlap");
   command.find_subcommand("jobs")->alias("list");
 }
 

@@ -32,7 +32,7 @@ struct task_wish {
   double max_outage_s = unlimited_outage;
   std::uint32_t attempt = 0;  ///< Zero means the newest one.
   double max_wait_s = -1;  ///< Negative if the wait has no limit.
-  bool latest = false;
+  bool latest = false, now = false, force = false;
   std::vector<std::string> paths;
   std::string crontab, job_set;
   bool dry_run = false, prune = false, user_column = false;
@@ -45,6 +45,10 @@ using task_job = int (*)(const task_wish& wish, task_door& door, workplace& at);
 
 /// Prints a sentence on stderr if that is a terminal, to explain a bare value on stdout.
 void tell_terminal(workplace& at, const std::string& sentence);
+/// Whether `--now` is given or implied: a task must not wait for a run that waits for it.
+bool starts_now(const task_wish& wish);
+/// Says on stderr why a run waits, unless `reason` is empty.
+void report_waiting(const std::string& run, const std::string& reason, workplace& at);
 /// Returns the bytes of a job's current definition, or none if the caller cannot read them.
 std::string stored_definition(const std::string& mount, const std::string& name, workplace& at);
 /// Returns the jobs that the caller may read.
@@ -53,6 +57,8 @@ std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at);
+/// Skips a task, or marks it as succeeded.
+int mark_task(tasks::action action, const task_wish& wish, task_door& door, workplace& at);
 
 // Those that only look.
 int show_jobs(const task_wish& wish, task_door& door, workplace& at);

@@ -161,11 +161,6 @@ std::string worker_problem(const std::string& name, const read_result& node) {
   return unknown.empty() ? "" : "ignored keys: " + joined_by_commas(unknown);
 }
 
-std::string state_word(tasks::state state) {
-  const std::string name{name_of(state)};
-  return name.empty() ? std::to_string(static_cast<unsigned>(state)) : name;
-}
-
 /// Returns the newest fire time that has a run, or zero.
 std::int64_t newest_run_ms(const tasks::job_facts& job) {
   std::int64_t newest = 0;
@@ -306,36 +301,6 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
     return exit_refused;
   }
   at.show.document("job", shown.dump(), yaml_of(show_job(definition, key_style::standard)));
-  return exit_ok;
-}
-
-int show_runs(const task_wish& wish, task_door& door, workplace& at) {
-  tasks::list_runs ask{.job = wish.on.job, .limit = wish.limit, .mount = wish.mount};
-  if (const auto from = read_utc(wish.from)) ask.from = time_at(*from);
-  if (const auto until = read_utc(wish.until)) ask.until = time_at(*until);
-  for (const auto state : {tasks::state::active, tasks::state::succeeded, tasks::state::failed,
-                           tasks::state::cancelled})
-    if (name_of(state) == wish.state) ask.state = state;
-  std::vector<table_line> all;
-  do {
-    auto page = door.call(ask);
-    for (const auto& one : page.runs)
-      all.push_back({one.job, one.run, state_word(one.state), utc_text(epoch_ms(one.due)),
-                     utc_text(epoch_ms(one.started)), utc_text(epoch_ms(one.ended)),
-                     std::to_string(one.tasks), words_if(one.overdue, "overdue")});
-    ask.after = page.next;
-    ask.limit = wish.limit - std::min<std::uint32_t>(wish.limit, std::uint32_t(all.size()));
-  } while (!ask.after.empty() && ask.limit > 0);
-  table_line columns{"job", "run", "state", "due", "begun", "ended", "tasks", "promise"};
-  auto rows = objects_of_table(columns, all);
-  for (std::size_t i = 0; i < all.size(); ++i)
-    rows[i]["sla"] = all[i].back();
-  // Scripts know this column by its released name.
-  if (::isatty(STDOUT_FILENO) != 0) columns.back() = "sla";
-  at.show.record(json_line({{"runs", rows}}), table_text(rows, columns));
-  if (!ask.after.empty())
-    tell_terminal(at, "the list ends at --limit " + std::to_string(wish.limit) +
-                          "; raise it, or narrow the list with JOB or --from");
   return exit_ok;
 }
 

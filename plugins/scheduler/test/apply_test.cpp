@@ -163,3 +163,15 @@ TEST_CASE("backfill: a date is a whole day in the job's zone", "[apply]") {
   CHECK(range_end("2026-11-22T05:00:00Z", {}) == read_utc("2026-11-22T05:00:00Z"));
   CHECK_FALSE(is_date_word("2026-02-30"));
 }
+
+TEST_CASE("apply: an earlier import gains repeat_dst only with another change", "[apply]") {
+  troupe::cli::loaded_jobs loaded;
+  troupe::cli::load_crontab("tab", "CRON_TZ=Europe/Berlin\n0 * * * * true", false, loaded);
+  auto earlier = loaded.jobs.at(0);
+  earlier.job.repeat_dst = false;
+  CHECK(applied_changes(loaded.jobs, {earlier}).empty());
+  earlier.job.schedule = "0 2 * * *";
+  CHECK_THAT(applied_changes(loaded.jobs, {earlier}), Catch::Contains("+ repeat_dst: true"));
+  CHECK(applied_changes({applied_job("a", "repeat_dst: true")}, {applied_job("a")}) ==
+        "~a (+ repeat_dst: true) ");
+}

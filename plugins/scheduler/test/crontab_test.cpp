@@ -133,3 +133,14 @@ TEST_CASE("crontab: mutated files keep the fuzz target's properties", "[crontab]
     REQUIRE_NOTHROW(scheduler_tests::fuzz_crontab(text));
   }
 }
+
+TEST_CASE("crontab: only wildcard lines fire in a repeated hour, as in cron", "[crontab]") {
+  const auto repeats = [](const std::string& schedule) {
+    return crontab_jobs("CRON_TZ=Europe/Berlin\n" + schedule + " true").at(0).repeat_dst;
+  };
+  for (const auto* const schedule : {"0 * * * *", "*/5 2 * * *", "0 */2 * * *", "@hourly"})
+    CHECK(repeats(schedule));
+  for (const auto* const schedule : {"30 2 * * *", "0 0-23 * * *", "@daily", "@every 1h"})
+    CHECK_FALSE(repeats(schedule));
+  CHECK_FALSE(crontab_jobs("@hourly true").at(0).repeat_dst);
+}

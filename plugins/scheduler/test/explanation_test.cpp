@@ -7,6 +7,7 @@
 #include <troupe/base/prng.hpp>
 
 #include "commands/explanation.hpp"
+#include "commands/run_reports.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size);
 
@@ -52,6 +53,23 @@ TEST_CASE("explanation: a job has fields for its fire times without a run", "[co
   CHECK(fields["no_runs"][0]["last"] == "20261225T020000Z");
   CHECK(fields["no_runs"][0]["reason"] == "another run was active (overlap: forbid)");
   CHECK(fields["no_runs"][1]["last"] == "20261223T020000Z");
+}
+
+TEST_CASE("explanation: the report for a terminal starts with the failure", "[commands]") {
+  const auto report = [](const std::string& text) {
+    return troupe::cli::explanation_report("etl", explanation_fields(parse_explanation(text)));
+  };
+  const auto run =
+      report("task clean SUCCEEDED completed ready=1 attempts=0\n" + corpus_text("run"));
+  CHECK_THAT(run, Catch::StartsWith("run k-1 of etl: failed, overdue\n"));
+  CHECK_THAT(run, Catch::Contains("task fetch failed: attempts exhausted\n"
+                                  "  attempt 1    exit code 3: due=5 a b\n"
+                                  "  output       troupe tasks logs etl k-1 fetch\n"));
+  CHECK_THAT(report("job etl last=20261226T020000_123Z"), Catch::Contains("2026-12-26T02:00:00Z"));
+  CHECK(run.find("\nfetch  dead") < run.find("\nclean  succeeded"));
+  CHECK_THAT(report(corpus_text("job") + "no run k-7: \x1b was active\n"),
+             Catch::StartsWith("job etl: paused\n") &&
+                 Catch::EndsWith("no run k-7: \\x1b was active\n"));
 }
 
 TEST_CASE("explanation: mutated texts keep the fuzz target's properties", "[commands]") {
