@@ -1,398 +1,412 @@
-/// Everything at once, from chance: workers that die, come back, are slow and talk nonsense;
-/// decisions that do not come to pass and run again; timers, cancelling, pausing, marking, repairs.
-/// After every step what must always hold is looked at, and in the end all tasks are over.
+/// Compares the scheduler with the reference model in model/, over random histories, and over all
+/// short histories of small graphs. A failure prints the history; `TROUPE_SEED` repeats it.
 
 #include <catch2/catch.hpp>
 
-#include <map>
 #include <troupe/base/prng.hpp>
 
-#include "codec/record_codec.hpp"
-#include "core/text.hpp"
-#include "decisions/tasks/settle.hpp"
 #include "decisions/workers/preempting.hpp"
 #include "decisions/workers/rebalancing.hpp"
-#include "desk.hpp"
+#include "model/lockstep.hpp"
+#include "world.hpp"
 
-using namespace scheduler;
-using scheduler_tests::desk;
-using scheduler_tests::job;
-using scheduler_tests::task;
-using s = task_state;
-
+namespace scheduler_model {
 namespace {
 
-/// What a worker believes that it has.
-struct belief {
-  task_name name;
-  std::string worker;
-  std::uint32_t attempt = 0;
-  std::uint64_t fence = 0;
-};
-
-class model_world {
-public:
-  explicit model_world(std::uint64_t seed) : chance_(seed) {
-    auto list = task("list");
-    auto each = task("each", {"list"});
-    each.each_of = "list";
-    auto late = task("late", {"each"});
-    late.delay = 2'000;
-    late.rule = dependency_rule::all_done;
-    auto timed = task("timed");
-    timed.limits = {60'000, 20'000, 300'000, 5'000};
-    auto other = task("other", {"timed", "list"});
-    other.rule = dependency_rule::one_success;
-    other.needs.labels = {"gpu"};
-    auto shards = task("shards");
-    shards.shards = 3;
-    shards.needs.spread = "zone";
-    if (chance_.chance(1, 2)) shards.upstream = {"timed"};
-    auto& what = definition_ = job("j", {list, each, late, timed, other, shards});
-    what.promise = 30'000;
-    for (auto& one : what.tasks) {
-      one.retry.backoff = 500;
-      one.retry.most_attempts = 4;
-      one.promise = chance_.chance(1, 2) ? 10'000 : 0;
-      one.priority = static_cast<std::int32_t>(chance_.below(3));
-      one.needs.pool = chance_.chance(1, 2) ? "p" : "";
-      one.needs.needs["cpu"] = static_cast<std::int64_t>(chance_.below(3));
+task_graph random_graph(troupe::prng& random, std::size_t max_tasks) {
+  task_graph graph(1 + random.below(max_tasks));
+  for (std::size_t i = 0; i < graph.size(); ++i) {
+    auto& node = graph[i];
+    node.rule = static_cast<dependency_rule>(random.below(4));
+    for (std::size_t up = 0; up < i; ++up) {
+      if (random.chance(1, 2)) continue;
+      node.upstream.push_back(up);
+      if (!graph[up].is_group() && random.chance(1, 4)) node.source = up;
     }
-    desk_.decide([&](book& with) {
-      define_job(with, what);
-      set_pool(with, "p", 5, false);
-    });
+    if (!node.source && random.chance(1, 6)) node.shards = 2;
   }
+  return graph;
+}
+
+void randomise_task(troupe::prng& random, task_definition& task) {
+  task.retry.backoff = 300;
+  task.retry.most_attempts = 2;
+  task.retry.most_losses = 2;
+  task.priority = static_cast<std::int32_t>(random.below(3));
+  task.needs.needs["cpu"] = static_cast<std::int64_t>(random.below(3));
+  if (random.chance(1, 2)) task.needs.pool = "p";
+  if (random.chance(1, 8)) task.needs.labels = {"gpu"};
+  if (random.chance(1, 4)) task.needs.spread = "zone";
+  if (random.chance(1, 8)) task.delay = 200;
+  if (random.chance(1, 8)) task.promise = 5'000;
+  if (random.chance(1, 8)) task.limits = {9'000, 6'000, 20'000, 3'000};
+}
+
+modelled_job random_job(troupe::prng& random, const std::string& name, std::size_t max_tasks) {
+  modelled_job job{name, random_graph(random, max_tasks)};
+  auto& definition = job.definition;
+  definition.overlap = {static_cast<overlap_policy>(random.below(4)),
+                        static_cast<std::uint32_t>(1 + random.below(4)),
+                        static_cast<std::uint32_t>(1 + random.below(2))};
+  definition.misfire.tolerance = 3'600'000;
+  definition.grace = definition.cancel_grace = 2'000;
+  if (random.chance(1, 4)) definition.promise = 8'000;
+  for (std::size_t i = 0; i < definition.tasks.size(); ++i) {
+    randomise_task(random, definition.tasks[i]);
+    std::swap(definition.tasks[i], definition.tasks[random.below(i + 1)]);
+  }
+  return job;
+}
+
+/// Either one job with a large graph, or three small jobs with all sources of runs.
+std::vector<modelled_job> random_jobs(troupe::prng& random) {
+  if (random.chance(1, 2)) return {random_job(random, "etl", 7)};
+  std::vector jobs{random_job(random, "handler", 1), random_job(random, "etl", 3),
+                   random_job(random, "follower", 2)};
+  auto &handler = jobs[0].definition, &etl = jobs[1].definition, &follower = jobs[2].definition;
+  etl.schedule = "@every 10s";
+  if (random.chance(1, 4)) handler.schedule = etl.schedule;
+  etl.on_failure.job = follower.on_failure.job = handler.name;
+  follower.follows = {etl.name};
+  if (random.chance(1, 2)) follower.follow_rule = dependency_rule::all_done;
+  return jobs;
+}
+
+class random_history {
+public:
+  random_history(lockstep& both, troupe::prng& random) : both_(both), random_(random) {}
 
   void run() {
-    for (int i = 0; i < 300; ++i) {
+    add_worker();
+    for (int i = 0; i < 200; ++i) {
+      both_.loses_decisions = random_.chance(1, 10);
+      both_.pass(1);
       step();
-      check();
+      both_.check();
+      if (i % 10 == 0) both_.audit();
     }
-    for (std::uint64_t i = 1; i <= runs_; ++i)
-      if (chance_.chance(1, 2))
-        desk_.decide([&](book& with) { rerun(with, "j", "k-" + std::to_string(i)); });
     finish();
   }
 
 private:
-  /// Sometimes a decision runs, is lost, and runs again.
-  template <class Decide>
-  auto decide(Decide what) {
-    if (chance_.chance(1, 6)) {
-      bool lost = false;
-      try {
-        desk_.decide([&](book& with) {
-          (void)what(with);
-          with.commit();
-          throw std::runtime_error("lost");
-        });
-      } catch (const std::runtime_error&) {
-        lost = true;
-      }
-      REQUIRE(lost);
-    }
-    return desk_.decide(what);
+  template <class Range>
+  auto& pick(Range& range) {
+    return *std::next(range.begin(), static_cast<std::ptrdiff_t>(random_.below(range.size())));
   }
+  std::string new_key() { return std::to_string(++last_key_); }
 
   void step() {
-    switch (chance_.below(15)) {
-    case 0:
-      if (runs_ < 4) begin_run();
-      break;
-    case 1:
-      worker_comes();
-      break;
-    case 2:
-      worker_goes();
-      break;
-    case 3:
-    case 4:
-      decide([](book& with) { return assign_batch(with, {8, 256, 256}, "", "").given_out; });
-      break;
-    case 14:
-      if (chance_.chance(1, 2)) {
-        decide([](book& with) { return preempt(with, {8, 256, 256}); });
-      } else {
-        decide([](book& with) { return rebalance(with, {1'000, 8, 256}, "").moved; });
-      }
-      break;
-    case 5:
-      desk_.pass(static_cast<std::int64_t>(chance_.below(4'000)));
-      decide([](book& with) { return tick(with, 5).handled; });
-      break;
-    case 6:
-      interfere();
-      break;
-    default:
-      somebody_speaks();
+    const auto choice = random_.below(100);
+    if (choice < 30) return report();
+    if (choice < 50) return assign();
+    if (choice < 70) return operate();
+    if (choice < 80) return request_a_run();
+    if (choice < 92) return pass_time();
+    if (choice < 95) return add_worker();
+    disturb();
+  }
+
+  void assign() {
+    both_.move_tasks("assign", [](book& with) { assign_batch(with, {8, 256, 256}, "", ""); });
+  }
+
+  void pass_time() {
+    both_.pass(static_cast<duration>(random_.below(5'000)));
+    while (random_.chance(9, 10) && both_.ring_timer())
+      both_.check();
+  }
+
+  void request_a_run() {
+    const auto& job = pick(both_.jobs).definition;
+    if (both_.jobs.size() == 1 && both_.state.stored[job.name].size() >= 2) return report();
+    if (!both_.state.undelivered.empty() && random_.chance(2, 3))
+      return both_.send_event("handler", new_key(), origin::failure);
+    const bool now = random_.chance(1, 6);
+    if (!job.schedule.empty() && random_.chance(1, 3)) {
+      const auto from = both_.server.tree.now().ms - static_cast<duration>(random_.below(90'000));
+      return both_.start_backfill(job.name, from, from + 25'000, random_.chance(1, 5) ? 2 : 1, now);
     }
-    look_into_inboxes();
+    if (random_.chance(1, 3)) return both_.send_event(job.name, new_key(), origin::event);
+    both_.request(job.name, random_.chance(1, 5) ? std::to_string(last_key_) : new_key(), now);
   }
 
-  void begin_run() {
-    const auto key = std::to_string(++runs_);
-    decide([&](book& with) { return request_run(with, {"j", key, ""}).begun; });
+  void report() {
+    const auto held = both_.held_tasks();
+    if (held.empty()) return assign();
+    const auto& name = pick(held);
+    const auto kind = static_cast<worker_report>(random_.below(2) * random_.below(6));
+    const auto by = both_.claim_of(name);
+    both_.report(random_.chance(1, 6) ? worker_report::die : kind, name, random_.below(3));
+    claims_.emplace_back(name, by);
+    const auto& [old_name, old_claim] = pick(claims_);
+    if (std::ranges::count(both_.held_tasks(), old_name) == 0 ||
+        both_.claim_of(old_name).fence != old_claim.fence)
+      both_.report_late(kind, old_name, old_claim);
   }
 
-  void worker_comes() {
-    const auto id = "w" + std::to_string(chance_.below(4));
-    if (desk_.has_node("/tasks/eu/workers/" + id)) return;
-    desk_.worker(id, ++session_,
-                 chance_.chance(1, 2) ? "slots: 3\nlabels: gpu, zone-a\nresource-cpu: 4"
-                                      : "slots: 2\nresource-cpu: 3");
-    sessions_[id] = session_;
-  }
-
-  void worker_goes() {
-    const auto id = "w" + std::to_string(chance_.below(4));
-    if (sessions_.contains(id)) desk_.tree.close({sessions_[id]});
-    decide([&](book& with) { return sweep(with, id, 2).handled; });
-  }
-
-  /// Workers remember what they were ever given: so some speak with old fences.
-  void look_into_inboxes() {
-    for (const auto& worker : desk_.node_names("/tasks/eu/inbox"))
-      for (const auto& entry : desk_.node_names("/tasks/eu/inbox/" + worker)) {
-        const auto told =
-            read_assignment(desk_.node_data("/tasks/eu/inbox/" + worker + "/" + entry));
-        REQUIRE(told);
-        beliefs_.push_back({told->task, worker, told->attempt, told->fence});
-        if (beliefs_.size() > 40) beliefs_.erase(beliefs_.begin());
-      }
-  }
-
-  void somebody_speaks() {
-    if (beliefs_.empty()) return;
-    const auto& who = beliefs_[chance_.below(beliefs_.size())];
-    const claim by{who.worker, who.attempt, who.fence};
-    // A repeated source deletes its items.
-    const auto before = desk_.has_node(desk_.common.paths.task(who.name)) ? desk_.record(who.name)
-                                                                          : task_record{};
-    const auto what = chance_.below(6);
-    const auto heard = decide([&](book& with) {
-      if (what == 0) return fail(with, who.name, by, "", "chance", false);
-      if (what == 1) return begin(with, who.name, by);
-      if (what == 2) return give_up(with, who.name, by);
-      if (what == 3) return heartbeat(with, who.name, by, "");
-      const bool lists = who.name.task == "list";
-      return complete(with, who.name, by, who.worker,
-                      lists ? std::vector<std::string>{"x", "y", "z"} : std::vector<std::string>{});
-    });
-    const bool live = is_held(before.state) && before.fence == who.fence;
-    INFO(entry_of(who.name) << " " << to_string(before.state) << " " << what);
-    if (heard == hearing::known) {
-      CHECK_FALSE(live);
-      CHECK((what <= 3 || before.state == s::succeeded || repeated_.contains(who.name.run)));
+  void operate() {
+    const auto& [job, runs] = pick(both_.state.stored);
+    if (runs.empty()) return request_a_run();
+    const auto& [run, record] = pick(runs);
+    task_name name{job, run, pick(record.parts).first};
+    const auto choice = random_.below(20);
+    for (const auto& [part, task] : record.parts) {
+      if (task.state == task_state::dead && random_.chance(1, 3)) name.task = part;
+      if (task.state == task_state::paused && random_.chance(1, 3))
+        return void(both_.command(task_command::resume, {job, run, part}));
+    }
+    if (random_.chance(1, 3)) both_.batch_size = 2 + random_.below(3);
+    if (choice == 0) {
+      both_.cancel({job, run});
+    } else if (choice < 6) {
+      both_.repair({job, run}, choice == 1, choice == 2);
     } else {
-      CHECK((heard != hearing::stale) == live);
+      both_.command(static_cast<task_command>(random_.below(choice < 13 ? 3 : 6)), name);
     }
-    if (what > 3 && heard == hearing::accepted && is_live_completion(who)) {
-      CHECK(completions_[entry_of(who.name)]++ == 0);
-    }
+    finish_batches({job, run}, choice != 0);
   }
 
-  bool is_live_completion(const belief& who) {
-    return desk_.record(who.name).state == s::succeeded;
-  }
-
-  void interfere() {
-    if (runs_ == 0) return;
-    const auto run = "k-" + std::to_string(1 + chance_.below(runs_));
-    const auto names = desk_.node_names("/tasks/eu/runs/j/" + run);
-    auto which = names.begin();
-    std::advance(which, static_cast<std::ptrdiff_t>(chance_.below(names.size())));
-    const task_name name{"j", run, *which};
-    const auto what = chance_.below(12);
-    if (what == 11) redefine();
-    std::size_t repeated = 0;
-    try {
-      desk_.decide([&](book& with) {
-        if (what == 0) cancel_task(with, name);
-        if (what == 1 || what == 2) pause_task(with, name);
-        if (what == 3 || what == 4) resume_task(with, name);
-        if (what == 5) skip_task(with, name);
-        if (what == 6) set_priority(with, name, 7);
-        if (what == 7 && chance_.chance(1, 2)) repeated = rerun(with, "j", run);
-        if (what == 8 || what == 9) mark_success(with, name);
-        if (what == 10) repeated = rerun(with, "j", run, {name.task, false});
-        if (what == 11) repeated = rerun(with, "j", run, {"", true});
-      });
-    } catch (const troupe::decision_refused& refused) {
-      // The table of states says no; and nothing has changed, which `check` looks at.
-      CHECK(refused.error() == troupe::error_code::bad_arguments);
-    }
-    if (repeated == 0) return;
-    repeated_.insert(run);
-    std::erase_if(completions_,
-                  [&](const auto& entry) { return entry.first.starts_with("j." + run + "."); });
-  }
-
-  /// Changes what the indexes count, and keeps the graph.
-  void redefine() {
-    auto& one = definition_.tasks[chance_.below(definition_.tasks.size())];
-    one.needs.pool = one.needs.pool.empty() ? "p" : "";
-    desk_.decide([&](book& with) { define_job(with, definition_); });
-  }
-
-  /// A task counts exactly those of its upstream tasks, or of its items, that have ended.
-  static void check_counts(book& with, const task_name& name, const task_record& one) {
-    if (name.task.find('~') != std::string::npos) return;
-    if (!one.expanded && !counts_upstream(one)) return;
-    auto awaited = with.definition(name, one).upstream;
-    if (one.expanded) awaited.clear();
-    for (std::uint32_t i = 0; one.expanded && i < one.items; ++i)
-      awaited.push_back(item_name(name, i).task);
-    upstream_counts counts{static_cast<std::uint32_t>(awaited.size()), 0, 0, 0};
-    for (const auto& other : awaited)
-      if (const auto state = with.task({name.job, name.run, other})->state; is_over(state))
-        counts.add(state);
-    CHECK(one.upstream == counts);
-  }
-
-  /// What must hold at any time.
-  void check() {
-    std::map<std::string, std::size_t> held_by;
-    std::map<std::string, resources> spread_at;
-    std::size_t in_pool = 0;
-    const auto ready = entries("/tasks/eu/ready", 4), timers = entries("/tasks/eu/timers", 3);
-    std::size_t is_ready = 0, has_timer = 0;
-    desk_.decide([&](book& with) {
-      for (std::uint64_t i = 1; i <= runs_; ++i) {
-        const auto key = "k-" + std::to_string(i);
-        const auto& run = *with.run("j", key);
-        if (!run.timer.empty()) CHECK(timers.contains(run.timer));
-        has_timer += run.timer.empty() ? 0 : 1;
-        std::uint32_t over = 0, all = 0, dead = 0;
-        for (const auto& name : tasks_of(with, "j", key)) {
-          const auto& one = *with.task(name);
-          ++all;
-          if (is_over(one.state)) ++over;
-          if (one.state == s::dead) ++dead;
-          check_counts(with, name, one);
-          CHECK(one.state != s::failed);
-          CHECK((one.state == s::ready) == !one.place.empty());
-          if (one.state == s::ready) CHECK(ready.contains(one.place));
-          if (!one.timer.empty()) CHECK(timers.contains(one.timer));
-          is_ready += one.state == s::ready ? 1 : 0;
-          has_timer += one.timer.empty() ? 0 : 1;
-          if (!is_held(one.state)) continue;
-          const auto& worker = one.attempts.back().worker;
-          ++held_by[worker];
-          CHECK(one.attempts.back().fence == one.fence);
-          CHECK(with.tree().node(with.paths().assignment(worker, name)));
-          const auto& needs = with.definition(name, one).needs;
-          if (!needs.pool.empty()) ++in_pool;
-          if (!needs.spread.empty()) ++spread_at[worker]["j.zone"];
-        }
-        CHECK(run.tasks == all);
-        CHECK(run.over == over);
-        CHECK(run.failed == dead);
-        CHECK((run.state == run_state::active) == (over < all));
+  /// Between two batches, the leader changes, and a worker may complete a task.
+  void finish_batches(const run_name& run, bool is_repair) {
+    const auto is_working = [](const auto& task) {
+      return modelled_state(task.state) == task_state::running;
+    };
+    for (int batches = 0; both_.batch_size > 0; ++batches) {
+      MODEL_EXPECT(batches < 200, "the batches do not end");
+      both_.change_leader();
+      for (const auto& name : both_.tasks_where(is_working)) {
+        if (is_repair && name.job == run.job && name.run == run.run && random_.chance(1, 4) &&
+            both_.state.full_job.empty() &&
+            both_.server.has_node(both_.server.common.paths.bulk(run.job, run.run)))
+          both_.report(worker_report::complete, name, random_.below(3));
       }
-      CHECK(with.pool("p")->used == in_pool);
-      CHECK(in_pool <= 5);
-    });
-    CHECK(ready.size() == is_ready);
-    CHECK(timers.size() == has_timer);
-    for (const auto& worker : desk_.node_names("/tasks/eu/inbox")) {
-      CHECK(desk_.node_names("/tasks/eu/inbox/" + worker).size() == held_by[worker]);
-      holding_record holding;
-      REQUIRE(decode(desk_.node_data("/tasks/eu/inbox/" + worker), holding));
-      CHECK(holding.tasks == held_by[worker]);
-      CHECK(holding.spread == spread_at[worker]);
+      if (!both_.continue_batches(run)) both_.batch_size = 0;
     }
   }
 
-  /// The paths of all nodes so many levels below.
-  std::set<std::string> entries(const std::string& path, int levels) {
-    if (levels == 0) return {path};
-    std::set<std::string> found;
-    for (const auto& name : desk_.node_names(path)) {
-      const auto below = entries(path + "/" + name, levels - 1);
-      CHECK_FALSE(below.empty());  // nothing empty is left
-      found.insert(below.begin(), below.end());
-    }
-    return found;
+  void add_worker() {
+    const auto worker = "w" + std::to_string(random_.below(3));
+    if (!sessions_.try_emplace(worker, ++last_session_).second) return;
+    both_.server.worker(worker, last_session_,
+                        random_.chance(2, 3) ? "slots: 3\nlabels: gpu, zone-a\nresource-cpu: 4"
+                                             : "slots: 2\nresource-cpu: 3");
   }
 
-  /// One good worker, and nobody who interferes: everything comes to an end.
+  void lose_worker() {
+    const auto worker = sessions_.extract(pick(sessions_).first);
+    both_.server.tree.close({worker.mapped()});
+    for (bool more = true; more; both_.check()) {
+      both_.move_tasks("lose " + worker.key(),
+                       [&](book& with) { more = sweep(with, worker.key(), 1).more; });
+    }
+    if (sessions_.empty()) add_worker();
+  }
+
+  void disturb() {
+    if (!both_.state.full_job.empty()) return both_.fill_quota("");
+    auto& job = pick(both_.jobs).definition;
+    switch (random_.below(8)) {
+    case 0:
+      return both_.fill_quota(job.name);
+    case 1:
+      return both_.move_tasks("preempt", [](book& with) { preempt(with, {8, 256, 256}); });
+    case 2:
+      return both_.move_tasks("rebalance", [](book& with) { rebalance(with, {100, 8, 256}, ""); });
+    case 3:
+      pick(job.tasks).needs.pool = random_.chance(1, 2) ? "p" : "";
+      return both_.define(job);
+    case 4:
+      return raise_priority();
+    case 5:
+      return both_.change_leader();
+    default:
+      return lose_worker();
+    }
+  }
+
+  void raise_priority() {
+    const auto names = both_.tasks_where([](const auto& task) { return !is_over(task.state); });
+    if (names.empty()) return;
+    const auto& name = pick(names);
+    both_.move_tasks("set priority", [&](book& with) { set_priority(with, name, 7); });
+  }
+
+  /// With a reliable worker and no operator, every request is served and every run ends.
   void finish() {
-    for (const auto& [id, session] : sessions_)
-      desk_.tree.close({session});
-    desk_.worker("good", 1'000'000, "slots: 50\nlabels: gpu\nresource-cpu: 500");
-    for (int round = 0; round < 400 && !all_over(); ++round) {
-      for (const auto& worker : desk_.node_names("/tasks/eu/inbox"))
-        desk_.decide([&](book& with) { sweep(with, worker, 100); });
-      for (std::uint64_t i = 1; i <= runs_; ++i)
-        for (const auto& name : desk_.node_names("/tasks/eu/runs/j/k-" + std::to_string(i)))
-          resume({"j", "k-" + std::to_string(i), name});
-      desk_.pass(5'000);
-      desk_.tick();
-      desk_.assign();
-      for (const auto& entry : desk_.node_names("/tasks/eu/inbox/good"))
-        do_it(*task_of(entry));
-      check();
+    both_.loses_decisions = false;
+    both_.fill_quota("");
+    both_.server.worker("good", ++last_session_, "slots: 50\nlabels: gpu\nresource-cpu: 500");
+    const auto is_paused = [](const auto& task) { return task.state == task_state::paused; };
+    for (std::vector<task_name> names; !(names = both_.tasks_where(is_paused)).empty();) {
+      both_.command(task_command::resume, names.front());
+      both_.check();
     }
-    for (const auto& worker : desk_.node_names("/tasks/eu/inbox"))
-      desk_.decide([&](book& with) { sweep(with, worker, 100); });
-    INFO(what_is_left());
-    CHECK(all_over());
-    CHECK(desk_.node_names("/tasks/eu/ready").empty());
-    CHECK(desk_.node_names("/tasks/eu/timers").empty());
-    CHECK(desk_.node_names("/tasks/eu/inbox") == std::set<std::string>{"good"});
-  }
-
-  void resume(const task_name& name) {
-    if (desk_.record(name).state != s::paused) return;
-    desk_.decide([&](book& with) { resume_task(with, name); });
-  }
-
-  void do_it(const task_name& name) {
-    const auto now = desk_.record(name);
-    if (!is_held(now.state)) return;
-    const auto heard = desk_.decide([&](book& with) {
-      return complete(with, name, {"good", now.attempt, now.fence}, "", {});
-    });
-    CHECK(heard == hearing::accepted);
-  }
-
-  std::string what_is_left() {
-    std::string text;
-    for (std::uint64_t i = 1; i <= runs_; ++i) {
-      const auto run = "k-" + std::to_string(i);
-      for (const auto& name : desk_.node_names("/tasks/eu/runs/j/" + run)) {
-        const auto one = desk_.record({"j", run, name});
-        if (is_over(one.state)) continue;
-        text += run + "." + name + " " + std::string{to_string(one.state)} + " after " +
-                std::string{to_string(one.why)} + "\n";
-      }
+    for (int round = 0; !unfinished_work().empty(); ++round) {
+      MODEL_EXPECT(round < 500, unfinished_work());
+      if (!both_.state.undelivered.empty()) both_.send_event("handler", new_key(), origin::failure);
+      both_.check();
+      both_.pass(100);
+      for (int rings = 0; both_.ring_timer(); both_.check())
+        MODEL_EXPECT(++rings < 200, "a timer rings without end");
+      assign();
+      for (const auto& name : both_.held_tasks())
+        both_.report(worker_report::complete, name, 2);
+      both_.check();
     }
-    return text;
+    both_.audit();
   }
 
-  bool all_over() {
-    for (std::uint64_t i = 1; i <= runs_; ++i)
-      if (desk_.run("j", "k-" + std::to_string(i)).state == run_state::active) return false;
-    return true;
+  std::string unfinished_work() {
+    for (const auto& [job, requests] : both_.state.open_requests) {
+      if (requests.empty()) continue;
+      return "a request has no run and is not named as dropped: " + job + "." +
+             requests.begin()->first;
+    }
+    const auto open = both_.tasks_where([](const auto& task) { return !is_over(task.state); });
+    if (!open.empty()) return "a task does not end: " + entry_of(open.front());
+    return both_.state.undelivered.empty() ? "" : "failures do not end";
   }
 
-  desk desk_;
-  troupe::prng chance_;
-  std::uint64_t runs_ = 0, session_ = 0;
+  lockstep& both_;
+  troupe::prng& random_;
   std::map<std::string, std::uint64_t> sessions_;
-  std::vector<belief> beliefs_;
-  std::map<std::string, int> completions_;
-  std::set<std::string> repeated_;  ///< Runs in which a succeeded task may have been reset.
-  job_definition definition_;
+  std::vector<std::pair<task_name, claim>> claims_;
+  std::uint64_t last_key_ = 100, last_session_ = 0;
 };
 
-TEST_CASE("whatever happens: no task is lost or done twice, and there is one live fence",
-          "[model]") {
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-    CAPTURE(seed);
-    model_world{seed}.run();
+/// Tries every order and outcome of a run's attempts, with every command of an operator between
+/// them. A READY task gets a worker at once.
+class all_histories {
+public:
+  explicit all_histories(lockstep& both) : both_(both) {}
+
+  void run(int commands) {
+    both_.server.worker("w", 1);
+    both_.request("etl", "1", false);
+    explore(commands);
+  }
+
+private:
+  void explore(int commands) {
+    both_.check();
+    const auto ready =
+        both_.tasks_where([](const auto& task) { return task.state == task_state::ready; });
+    if (!visited_.insert(state_key(commands)).second) return;
+    both_.move_tasks("assign", [&](book& with) {
+      for (const auto& name : ready)
+        hand_out(with, name, *with.task(name), "w", "");
+    });
+    const auto tree = both_.server.tree.contents();
+    const auto state = both_.state;
+    const auto branch = [&](int commands_left) {
+      explore(commands_left);
+      both_.server.tree.restore(tree);
+      both_.state = state;
+    };
+    const auto& run = state.stored.at("etl").at("k-1");
+    const auto held = both_.held_tasks();
+    MODEL_EXPECT(held.empty() == (run.state != run_state::active), "the run is stuck");
+    for (const auto& name : held) {
+      for (const auto kind : {worker_report::complete, worker_report::die}) {
+        both_.report(kind, name, 1);
+        branch(commands);
+      }
+    }
+    if (commands == 0) return;
+    both_.repair({"etl", "k-1"});
+    branch(commands - 1);
+    for (const auto& [part, task] : run.parts) {
+      for (const auto verb :
+           {task_command::succeed, task_command::skip, task_command::rerun, task_command::cancel})
+        if (both_.command(verb, {"etl", "k-1", part})) branch(commands - 1);
+    }
+  }
+
+  /// Histories with the same key have the same future.
+  std::vector<int> state_key(int commands) {
+    std::vector key{commands};
+    auto& model = both_.state.models.at("etl").runs.at("k-1").graph;
+    const auto& run = both_.state.stored.at("etl").at("k-1");
+    for (const auto& [part, task] : run.parts) {
+      const auto& expected = model.at(id_of(part));
+      const auto state = task.state == task_state::ready ? task_state::assigned : task.state;
+      const auto& definition = both_.jobs.front().definition.tasks[task.definition];
+      const bool has_begun = is_held(task.state) || task.why == reason::completed;
+      key.insert(key.end(),
+                 {part.front(), static_cast<int>(state), task.expanded, expected.by_operator,
+                  expected.outdated, has_begun && !had_inputs(run, definition, task.began_at)});
+    }
+    return key;
+  }
+
+  lockstep& both_;
+  std::set<std::vector<int>> visited_;
+};
+
+/// All graphs with so many tasks: every set of edges, rule and source of a `for_each`.
+std::vector<task_graph> all_graphs(std::size_t tasks) {
+  if (tasks == 0) return {task_graph{}};
+  std::vector<task_graph> graphs;
+  for (const auto& smaller : all_graphs(tasks - 1)) {
+    const auto add = [&](const graph_node& node) { graphs.emplace_back(smaller).push_back(node); };
+    add({});
+    for (unsigned edges = 1; edges < 1U << smaller.size(); ++edges) {
+      std::vector<std::size_t> upstream;
+      for (std::size_t up = 0; up < smaller.size(); ++up)
+        if ((edges >> up & 1U) != 0) upstream.push_back(up);
+      for (const auto rule : {dependency_rule::all_success, dependency_rule::all_done,
+                              dependency_rule::one_success, dependency_rule::none_failed}) {
+        add({upstream, rule});
+        for (const auto up : upstream)
+          if (!smaller[up].is_group()) add({upstream, rule, up});
+      }
+    }
+  }
+  return graphs;
+}
+
+void check_history(const lockstep& both, const std::function<void()>& history) {
+  try {
+    history();
+    SUCCEED();
+  } catch (const std::exception& error) {
+    FAIL_CHECK(both.state.trace << "=> " << error.what());
   }
 }
 
+void check_random_histories(std::uint64_t count) {
+  for (const auto seed : scheduler_tests::simulated::seeds_wanted(1, count)) {
+    CAPTURE(seed);
+    troupe::prng random{seed};
+    lockstep both{random_jobs(random)};
+    check_history(both, [&] { random_history{both, random}.run(); });
+  }
+}
+
+void check_all_histories(std::size_t tasks, int commands) {
+  for (const auto& graph : all_graphs(tasks)) {
+    lockstep both{{modelled_job{"etl", graph}}};
+    check_history(both, [&] { all_histories{both}.run(commands); });
+  }
+}
+
+TEST_CASE("the scheduler agrees with its model in random histories", "[model]") {
+  check_random_histories(100);
+}
+
+TEST_CASE("the scheduler agrees with its model for 2000 seeds", "[model][long]") {
+  check_random_histories(2'000);
+}
+
+TEST_CASE("the scheduler agrees with its model in all graphs of up to three tasks", "[model]") {
+  check_all_histories(1, 3);
+  check_all_histories(2, 3);
+  check_all_histories(3, 1);
+}
+
+TEST_CASE("the scheduler agrees with its model after any three commands", "[model][long]") {
+  check_all_histories(3, 3);
+}
+
 }  // namespace
+}  // namespace scheduler_model

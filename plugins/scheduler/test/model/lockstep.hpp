@@ -1,0 +1,413 @@
+/// Applies each operation to the scheduler's decisions and to the model, and checks the result.
+///
+/// Placement, retries and timeouts have their own tests. The model therefore takes from the
+/// scheduler which READY task gets a worker, and whether an unsuccessful attempt was the last.
+#pragma once
+
+#include <functional>
+
+#include "../desk.hpp"
+#include "comparison.hpp"
+#include "decisions/nodes/timers.hpp"
+#include "decisions/runs/announcing.hpp"
+#include "decisions/runs/explaining.hpp"
+#include "decisions/tasks/life.hpp"
+#include "decisions/tasks/settle.hpp"
+#include "guarantees.hpp"
+#include "tree_with_quotas.hpp"
+
+namespace scheduler_model {
+
+enum class task_command : std::uint8_t { succeed, skip, rerun, cancel, pause, resume };
+enum class worker_report : std::uint8_t { complete, die, fail, give_up, begin, heartbeat };
+
+/// All that changes during a history, apart from the tree.
+struct lockstep_state {
+  stored_jobs stored;
+  std::map<std::string, job_model> models;
+  /// By job, the requests that have neither become runs nor been named as dropped.
+  std::map<std::string, std::map<std::string, origin>> open_requests;
+  std::vector<std::string> undelivered;  ///< Failure events on their way to the handler.
+  std::size_t expected_undelivered = 0;
+  std::string full_job;
+  std::string trace;
+};
+
+class lockstep {
+public:
+  using decision = std::function<void(book&)>;
+
+  explicit lockstep(std::vector<modelled_job> defined) : jobs(std::move(defined)) {
+    change_leader();
+    decide([](book& with) { set_pool(with, "p", 5, false); });
+    for (const auto& job : jobs) {
+      state.stored[job.definition.name];
+      state.models.try_emplace(job.definition.name, job.graph, job.definition.overlap);
+      define(job.definition);
+    }
+  }
+
+  void define(const job_definition& job) {
+    note("define " + job_text(job));
+    decide([&](book& with) {
+      define_job(with, job);
+      store_failure_action(with, job, std::make_shared<const std::vector<troupe::identity>>());
+    });
+  }
+
+  /// A new leader has only the tree.
+  void change_leader() {
+    server.common = settings{server.common.paths, server.common.zones, {}};
+    server.common.announcements = {"tasks", "/triggers"};
+  }
+
+  void fill_quota(const std::string& full_job) {
+    note("full quota: " + full_job);
+    state.full_job = full_job;
+    for (auto& [job, model] : state.models)
+      model.quota_full = job == full_job;
+  }
+
+  void request(const std::string& job, const std::string& key, bool now) {
+    note("run " + job + ".k-" + key + (now ? " --now" : ""));
+    const bool accepted = call(state.models.at(job).request("k-" + key, now),
+                               [&](book& with) { request_run(with, {job, key, "", now}); });
+    if (accepted) state.open_requests[job]["k-" + key] = origin::manual;
+    if (accepted && now) state.stored[job]["k-" + key].may_overlap = true;
+  }
+
+  /// `from` is `event`, or `failure` to deliver a failure event as the trigger recipe does.
+  void send_event(const std::string& job, const std::string& key, origin from) {
+    note((from == origin::event ? "event " : "failure event ") + job + ".k-" + key);
+    std::string data;
+    if (from == origin::failure) {
+      data = state.undelivered.back();
+      state.undelivered.pop_back();
+      --state.expected_undelivered;
+    }
+    server.put_node(server.common.paths.events(job) + "/" + key, data);
+    state.open_requests[job]["k-" + key] = state.models.at(job).events["k-" + key] = from;
+    decide([&](book& with) { fire(with, job); });
+    state.models.at(job).ring();
+  }
+
+  void start_backfill(const std::string& job, instant from, instant until, std::uint32_t at_a_time,
+                      bool now) {
+    if (server.decide([&](book& with) { return with.trigger(job)->backfill_from != 0; })) return;
+    note("backfill " + job + " " + run_of(from) + " " + run_of(until) + " --at-a-time " +
+         std::to_string(at_a_time) + (now ? " --now" : ""));
+    const auto names = runs_due(from - 1, std::min(until, server.tree.now().ms));
+    for (const auto& name : names)
+      state.open_requests[job][name] = origin::backfill;
+    backfill_may_overlap_[job] = now || at_a_time > 1;
+    state.models.at(job).begin_backfill(names, at_a_time, now);
+    decide([&](book& with) { backfill(with, job, from, until, at_a_time, {now}); });
+  }
+
+  void cancel(const run_name& name) {
+    note("cancel " + name.job + "." + name.run);
+    call(state.models.at(name.job).change(name.run, [](auto& run) { return run.cancel(); }),
+         [&](book& with) { cancel_all(with, name.job, name.run); });
+  }
+
+  void repair(const run_name& name, bool latest = false, bool now = false) {
+    note("rerun " + name.job + "." + name.run + (latest ? " --latest" : "") +
+         (now ? " --now" : ""));
+    auto& stored = state.stored[name.job][name.run];
+    const bool changes_revision = latest && server.decide([&](book& with) {
+      return with.job(name.job)->revision != stored.revision;
+    });
+    const auto operation = [&](run_model& run) {
+      return !(changes_revision && run.any(&task_model::in_progress)) && run.rerun();
+    };
+    call(state.models.at(name.job).change(name.run, operation, now),
+         [&](book& with) { rerun(with, name.job, name.run, {"", latest, now}); });
+    if (now && stored.state == run_state::active) stored.may_overlap = true;
+  }
+
+  /// Returns false for a refusal.
+  bool command(task_command verb, const task_name& name) {
+    using enum task_command;
+    constexpr std::array verbs{"succeed ", "skip ", "rerun ", "cancel ", "pause ", "resume "};
+    note(verbs.at(static_cast<std::size_t>(verb)) + entry_of(name));
+    const auto operation = [&, id = id_of(name.task)](run_model& run) {
+      if (verb == rerun) return run.rerun(id);
+      if (verb == cancel) return run.cancel(id);
+      if (verb == pause || verb == resume) return run.pause(id, verb == pause);
+      return run.mark(id, verb == skip ? task_state::skipped : task_state::succeeded);
+    };
+    return call(state.models.at(name.job).change(name.run, operation), [&](book& with) {
+      if (verb == succeed) mark_success(with, name);
+      if (verb == skip) skip_task(with, name);
+      if (verb == rerun) scheduler::rerun(with, name.job, name.run, {name.task});
+      if (verb == cancel) cancel_task(with, name);
+      if (verb == pause) pause_task(with, name);
+      if (verb == resume) resume_task(with, name);
+    });
+  }
+
+  /// The task's worker reports. A completed source of a `for_each` lists so many items.
+  void report(worker_report kind, const task_name& name, std::size_t item_count = 0) {
+    constexpr std::array kinds{"complete ", "die ", "fail ", "give up ", "begin ", "heartbeat "};
+    auto& task = stored(name);
+    std::vector<std::string> items;
+    while (kind == worker_report::complete && is_source(name) && items.size() < item_count)
+      items.push_back(std::to_string(task.attempt) + "-" + std::to_string(items.size()));
+    note(kinds.at(static_cast<std::size_t>(kind)) + entry_of(name) + " " +
+         std::to_string(items.size()));
+    const auto reply = send_report(kind, name, claim_of(name), items);
+    MODEL_EXPECT(reply == hearing::accepted || reply == hearing::give_up, "a live report is lost");
+    if (kind > worker_report::die) return follow_attempt(name);
+    task.listed = items;
+    const bool fits = items.empty() || name.job != state.full_job;
+    const bool succeeds = kind == worker_report::complete && fits;
+    end_attempt(name, succeeds ? task_state::succeeded : task_state::dead, items.size());
+  }
+
+  void report_late(worker_report kind, const task_name& name, const claim& by) {
+    const auto reply = send_report(kind, name, by, {});
+    MODEL_EXPECT((reply == hearing::stale || reply == hearing::known) &&
+                     server.tree.changes().empty(),
+                 "a report with an old fence had an effect: " + entry_of(name));
+  }
+
+  /// Runs a decision that gives tasks to workers, or takes tasks from them.
+  void move_tasks(const std::string& label, const decision& move) {
+    const auto before = tasks_where(
+        [](const auto& task) { return is_held(task.state) || task.state == task_state::ready; });
+    std::vector<std::uint64_t> fences;
+    for (const auto& name : before)
+      fences.push_back(stored(name).fence);
+    decide(move);
+    if (server.tree.changes().empty()) return;
+    note(label);
+    for (std::size_t i = 0; i < before.size(); ++i) {
+      const auto& task = stored(before[i]);
+      if (is_held(task.state) && task.fence != fences[i]) end_attempt(before[i], task_state::ready);
+      follow_attempt(before[i]);
+    }
+  }
+
+  void pass(duration time) {
+    const auto from = server.tree.now().ms;
+    server.pass(time);
+    for (auto& [job, model] : state.models)
+      model.clock = from + time;
+    for (const auto& name : runs_due(from, from + time)) {
+      note("fire time " + name);
+      for (const auto& job : jobs) {
+        if (job.definition.schedule.empty()) continue;
+        state.models.at(job.definition.name).fire_times[*due_of(name)] = name;
+        state.open_requests[job.definition.name][name] = origin::fire_time;
+      }
+    }
+  }
+
+  /// Returns false if no timer is due.
+  bool ring_timer() {
+    const auto due = server.decide([](book& with) { return due_timers(with, 1); });
+    if (due.empty()) return false;
+    const std::string entry{troupe::base_name(due.front())};
+    note("timer " + entry);
+    const auto owner = owner_of(entry);
+    decide([](book& with) { tick(with, 1); });
+    if (owner.job) state.models.at(*owner.job).ring();
+    if (owner.task) follow_attempt(*owner.task);
+    return true;
+  }
+
+  /// Continues an operation that did not fit one transaction. Returns false if there is none.
+  bool continue_batches(const run_name& name) {
+    if (server.has_node(server.common.paths.bulk(name.job, name.run))) {
+      note("next batch");
+      decide([&](book& with) { continue_bulk(with, name.job, name.run); });
+      return true;
+    }
+    const auto behind = tasks_where([](const auto& task) { return task.behind; }, true);
+    if (behind.empty()) return false;
+    decide([&, &group = behind.front()](book& with) {  // As the group's timer does.
+      catch_up(with, group, *with.task(group));
+      rearm(with, group, *with.task(group));
+      settle(with);
+    });
+    return true;
+  }
+
+  void check() {
+    for (const auto& job : jobs) {
+      auto& runs = state.stored[job.definition.name];
+      pass_on_ended_runs(job.definition);
+      close_requests(job.definition.name);
+      if (job.definition.overlap.policy != overlap_policy::allow) check_one_run_executes(runs);
+      compare_job(job.definition.name, runs, state.models.at(job.definition.name));
+      for (auto& [name, run] : runs) {
+        if (!std::exchange(run.changed, false) || run.state == run_state::active) continue;
+        run.may_overlap = false;
+        if (run.state == run_state::succeeded) check_succeeded_run(job.definition, run);
+      }
+    }
+    MODEL_EXPECT(state.undelivered.size() == state.expected_undelivered, "failure events differ");
+  }
+
+  void audit() {
+    server.decide([&](book& with) { znode_audit{with}.check(state.stored); });
+  }
+
+  std::vector<task_name> tasks_where(bool (*holds)(const task_record&), bool of_all_runs = false) {
+    std::vector<task_name> names;
+    for (const auto& [job, runs] : state.stored) {
+      for (const auto& [name, run] : runs) {
+        if (run.state != run_state::active && !of_all_runs) continue;
+        for (const auto& [part, task] : run.parts)
+          if (holds(task)) names.push_back({job, name, part});
+      }
+    }
+    return names;
+  }
+  std::vector<task_name> held_tasks() {
+    return tasks_where([](const auto& task) { return is_held(task.state); });
+  }
+  claim claim_of(const task_name& name) {
+    const auto& task = stored(name);
+    return {task.attempts.back().worker, task.attempt, task.fence};
+  }
+
+  scheduler_tests::desk server;
+  std::vector<modelled_job> jobs;
+  lockstep_state state;
+  std::size_t batch_size = 0;    ///< If set, a batch is full after so many tasks.
+  bool loses_decisions = false;  ///< Each decision runs twice, and only the second one commits.
+
+private:
+  struct lost_decision {};
+
+  void note(const std::string& line) { (state.trace += line) += '\n'; }
+
+  stored_task& stored(const task_name& name) {
+    return state.stored.at(name.job).at(name.run).parts.at(name.task);
+  }
+
+  static std::deque<std::string> runs_due(instant after, instant until) {
+    std::deque<std::string> names;
+    for (auto due = (after / fire_interval + 1) * fire_interval; due <= until; due += fire_interval)
+      names.push_back(run_of(due));
+    return names;
+  }
+
+  [[nodiscard]] bool is_source(const task_name& name) const {
+    return std::ranges::any_of(jobs, [&](const auto& job) {
+      return job.definition.name == name.job &&
+             std::ranges::count(job.definition.tasks, name.task, &task_definition::each_of) > 0;
+    });
+  }
+
+  void transact(const decision& body, bool commits) {
+    tree_with_quotas tree{server.tree, state.full_job};
+    server.transact([&](auto&) {
+      book with{tree, server.common, tree.next_zxid().value};
+      while (batch_size > 0 && !is_batch_full(with))
+        ++with.followed;
+      with.followed -= batch_size;
+      body(with);
+      with.commit();
+      if (!commits) throw lost_decision{};
+    });
+    read_changes(server.tree, server.common.paths, state.stored);
+    std::ranges::move(tree.failure_events, std::back_inserter(state.undelivered));
+  }
+
+  void decide(const decision& body) {
+    try {
+      transact(body, !loses_decisions);
+    } catch (const lost_decision&) {
+      transact(body, true);
+    }
+  }
+
+  bool call(bool model_accepts, const decision& body) {
+    try {
+      decide(body);
+    } catch (const troupe::decision_refused& refusal) {
+      MODEL_EXPECT(!model_accepts, std::string{"only the scheduler refuses: "} + refusal.what());
+      note("  refused");
+      return false;
+    }
+    MODEL_EXPECT(model_accepts, "only the model refuses");
+    return true;
+  }
+
+  hearing send_report(worker_report kind, const task_name& name, const claim& by,
+                      const std::vector<std::string>& items) {
+    auto reply = hearing::stale;
+    decide([&](book& with) {
+      if (kind == worker_report::complete) reply = complete(with, name, by, "", items);
+      if (kind == worker_report::die) reply = fail(with, name, by, "", "", true);
+      if (kind == worker_report::fail) reply = fail(with, name, by, "", "", false);
+      if (kind == worker_report::give_up) reply = give_up(with, name, by);
+      if (kind == worker_report::begin) reply = scheduler::begin(with, name, by);
+      if (kind == worker_report::heartbeat) reply = heartbeat(with, name, by, "");
+    });
+    return reply;
+  }
+
+  void end_attempt(const task_name& name, task_state outcome, std::size_t items = 0) {
+    state.models.at(name.job).change(name.run, [&](run_model& run) {
+      run.end_attempt(id_of(name.task), outcome, items);
+      return true;
+    });
+  }
+
+  /// Tells the model what placement, a retry rule or a timeout did with a started task.
+  void follow_attempt(const task_name& name) {
+    auto& task = state.models.at(name.job).runs.at(name.run).graph.at(id_of(name.task));
+    const auto now = modelled_state(stored(name).state);
+    if (now == task.state || task.is_paused || task.ended() || task.state == task_state::blocked)
+      return;
+    note("  " + entry_of(name) + " " + std::string{to_string(now)});
+    if (!is_held(now)) return end_attempt(name, now == task_state::dead ? now : task_state::ready);
+    if (task.state != task_state::cancelling && now != task_state::cancelling) task.state = now;
+  }
+
+  void pass_on_ended_runs(const job_definition& job) {
+    for (const auto& run : std::exchange(state.models.at(job.name).ended, {})) {
+      if (run.is_announced && !job.on_failure.job.empty()) ++state.expected_undelivered;
+      for (const auto& other : jobs) {
+        const auto& follower = other.definition;
+        if (std::ranges::count(follower.follows, job.name) == 0) continue;
+        if (!run.succeeded && follower.follow_rule != dependency_rule::all_done) continue;
+        auto& model = state.models.at(follower.name);
+        if (model.runs.contains(run.name) || std::ranges::count(model.follows, run.name) > 0)
+          continue;
+        model.follows.push_back(run.name);
+        state.open_requests[follower.name][run.name] = origin::follows;
+      }
+    }
+  }
+
+  bool is_named_as_dropped(const std::string& job, const std::string& run, origin from) {
+    if (from > origin::event || !server.has_node(server.common.paths.dropped(job))) return false;
+    return server.decide([&](book& with) {
+      if (from != origin::fire_time)
+        return explain_job(with, job).find("no run " + run) != std::string::npos;
+      return std::ranges::any_of(with.dropped(job)->ranges, [&](const auto& range) {
+        return range.first <= due_of(run) && due_of(run) <= range.last;
+      });
+    });
+  }
+
+  void close_requests(const std::string& job) {
+    std::erase_if(state.open_requests[job], [&](const auto& request) {
+      const auto found = state.stored[job].find(request.first);
+      if (found == state.stored[job].end())
+        return is_named_as_dropped(job, request.first, request.second);
+      auto& run = found->second;
+      if (run.changed && run.cause == run_cause::backfill)
+        run.may_overlap = backfill_may_overlap_[job];
+      return true;
+    });
+  }
+
+  std::map<std::string, bool> backfill_may_overlap_;
+};
+
+}  // namespace scheduler_model

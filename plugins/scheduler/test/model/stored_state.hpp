@@ -1,0 +1,147 @@
+/// A decoded copy of the scheduler's runs, and the invariants of its znodes.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <stdexcept>
+#include <string>
+
+#include <troupe/base/znode_path.hpp>
+#include <troupe/testing/memory_tree.hpp>
+
+#include "codec/record_codec.hpp"
+#include "decisions/nodes/book.hpp"
+
+/// Much cheaper than Catch2's assertions. It ends the history, whose later steps would mean
+/// nothing.
+#define MODEL_EXPECT(condition, message) ((condition) ? void() : throw std::logic_error(message))
+
+namespace scheduler_model {
+
+using namespace scheduler;
+
+struct stored_task : task_record {
+  std::uint64_t began_at = 0, ended_at = 0;  ///< The zxids around its last attempt.
+  std::vector<std::string> listed;           ///< The items of its last accepted result.
+};
+
+struct stored_run : run_record {
+  std::map<std::string, stored_task> parts;  ///< Tasks and items.
+  bool changed = true;                       ///< Since the last check.
+  bool may_overlap = false;                  ///< It was started with `now` or `at_a_time`.
+};
+
+using stored_runs = std::map<std::string, stored_run>;
+using stored_jobs = std::map<std::string, stored_runs>;
+
+inline void read_task(std::string_view data, stored_task& task, std::uint64_t zxid) {
+  task_record record;
+  MODEL_EXPECT(decode(data, record), "a task is corrupt");
+  if (is_held(task.state) && !is_held(record.state)) task.ended_at = zxid;
+  if (record.attempt != task.attempt) task.began_at = zxid;
+  static_cast<task_record&>(task) = std::move(record);
+}
+
+/// Follows the changes of the tree's last transaction.
+inline void read_changes(const troupe::testing::memory_tree& tree, const layout& paths,
+                         stored_jobs& jobs) {
+  const auto prefix = paths.folder("runs") + "/";
+  for (const auto& path : tree.changed()) {
+    if (!path.starts_with(prefix) || troupe::base_name(path).starts_with('~')) continue;
+    const auto first = path.find('/', prefix.size());
+    if (first == path.npos) continue;
+    const auto second = path.find('/', first + 1);
+    auto& runs = jobs[path.substr(prefix.size(), first - prefix.size())];
+    const auto name = path.substr(first + 1, second - first - 1);
+    auto& run = runs[name];
+    run.changed = true;
+    const auto node = tree.contents().nodes.find(path);
+    if (node == tree.contents().nodes.end()) {
+      second == path.npos ? runs.erase(name) : run.parts.erase(path.substr(second + 1));
+    } else if (second == path.npos) {
+      MODEL_EXPECT(decode(node->second.data.view(), run), path + " is corrupt");
+    } else {
+      read_task(node->second.data.view(), run.parts[path.substr(second + 1)],
+                tree.contents().last_zxid);
+    }
+  }
+}
+
+/// Checks that counters, indexes, inboxes and the pool `p` match the tasks.
+class znode_audit {
+public:
+  explicit znode_audit(book& with) : with_(with) {}
+
+  void check(const stored_jobs& jobs) {
+    for (const auto& [job, runs] : jobs) {
+      timers_.insert(with_.trigger(job)->timer);
+      for (const auto& [name, run] : runs)
+        add_run(job, name, run);
+    }
+    check_index("ready", 4, ready_);
+    check_index("timers", 3, timers_);
+    const auto& pool = *with_.pool("p");
+    MODEL_EXPECT(pool.used == in_pool_ && pool.used <= pool.limit, "the pool's count is wrong");
+    for (const auto& worker : with_.tree().children(with_.paths().folder("inbox"))) {
+      const auto &stored = *with_.holding(worker), &counted = holdings_[worker];
+      MODEL_EXPECT(stored.tasks == counted.tasks && stored.spread == counted.spread &&
+                       with_.tree().children(with_.paths().inbox(worker)).size() == stored.tasks,
+                   "the inbox of " + worker + " is wrong");
+    }
+  }
+
+private:
+  void add_run(const std::string& job, const std::string& name, const stored_run& run) {
+    if (!run.timer.empty()) timers_.insert(run.timer);
+    std::size_t over = 0, dead = 0, cancelled = 0;
+    for (const auto& [part, task] : run.parts) {
+      if (is_over(task.state)) ++over;
+      if (task.state == task_state::dead) ++dead;
+      if (task.state == task_state::cancelled) ++cancelled;
+      MODEL_EXPECT((task.state == task_state::ready) != task.place.empty(),
+                   part + " has a wrong entry in the ready index");
+      if (!task.place.empty()) ready_.insert(task.place);
+      if (!task.timer.empty()) timers_.insert(task.timer);
+      if (is_held(task.state)) add_held({job, name, part}, task);
+    }
+    MODEL_EXPECT(run.tasks == run.parts.size() && run.over == over && run.failed == dead &&
+                     run.cancelled == cancelled,
+                 "the counters of " + name + " are wrong");
+    MODEL_EXPECT(std::ranges::count(with_.trigger(job)->active, name) == (over < run.tasks ? 1 : 0),
+                 "the list of active runs is wrong about " + name);
+  }
+
+  void add_held(const task_name& name, const task_record& task) {
+    const auto& attempt = task.attempts.back();
+    MODEL_EXPECT(attempt.fence == task.fence &&
+                     with_.tree().node(with_.paths().assignment(attempt.worker, name)),
+                 entry_of(name) + " has no live assignment");
+    const auto& needs = with_.definition(name, task).needs;
+    auto& holding = holdings_[attempt.worker];
+    ++holding.tasks;
+    if (!needs.spread.empty()) ++holding.spread[name.job + "." + needs.spread];
+    if (!needs.pool.empty()) ++in_pool_;
+  }
+
+  void check_index(const std::string& name, int depth, std::set<std::string>& expected) {
+    expected.erase("");
+    std::set<std::string> entries{with_.paths().folder(name)};
+    for (int level = 0; level < depth; ++level) {
+      for (const auto& path : std::exchange(entries, {})) {
+        const auto children = with_.tree().children(path);
+        MODEL_EXPECT(level == 0 || !children.empty(), path + " is left empty");
+        for (const auto& child : children)
+          entries.insert(path + "/" + child);
+      }
+    }
+    MODEL_EXPECT(entries == expected, "the index " + name + " does not match the records");
+  }
+
+  book& with_;
+  std::set<std::string> ready_, timers_;
+  std::map<std::string, holding_record> holdings_;
+  std::size_t in_pool_ = 0;
+};
+
+}  // namespace scheduler_model
