@@ -28,12 +28,25 @@ PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
 PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else None
 HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
 PROGRAM_LEVEL = 5  # The feature level of this tree.
+SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
 
 
 def upgrades_from(*releases):
     """Skips a case unless PREVIOUS_PROGRAM is one of these releases."""
     return unittest.skipUnless(PREVIOUS_PROGRAM and PREVIOUS_RELEASE in releases,
                                f"./dev upgrade-test {' or '.join(releases)} runs this case")
+
+
+def make_leader(ensemble, number):
+    """The members need the setting SUPER_USER."""
+    def leads():
+        if ensemble.wait() == number:
+            return True
+        admin = Api(ensemble.http(number).port).as_user("super:test")
+        response = admin.post("/members/transfer-leader", {"id": number})
+        assert response.status in (200, 409, 503, 504), response.body
+        return False
+    servers.wait_until(leads, f"member {number} to lead", 30, 0.1)
 
 
 def expected_of(frozen, name):

@@ -8,6 +8,7 @@ import unittest
 
 from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
 from support.case import main
+from support.old_runs import STORIES, player_of
 from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, Server,
                              assert_same_tree, dump_tree, expected_of, report_task, task_counts)
 from support.servers import troupe_program, wait_until
@@ -183,6 +184,13 @@ class Release040(Release020):
                 report_task(self.worker(), f"report.{run}.{task}", "succeeded")
             summary = self.call("tasks", "describe_run", job="report", run=run)["summary"]
             self.assertEqual(summary["state"], "succeeded", run)
+
+    def test_stored_runs_finish_in_the_order_of_their_graphs(self):
+        self.open("runs.backup", log_in=False)
+        player = player_of(self.server, "new")
+        for job in STORIES:
+            with self.subTest(job):
+                player.finish(job, "frozen")
 
     def test_stored_and_new_failures_are_announced_once(self):
         self.open()

@@ -8,14 +8,13 @@ import unittest
 
 from support import servers
 from support.access import ANONYMOUS, Access
-from support.api import Api
 from support.case import main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, RecipeLoad, expect, expect_same_result
-from support.release import HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, upgrades_from
+from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, SUPER_USER,
+                             make_leader, upgrades_from)
 
 MAX_STEPS = 12
-SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
 
 
 # Each generator below begins its work under the previous release, and continues it after each step.
@@ -112,15 +111,9 @@ class UpgradeUnderLoad(unittest.TestCase):
     def caller(self):
         return Caller(self.ensemble, self.login)
 
+
     def lead(self, number):
-        def leads():
-            if self.ensemble.wait() == number:
-                return True
-            admin = Api(self.ensemble.http(number).port).as_user("super:test")
-            response = admin.post("/members/transfer-leader", {"id": number})
-            self.assertIn(response.status, (200, 409, 503, 504), response.body)
-            return False
-        servers.wait_until(leads, f"member {number} to lead", 30, 0.1)
+        make_leader(self.ensemble, number)
 
     def restart(self, number, program, *settings):
         self.assertEqual(self.ensemble.end(number, signal.SIGTERM), 0)
