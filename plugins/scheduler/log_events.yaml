@@ -27,8 +27,8 @@ sections:
     scheduler_instant_dropped:
       meaning: The scheduler began to skip a job's fire times, or dropped an event or a followed run.
       action: Run `troupe tasks explain`.
-    scheduler_items_not_run:
-      meaning: A release before 0.5.0 ended a `for_each` task before its source had delivered the items.
+    scheduler_task_ran_early:
+      meaning: A release before 0.5.0 started a task before its inputs, and the scheduler could not repeat it.
       action: Run `troupe tasks rerun JOB RUN --task TASK`.
     scheduler_job_not_compacted:
       meaning: The scheduler could not archive runs, and retries.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -137,6 +138,11 @@ public:
     plan(request);
   }
 
+  /// Repeats a task in any state, and the tasks that have run on its outcome.
+  void plan_repeat(const task_name& name) {
+    plan({repair_kind::resolve, index_of(name), repair_step::all});
+  }
+
   [[nodiscard]] std::size_t count() const {
     auto count = first_.size();
     for (std::size_t i = 0; i < surveys_.size(); ++i)
@@ -246,7 +252,41 @@ private:
   std::vector<task_name> first_;  ///< Tasks that are reset apart from the plan, before it.
 };
 
+void repeat_premature_task(book& with, const task_name& name) {
+  std::optional<run_repair> repair;
+  try {
+    with.tree().require_level(troupe::feature_level::v0_4, "repeating a task");
+    repair.emplace(with, name.job, name.run).plan_repeat(name);
+  } catch (const troupe::decision_refused& refusal) {
+    with.seen.notices.push_back(
+        {"scheduler_task_ran_early", name.job, name.run, name.task, refusal.what()});
+    return;
+  }
+  repair->start({.user = with.run(name.job, name.run)->repaired_by});
+  continue_bulk(with, name.job, name.run);
+}
+
 }  // namespace
+
+void repeat_premature_tasks(book& with, const task_name& input) {
+  if (is_frozen(with, input.job, input.run) || is_being_deleted(with, input.job, input.run)) return;
+  const auto& run = *with.run(input.job, input.run);
+  const auto& known = with.definition(input.job, run.revision);
+  const auto index = with.task(input)->definition;
+  const auto* whole = with.task({input.job, input.run, known.job.tasks.at(index).name});
+  if (run.withdrawn || whole == nullptr || is_over(whole->state)) return;
+  if (whole->expanded && whole->upstream.over() + 1 < whole->items) return;
+  for (const auto next : known.downstream[index]) {
+    const auto& node = known.graph.nodes[next];
+    if (node.rule == dependency_rule::one_success && node.source != index) continue;
+    const task_name name{input.job, input.run, known.job.tasks[next].name};
+    const auto* task = with.task(name);
+    if (task == nullptr || task->stale) continue;
+    if (is_under_way(*task) ||
+        (task->state == task_state::succeeded && task->why != reason::marked_success))
+      repeat_premature_task(with, name);
+  }
+}
 
 std::size_t rerun(book& with, const std::string& job, const std::string& run,
                   const rerun_options& options) {

@@ -32,4 +32,8 @@ std::size_t rerun(book& with, const std::string& job, const std::string& run,
 void resolve_dead_task(book& with, const task_name& name, task_state to,
                        const rerun_options& options);
 
+/// Call it before `input` succeeds. Release 0.4.0 could start a task before an input that it needs;
+/// this repeats such tasks below `input`. In other runs, it does nothing.
+void repeat_premature_tasks(book& with, const task_name& input);
+
 }  // namespace scheduler

@@ -254,12 +254,8 @@ void make_items(book& with, const task_name& name, const std::vector<std::string
     const task_name group{name.job, name.run, tasks[i].name};
     auto& many = task_in(with, group);
     if (many.items > 0) continue;
-    if (many.expanded && many.state == task_state::succeeded) {
-      many.expanded = false;
-      with.seen.notices.push_back({"scheduler_items_not_run", name.job, name.run, group.task,
-                                   "an earlier release ended this task before it had its items; "
-                                   "run them with `troupe tasks rerun --task`"});
-    }
+    // Release 0.4.0 could end a group before its source.
+    if (many.state == task_state::succeeded) many.expanded = false;
     make_many(with, group, many, items);
     if (is_over(many.state)) skip_group(with, group, many);  // a rerun needs them
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "decisions/runs/repair.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "decisions/tasks/watching.hpp"
@@ -168,6 +169,7 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
   if (!problem.empty()) {
     fail_now(with, name, *task, reason::fan_out_exceeded, "", problem);
   } else {
+    repeat_premature_tasks(with, name);
     task->result = result;
     // also if it was to be cancelled: what follows goes on
     if (!task->stale) make_items(with, name, items);
