@@ -114,8 +114,9 @@ void skip_group(book& with, const task_name& name, task_record& group) {
     if (task.state != task_state::blocked && task.state != task_state::paused) continue;
     if (put_off(with, name, group)) return;
     count_in_batch(with, task);
-    move(with, one, task, task_state::skipped,
-         task.state == task_state::blocked ? reason::upstream_rule : reason::skip_requested);
+    if (task.state == task_state::paused)
+      move(with, one, task, task_state::blocked, reason::resumed);
+    move(with, one, task, task_state::skipped, reason::upstream_rule);
   }
 }
 
