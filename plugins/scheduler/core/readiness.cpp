@@ -68,8 +68,8 @@ readiness derive_readiness(const task_graph& graph, std::uint32_t task, const st
   TROUPE_CHECK(verdict != readiness::wait || counts.over() < counts.total,
                "a task waits although all its upstream tasks have ended");
   if (verdict == readiness::skip) return verdict;
-  // The other rules treat a skip like a failure in any case. A failure can follow the skip below it,
-  // so the search waits for the last upstream task.
+  // The other rules treat a skip like a failure in any case. A failure can follow the skip below
+  // it, so the search waits for the last upstream task.
   if (node.rule == dependency_rule::none_failed && verdict == readiness::go && counts.skipped > 0 &&
       inherits_failure(graph, task, read))
     return readiness::skip;
