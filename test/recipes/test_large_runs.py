@@ -64,22 +64,22 @@ class LargeRuns(CommandCase):
         worker.terminate()
         worker.wait(DEADLINE_S)
 
-    def test_cancel_rerun_replace_and_delete_with_a_leader_change(self):
+    def test_replace_rerun_cancel_and_delete_with_a_leader_change(self):
         self.start_large_run()
+        self.client.retry(self.client.create, f"{MOUNT}/events/big/2")
+        wait_until(lambda: (self.state("k-1"), self.state("k-2")) == ("cancelled", "active"),
+                   "the replacement", DEADLINE_S)
+
+        self.assertEqual(json.loads(self.troupe("tasks", "rerun", "big", "1", "--now").stdout),
+                         GROUPS * (ITEMS + 1))
+        self.assertEqual(self.state("k-1"), "active")
+
         started = threading.Event()
         self.client.exists(f"{MOUNT}/runs/big/k-1/~bulk", watch=lambda _: started.set())
         cancel = self.start("tasks", "cancel", "big", "1")
         wait_until(lambda: started.is_set() or cancel.poll() is not None, "the first batch")
         self.ensemble.end(self.leader)
         self.assertEqual(cancel.wait(DEADLINE_S), 0, cancel.stdout.read())
-        self.assertEqual(self.state("k-1"), "cancelled")
-
-        self.assertEqual(json.loads(self.troupe("tasks", "rerun", "big", "1").stdout),
-                         GROUPS * (ITEMS + 1))
-        self.assertEqual(self.state("k-1"), "active")
-
-        self.client.retry(self.client.create, f"{MOUNT}/events/big/2")
-        wait_until(lambda: self.state("k-2") == "active", "the replacement", DEADLINE_S)
         self.assertEqual(self.state("k-1"), "cancelled")
 
         self.troupe("tasks", "delete", "big", "1")

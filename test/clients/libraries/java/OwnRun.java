@@ -1,5 +1,6 @@
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.function.Predicate;
 import troupe.Client;
 import troupe.api.Tasks;
@@ -24,7 +25,10 @@ public final class OwnRun {
             + CompletableFuture.supplyAsync(() -> waits.test("outside")).get());
         return null;
       }).jobs("own")) {
-        new Thread(worker::run).start();
+        new Thread(new FutureTask<>(() -> {
+          worker.run();
+          return null;
+        })).start();
         System.out.println(printed.join());
       }
     }
