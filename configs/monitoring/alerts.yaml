@@ -436,6 +436,14 @@ groups:
           summary: '{{ or $labels.job_name "A job" }} in {{ $labels.component }} of {{ $labels.job }} has missed a fire time.'
           description: Run `troupe tasks explain JOB`, and backfill the runs that you need.
 
+      - alert: TroupeRetentionCutShort
+        expr: >-
+          max by (job, component) (troupe_health_finding{finding="scheduler_retention_cut_short"}) == 1
+        labels: { severity: warning, finding: scheduler_retention_cut_short }
+        annotations:
+          summary: "Jobs in {{ $labels.component }} of {{ $labels.job }} lose history or logs early."
+          description: Run `troupe doctor`. Raise the limit that is nearly full, or lower `history_days`.
+
       - alert: TroupeSlaMissed
         expr: >-
           sum by (job, component) (increase(scheduler_runs_overdue_total[1h])

@@ -288,6 +288,10 @@ tests:
         values: 1x17 0 0 0
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_runs_missed"}'
         values: 0x17 1 1 1
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_retention_cut_short"}'
+        values: 1x17 0 0 0
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_retention_cut_short"}'
+        values: 0x17 1 1 1
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_quarantined"}'
         values: 1x17 0 0 0
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_quarantined"}'
@@ -314,6 +318,7 @@ tests:
           - { labels: '{alertname="TroupeJobQuarantined"}', value: 1 }
           - { labels: '{alertname="TroupeGroupMemberExcluded"}', value: 1 }
           - { labels: '{alertname="TroupeQuota"}', value: 1 }
+          - { labels: '{alertname="TroupeRetentionCutShort"}', value: 1 }
 
   - name: a late run or a late task raises an alert for an hour
     interval: 1m

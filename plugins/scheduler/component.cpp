@@ -52,13 +52,14 @@ troupe::sdk::component_type component_type() {
           "keep_runs",
           "How long a finished run keeps its key, tasks and results before it moves to the "
           "history. A failed run keeps its tasks for seven days, and a job's newest finished run "
-          "until the next one finishes. Runs move earlier if their job has over 4,000.")
+          "until the next one finishes. Runs move earlier if their job has over 4,000, or if "
+          "space is short.")
           .must_agree()
           .by_default(1h)
           .between(0s, 30 * 24h));
   options.push_back(option_spec::bytes("max_log_bytes",
-                                       "Maximum total size of all task logs. The oldest output is "
-                                       "deleted first. 0 stores no logs.")
+                                       "Maximum total size of all task logs. The job with the most "
+                                       "output loses its oldest first. 0 stores no logs.")
                         .must_agree()
                         .by_default(std::int64_t{32} << 20)
                         .between(0, std::int64_t{1} << 30));

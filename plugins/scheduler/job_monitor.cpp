@@ -136,11 +136,12 @@ void job_monitor::add_quarantine_finding(std::vector<std::pair<std::string, std:
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
-  std::vector<const job_health*> failing, missing, full;
+  std::vector<const job_health*> failing, missing, full, cut_short;
   for (const auto& [job, entry] : jobs_) {
     if (entry.health.failing) failing.push_back(&entry.health);
     if (now < entry.missed_until) missing.push_back(&entry.health);
     if (entry.health.is_quota_full) full.push_back(&entry.health);
+    if (entry.health.is_retention_cut_short) cut_short.push_back(&entry.health);
   }
   add_job_finding(facts,
                   {"scheduler_runs_failed", "failing jobs",
@@ -154,6 +155,11 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                   {"scheduler_quota_full", "jobs that start no runs and drop output at a quota",
                    "run `troupe quota`. Delete runs, or raise the quota"},
                   full);
+  add_job_finding(facts,
+                  {"scheduler_retention_cut_short", "jobs that lose history or logs early",
+                   "raise their quota, max_mount_bytes or the tree's max_bytes, or lower their "
+                   "history_days"},
+                  cut_short);
 }
 
 }  // namespace scheduler

@@ -22,7 +22,7 @@ sections:
       meaning: A failed run has not reached its job's [`on_failure`](../recipes/job-failures.md#undelivered-events).
       action: Follow `reason`, and look at the run.
     scheduler_follower_not_started:
-      meaning: A run did not start a job that follows it, after a repair or during a quarantine.
+      meaning: A run did not start a job that follows it, after a repair or an eviction, or in quarantine.
       action: Follow `reason`.
     scheduler_instant_dropped:
       meaning: The scheduler began to skip a job's fire times, or dropped an event or a followed run.
@@ -44,6 +44,9 @@ sections:
     scheduler_report_refused:
       meaning: A worker's report is invalid.
       action: Fix the worker.
+    scheduler_retention_cut_short:
+      meaning: A job's oldest history and logs are [evicted](scheduler.md#retention).
+      action: Raise the limit that is nearly full, or lower `history_days`.
     scheduler_run_failed:
       meaning: A run has [failed](../recipes/job-failures.md).
       action: Run `troupe tasks explain`.

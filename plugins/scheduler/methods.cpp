@@ -82,6 +82,7 @@ void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
   store_failure_action(in.with, job, in.call.who);
   results.setKeepsCommands(true);
   results.setKeepsResultModes(true);
+  results.setKeepsUniqueKeys(true);
 }
 
 std::string calling_user(call_context& in) {
@@ -123,6 +124,7 @@ void serve_check_backfill(call_context& in, calls::CheckBackfillParams::Reader p
   results.setFireTimes(static_cast<std::uint32_t>(report.fire_times));
   put_each(report.existing, results.initExisting(list_size(report.existing)));
   results.setMore(report.more);
+  results.setEvictedUntilMs(report.evicted_until);
 }
 
 void plan_call(calls::RerunParams::Reader params, call_plan& plan) {

@@ -15,11 +15,12 @@ interface Scheduler {
   # means "not yet". Durations are milliseconds, and 0 means "none".
 
   defineJob @0 (call :Recipe.CallOptions, job :Job $Recipe.jsonRequired)
-            -> (revision :UInt32, keepsCommands :Bool, keepsResultModes :Bool $Recipe.jsonHidden)
+            -> (revision :UInt32, keepsCommands :Bool, keepsResultModes :Bool $Recipe.jsonHidden,
+                keepsUniqueKeys :Bool $Recipe.jsonHidden $Recipe.addedIn(5))
       $Recipe.sessionless;
   # Creates a job, or replaces its definition for later runs. An identical one changes nothing.
   # A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false.
-  # A leader of release 0.2.0 drops each task's `result`.
+  # A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`.
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
                parameters :Data, now :Bool $Recipe.addedIn(5))
@@ -255,6 +256,12 @@ struct TaskDetails {
   workerGraceMs @12 :Int64;     # How long a worker keeps the task after the loss of its session.
 }
 
+struct EvictionRecord {
+  fireTime @0 :Int64;           # The newest fire time whose run was evicted from the history.
+  keyedEnd @1 :Int64;           # The latest end of an evicted run that had a key.
+  at @2 :Int64;                 # The last eviction, in elapsed time.
+}
+
 struct OnceRecord {
   slot @0 :Int64;
   session @1 :UInt64;
@@ -432,6 +439,7 @@ struct Job {
   skipDates @22 :List(Text);    # Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD.
   onFailure @23 :FailureAction;
   jobSet @24 :Text;             # The set of files that `troupe tasks apply` took the job from.
+  uniqueKeys @25 :Bool $Recipe.addedIn(5);  # A key starts no second run for `history_days`.
 }
 
 struct FailureAction {

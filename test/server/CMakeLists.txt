@@ -129,7 +129,8 @@ troupe_process_test(server:many_children limits/test_many_children.py 240 TIER l
 troupe_process_test(server:mount_budgets limits/test_mount_budgets.py 120)
 troupe_process_test(server:many_watches limits/test_many_watches.py 60 BUSY)
 troupe_process_test(server:quotas limits/test_quotas.py 180 TIER long
-                    SPLIT default test_queues test_locks test_jobs)
+                    SPLIT default test_queues test_locks test_jobs
+                                  test_old_logs_give_way_within_a_quota)
 troupe_process_test(server:session_end limits/test_session_end.py 60)
 troupe_process_test(server:tree_limit limits/test_tree_limit.py 180 TIER long)
 troupe_process_test(server:waiting_slots limits/test_waiting_slots.py 60)

@@ -195,6 +195,7 @@ void put(const job_definition& job, wire::Job::Builder root) {
   put_texts(root.initFollows(static_cast<unsigned>(job.follows.size())), job.follows);
   root.setFollowRule(static_cast<std::uint8_t>(job.follow_rule));
   root.setPromiseMs(job.promise);
+  root.setUniqueKeys(job.unique_keys);  // A spare bit of version 3.
   put_v4_keys(job, root);
 }
 
@@ -218,6 +219,7 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
   for (const auto one : root.getFollows())
     job.follows.push_back(string_of(one));
   job.promise = root.getPromiseMs();
+  job.unique_keys = root.getUniqueKeys();
   read_v4_keys(root, job);
   if (!read_enum(root.getMisfire(), 3, job.misfire.policy) ||
       !read_enum(root.getOverlap(), 4, job.overlap.policy) ||

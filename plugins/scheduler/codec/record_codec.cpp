@@ -302,6 +302,21 @@ bool decode(std::string_view bytes, pool_record& to) {
   });
 }
 
+troupe::blob encode(const eviction_record& record) {
+  return encoded<wire::EvictionRecord>([&](wire::EvictionRecord::Builder root) {
+    root.setFireTime(record.fire_time);
+    root.setKeyedEnd(record.keyed_end);
+    root.setAt(record.at);
+  });
+}
+
+bool decode(std::string_view bytes, eviction_record& to) {
+  return read_into<wire::EvictionRecord>(bytes, [&](wire::EvictionRecord::Reader root) {
+    to = {root.getFireTime(), root.getKeyedEnd(), root.getAt()};
+    return true;
+  });
+}
+
 troupe::blob encode(const once_record& record) {
   return encoded<wire::OnceRecord>([&](wire::OnceRecord::Builder root) {
     root.setSlot(record.slot);

@@ -19,6 +19,7 @@ troupe::blob encode(const task_record& record);
 troupe::blob encode(const holding_record& record);
 troupe::blob encode(const pool_record& record);
 troupe::blob encode(const once_record& record);
+troupe::blob encode(const eviction_record& record);
 
 /// Each returns false, and leaves `to` in any state, if the bytes are not what `encode` made.
 bool decode(std::string_view bytes, job_record& to);
@@ -30,5 +31,6 @@ bool decode(std::string_view bytes, task_record& to);
 bool decode(std::string_view bytes, holding_record& to);
 bool decode(std::string_view bytes, pool_record& to);
 bool decode(std::string_view bytes, once_record& to);
+bool decode(std::string_view bytes, eviction_record& to);
 
 }  // namespace scheduler

@@ -118,6 +118,7 @@ struct job_definition {
   std::vector<std::string> skip_dates = {};  ///< YYYY-MM-DD or MM-DD, in `zone`.
   failure_action on_failure = {};
   std::string job_set = {};  ///< The set of files that `troupe tasks apply` took the job from.
+  bool unique_keys = false;  ///< A run occupies its key as long as the history has it. Level 5.
   bool operator==(const job_definition&) const = default;
 };
 

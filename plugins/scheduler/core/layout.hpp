@@ -18,6 +18,7 @@
 ///           /events/<job>/<key>              written by plain clients: begins a run
 ///           /once/<name>                     who did what once
 ///           /pools/<pool>                    limits
+///           /history/<job>                   up to where runs were evicted
 ///           /history/<job>/<yyyymmdd>/<run>  what became of it; also <yyyymmdd>-0001, ...
 ///           /asked/<session>                 ephemeral; answers to calls that may be made again
 ///                                            (persistent for calls without a session)

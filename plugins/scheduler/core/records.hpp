@@ -213,6 +213,14 @@ struct class_record {
   bool operator==(const class_record&) const = default;
 };
 
+/// history/<job>: up to where the history has gaps, because runs were evicted. Needs level 5.
+struct eviction_record {
+  instant fire_time = 0;  ///< The newest fire time whose run was evicted.
+  instant keyed_end = 0;  ///< The latest end of an evicted run that had a key.
+  instant at = 0;         ///< The last eviction, in elapsed time.
+  bool operator==(const eviction_record&) const = default;
+};
+
 /// once/<name>: the newest slot that somebody has, and who.
 struct once_record {
   std::int64_t slot = 0;

@@ -1,6 +1,7 @@
 #include "decisions/surveys.hpp"
 
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/workers/roster.hpp"
 
@@ -23,6 +24,7 @@ job_health health_of_job(book& with, const std::string& job) {
                    has_open_acl(with.paths().definition(job, record->revision));
   health.is_quota_full =
       with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
+  health.is_retention_cut_short = is_retention_cut_short(with, job);
   if (const auto* const dropped = with.dropped(job)) {
     for (const auto& range : dropped->ranges)
       if (!range.repeated) health.last_missed = range.noticed;

@@ -18,6 +18,7 @@ struct job_health {
   instant last_missed = 0;  ///< When the newest missed fire time was noticed.
   bool is_open = false;     ///< Neither an ACL nor access control restricts reading the job.
   bool is_quota_full = false;
+  bool is_retention_cut_short = false;
 };
 
 struct job_survey {

@@ -5,6 +5,7 @@
 
 #include "codec/job_codec.hpp"
 #include "decisions/runs/bulk.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -85,6 +86,7 @@ work_done do_work(book& with, const work& what) {
   if (what.time) {
     const auto ticked = tick(with, what.timers);
     done.time_again = ticked.handled == what.timers;
+    done.over_budget = jobs_over_budget(with);
     if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.elapsed(), 0);
   }
   // Runs with many tasks are enough for one decision, and so are large results.

@@ -57,6 +57,7 @@ struct work_done {
   std::string balanced;               ///< the last worker that was looked at to move tasks
   std::vector<std::string> problems;  ///< sentences for the log
   tally seen;
+  std::vector<std::string> over_budget = {};  ///< Jobs that need a compaction now.
 };
 
 work_done do_work(book& with, const work& what);

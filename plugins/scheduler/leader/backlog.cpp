@@ -130,6 +130,8 @@ void backlog::add_remainder(const work& request, const work_done& done) {
     add({step_kind::report, worker, entry});
   for (const auto& run : done.bulk_runs)
     add({step_kind::bulk, run.job, run.run});
+  for (const auto& job : done.over_budget)
+    add({step_kind::compact, job});
   if (done.time_again) add({step_kind::timers});
   // The tasks of a run that is stopping may have been ahead of others in their queue.
   if (done.assign_again || request.bulk) add({step_kind::assign});

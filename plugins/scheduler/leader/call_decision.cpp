@@ -3,6 +3,7 @@
 #include <troupe/sdk/call_record.hpp>
 
 #include "decisions/calls/asked.hpp"
+#include "decisions/runs/eviction.hpp"
 
 namespace scheduler {
 namespace {
@@ -27,6 +28,10 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
       refuse(troupe::error_code::bad_arguments, wrong.what());
     }
     with.commit();
+    if (plan.adds_work && plan.object.folder == "jobs") {
+      enforce_budget(with, plan.object.name);  // The tree now counts what the call adds.
+      with.commit();
+    }
     // A method that is idempotent anyway needs a record only for a key that its client has sent.
     const bool has_key = call.scope && call.scope != troupe::retry_scope::member;
     // A delayed `register` would undo the worker's next one.

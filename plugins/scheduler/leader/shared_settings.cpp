@@ -42,6 +42,7 @@ void shared_settings::update(const std::function<void(settings&)>& change) {
 }
 
 void shared_settings::end_term() {
+  update([](settings& next) { next.retention = std::make_shared<retention_hints>(); });
   reader_.cancel();
   update([](settings& next) { next.aside = {}; });
 }

@@ -61,6 +61,7 @@ job_definition some_job() {
   }
   job.schedule = words();
   job.zone = words();
+  job.unique_keys = some<bool>();
   job.repeat_dst = some<bool>();
   job.spread = time();
   job.misfire = {one_of<misfire_policy>(3), some<std::uint32_t>(), time(), time()};

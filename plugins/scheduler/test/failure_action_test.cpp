@@ -33,9 +33,9 @@ std::string failure_action_refusal(desk& on, const job_definition& checked) {
 /// Lets the only attempt of a task fail, with this output.
 tally fail_with_output(begun& run, const std::string& name, const std::string& output) {
   const auto record = run.record(begun::name(name));
+  run.common.max_log_bytes = 1 << 20;
   return run.decide([&](book& with) {
-    log_store{with.tree(), with.paths(), 1 << 20}.append(log_name(begun::name(name), record.fence),
-                                                         0, output);
+    log_store{with}.append(log_name(begun::name(name), record.fence), 0, output);
     scheduler::fail(with, begun::name(name), {"w", record.attempt, record.fence}, "",
                     "it broke\nbadly", false);
     return with.seen;

@@ -127,6 +127,12 @@ job_definition job_with_inputs() {
   return job;
 }
 
+job_definition job_with_unique_keys() {
+  auto job = job_without_result();
+  job.unique_keys = true;
+  return job;
+}
+
 /// Records that have got fields since: they are read, but written with those.
 const std::set<std::string> outgrown = {"run-1", "task-1", "holding-1", "holding-2"};
 
@@ -164,6 +170,7 @@ void for_each_record(F f) {
   f("holding-2", holding);
   holding.spread = {{"nightly.zone", 2}};
   f("holding-3", holding);
+  f("eviction-1", eviction_record{1, 2, 3});
   f("pool-1", pool_record{10, 4, true});
   f("once-1", once_record{5, 7, 1'766'000'000'000});
 }
@@ -191,6 +198,7 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   const auto without_result = file("definition-5");
   CHECK(decode_job(without_result) == job_without_result());
   CHECK(encode(job_without_result()).view() == without_result);
+  CHECK(decode_job(file("definition-7")) == job_with_unique_keys());
   CHECK(decode_job(file("definition-6")) == job_with_inputs());
   CHECK(decode_job(encode(job_with_inputs()).view()) == job_with_inputs());
   trigger_record stepped;
@@ -221,6 +229,7 @@ TEST_CASE("freeze what is not frozen yet", "[.freeze]") {
   for_each_record([&](const char* name, const auto& record) { write(name, encode(record)); });
   write("definition-4", encode(job_with_command()));
   write("definition-5", encode(job_without_result()));
+  write("definition-7", encode(job_with_unique_keys()));
   write("class-2", encode(fuller_class));
   write("asked-1", encode(sample_answers));
 }

@@ -14,6 +14,7 @@ constexpr const char* with_standard_keys = R"(
 name: j
 timezone: Europe/Berlin
 repeat_dst: true
+unique_keys: true
 jitter: 1s
 max_missed: 2
 misfire_tolerance: 3s
@@ -38,6 +39,7 @@ constexpr const char* with_field_names = R"(
 name: j
 zone: Europe/Berlin
 repeatDst: true
+uniqueKeys: true
 spreadMs: 1000
 mostMissed: 2
 toleranceMs: 3000

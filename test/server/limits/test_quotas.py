@@ -226,6 +226,42 @@ class Recipes(QuotaCase):
         self.assertRegex(self.server.log(), "scheduler_quota_full .*job=full-j")
         self.call("tasks", "control", job="full-j", action="delete_job")
 
+    def print_and_succeed(self, job, key, size):
+        self.call("tasks", "start_run", job=job, key=key)
+        self.call("tasks", "register", worker=job, slots=1, jobs=[job], labels=["printer"])
+        tasks = []
+
+        def is_assigned():
+            tasks.extend(self.call("tasks", "poll", worker=job, wait_ms=1000)["assignments"])
+            return tasks
+
+        wait_until(is_assigned, "the task")
+        claim = {name: tasks[0][name] for name in ("name", "attempt", "fence")}
+        self.call("tasks", "append_logs", worker=job,
+                  chunks=[claim | {"offset": 0, "data": "x" * size}])
+        self.call("tasks", "report", worker=job, reports=[claim | {"state": "succeeded"}])
+
+    def log_size(self, job, key):
+        return self.access.troupe("tasks", "logs", job, f"k-{key}", "t").stdout.count("x")
+
+    def test_old_logs_give_way_within_a_quota(self):
+        pattern, jobs = "/troupe/tasks/jobs/team-*", ("outsider", "team-a", "team-b")
+        for job in jobs:
+            self.call("tasks", "define_job", job={"name": job, "tasks": [
+                {"name": "t", "labels": ["printer"]}]})
+            self.addCleanup(self.call, "tasks", "control", job=job, action="delete_job")
+        self.access.troupe("quota-set", pattern, "--hard-bytes", "100000")
+        for key in "123":
+            self.print_and_succeed("outsider", key, 60_000)
+        for key in range(12):
+            self.print_and_succeed("team-a", str(key), 16_000)
+            self.assertLessEqual(self.quota(pattern)["bytes"], 100_000)
+        self.print_and_succeed("team-b", "1", 45_000)
+        self.assertEqual([self.log_size("outsider", 1), self.log_size("team-a", 11),
+                          self.log_size("team-b", 1)], [60_000, 16_000, 45_000])
+        self.assertFalse(self.call("tasks", "start_run", job="team-a", key="0")["started"])
+        wait_until(lambda: "scheduler_retention_cut_short" in self.findings(), "the finding")
+
     def test_results_and_items_stop_at_a_full_quota(self):
         limit, result = 128 * 1024, "x" * 60_000
         path = "/troupe/tasks/jobs/wide"

@@ -13,6 +13,7 @@
 #include "core/layout.hpp"
 #include "core/records.hpp"
 #include "decisions/nodes/definition_cache.hpp"
+#include "decisions/nodes/retention_hints.hpp"
 #include "decisions/nodes/table.hpp"
 #include "decisions/nodes/worker_logins.hpp"
 
@@ -41,6 +42,8 @@ struct settings {
   std::size_t max_log_bytes = 0;  ///< Of all task logs together.
   announcement_route announcements = {};
   duration keep_runs = 0;  ///< For so long after its end, a run occupies its key.
+  /// Never null.
+  std::shared_ptr<retention_hints> retention = std::make_shared<retention_hints>();
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.
@@ -135,8 +138,9 @@ public:
   std::size_t copied = 0;
   /// Nodes that were looked at to find runs in the history, about.
   std::size_t looked_back = 0;
-  /// Accesses to the history that have checked whether fire times have runs.
-  std::size_t history_checks = 0;
+  /// Accesses that were spent on eviction, about.
+  std::size_t eviction_cost = 0;
+  bool has_evicted = false;
   /// The failed runs that this decision has described, and about how many accesses that took.
   std::size_t announced_runs = 0, announcing_cost = 0;
   tally seen;

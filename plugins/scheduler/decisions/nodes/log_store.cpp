@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <utility>
 
-#include "decisions/nodes/table.hpp"
+#include <troupe/base/check.hpp>
 
 namespace scheduler {
 namespace {
@@ -13,6 +14,20 @@ constexpr std::size_t segments_per_log = max_log_tail_bytes / log_segment_bytes;
 constexpr std::size_t log_number_digits = 19;
 /// An upper bound for the names and the bookkeeping of a segment's two znodes.
 constexpr std::size_t segment_overhead_bytes = 1024;
+/// The shares are counted among so many of the oldest segments: all of them, by default.
+constexpr std::size_t max_trim_listing = 8'400;
+/// Exceeds what one call adds.
+constexpr std::size_t max_trimmed_segments = 400;
+constexpr std::size_t max_trim_lookups = 1'000, max_estimated_segments = 2'000;
+/// `erase` stops after so many segments of later runs. The rest goes with the last run of the key.
+constexpr std::size_t max_skipped_segments = 256;
+
+/// Returns the part at `index` of a name such as TIME.JOB.RUN.TASK.FENCE.OFFSET.
+std::string log_name_part(std::string_view name, std::size_t index) {
+  for (; index > 0; --index)
+    name.remove_prefix(name.find('.') + 1);
+  return std::string{name.substr(0, name.find('.'))};
+}
 
 std::string with_leading_zeros(std::uint64_t number) {
   const auto text = std::to_string(number);
@@ -38,9 +53,14 @@ void remove_if_present(troupe::decision_tree& tree, const std::string& path) {
 
 }  // namespace
 
-log_store::log_store(troupe::decision_tree& tree, const layout& paths, std::size_t max_bytes)
-    : tree_(tree), private_root_(paths.folder(".sdk")), segments_(private_root_ + "/logs"),
-      index_(private_root_ + "/logs-by-age"), max_segments_(max_bytes / log_segment_bytes) {}
+log_store::log_store(book& with)
+    : tree_(with.tree()), paths_(with.paths()), private_root_(paths_.folder(".sdk")),
+      segments_(private_root_ + "/logs"), index_(private_root_ + "/logs-by-age"),
+      max_segments_(with.common().max_log_bytes / log_segment_bytes) {}
+
+std::size_t log_store::room_for(std::size_t bytes) {
+  return bytes + (bytes / log_segment_bytes + 1) * segment_overhead_bytes;
+}
 
 std::size_t log_store::append(const std::string& log, std::uint64_t offset, std::string_view data) {
   const auto skip = [&](std::uint64_t bytes) {
@@ -53,29 +73,24 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
   const auto end = names.empty() ? 0 : segment_offset(names.back()) + last.size();
   skip(end - std::min(end, offset));
   skip(data.size() - std::min(data.size(), max_log_tail_bytes));
-  if (data.empty()) return 0;
+  if (data.empty() || max_segments_ == 0) return data.size();
 
-  const auto trim = [&] {
+  const auto keep_tail = [&] {
     for (std::size_t i = 0; i + segments_per_log < names.size(); ++i)
       remove_segment(names[i]);
-    // The bound matters only after the option was lowered. It exceeds what one append adds.
-    const auto count = segment_count();
-    remove_oldest(std::min(count - std::min(count, max_segments_), 2 * segments_per_log));
   };
-  if (max_segments_ != 0 && tree_.is_quota_full(segment_path(log))) {
+  if (tree_.is_quota_full(segment_path(log))) {
     // One empty segment at the new end shows the gap to readers.
     if (!names.empty() && last.view().empty()) {
       remove_segment(names.back());
       names.pop_back();
     }
     add_segment(names.emplace_back(log + "." + with_leading_zeros(offset + data.size())), {});
-    trim();
+    keep_tail();
     return data.size();
   }
-  const auto needed = data.size() / log_segment_bytes + 1;
-  if (max_segments_ == 0 ||
-      !tree_.has_room(segments_, data.size() + needed * segment_overhead_bytes)) {
-    remove_oldest(segments_per_log);  // Logs make way for the scheduler's other records.
+  if (!tree_.has_room(segments_, room_for(data.size()))) {
+    is_mount_full_ = true;
     return data.size();
   }
   if (!names.empty() && offset == end && last.size() < log_segment_bytes) {
@@ -88,7 +103,7 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
   for (; !data.empty(); skip(log_segment_bytes))
     add_segment(names.emplace_back(log + "." + with_leading_zeros(offset)),
                 data.substr(0, log_segment_bytes));
-  trim();
+  keep_tail();
   return 0;
 }
 
@@ -108,23 +123,106 @@ log_page log_store::read(const std::string& log, std::uint64_t offset) const {
   return page;
 }
 
-bool log_store::erase(const std::string& owner, std::size_t& allowance) {
-  for (auto names = segments_of(owner); !names.empty(); names = segments_of(owner)) {
+void log_store::trim() {
+  const auto stored = segment_count();
+  auto excess = stored - std::min(stored, max_segments_);
+  // Below level 5, nothing else gives way in a full mount.
+  if (is_mount_full_ && !tree_.has_level(troupe::feature_level::v0_5)) excess += segments_per_log;
+  if (excess == 0) return;
+  // A little more goes, so that one listing serves many appends.
+  excess = std::min({excess + stored / 32, stored, max_trimmed_segments});
+  std::map<std::string, std::vector<std::string>> by_job;
+  for (auto& entry : tree_.children_after(index_, {}, max_trim_listing)) {
+    auto& entries = by_job[log_name_part(entry, 1)];
+    entries.push_back(std::move(entry));
+  }
+  struct share {
+    const std::vector<std::string>* entries;
+    std::size_t trimmed = 0;
+  };
+  std::vector<share> shares;
+  shares.reserve(by_job.size());
+  for (const auto& named : by_job)
+    shares.push_back({&named.second});
+  const auto is_smaller = [](const share& left, const share& right) {
+    const auto order =
+        left.entries->size() - left.trimmed <=> right.entries->size() - right.trimmed;
+    return order != 0 ? order < 0 : left.entries->front() > right.entries->front();
+  };
+  for (std::ranges::make_heap(shares, is_smaller); excess > 0; --excess) {
+    std::ranges::pop_heap(shares, is_smaller);
+    ++shares.back().trimmed;
+    std::ranges::push_heap(shares, is_smaller);
+  }
+  auto lookups = max_trim_lookups;
+  for (const auto& [entries, trimmed] : shares)
+    trim_job(*entries, trimmed, lookups);
+}
+
+void log_store::trim_job(const std::vector<std::string>& entries, std::size_t count,
+                         std::size_t& lookups) {
+  TROUPE_CHECK(count <= entries.size(), "a job loses at most its own segments");
+  auto sparable = (entries.size() - count) / 2;
+  for (auto entry = entries.begin(); count > 0; ++entry) {
+    if (sparable > 0 && lookups > 0) {
+      --lookups;
+      const auto node = tree_.node(paths_.run(log_name_part(*entry, 1), log_name_part(*entry, 2)));
+      run_record run;
+      if (node && decode(node->data.view(), run) && run.failed > 0) {
+        --sparable;
+        continue;
+      }
+    }
+    remove_if_present(tree_, index_ + "/" + *entry);
+    remove_if_present(tree_, segment_path(entry->substr(entry->find('.') + 1)));
+    --count;
+  }
+}
+
+bool log_store::erase(const std::string& owner, std::size_t& allowance, troupe::zxid until) {
+  std::size_t skipped = 0;
+  for (auto names = segments_of(owner); !names.empty() && skipped < max_skipped_segments;
+       names = segments_of(owner, names.back())) {
     for (const auto& name : names) {
       if (allowance == 0) return true;
-      remove_segment(name);
-      --allowance;
+      if (remove_segment(name, until)) {
+        --allowance;
+      } else {
+        ++skipped;
+      }
     }
   }
+  allowance -= std::min(allowance, skipped);
   return false;
 }
 
-std::vector<std::string> log_store::segments_of(const std::string& owner) const {
+std::size_t log_store::estimate_bytes(const std::string& job, std::size_t& accesses) const {
+  std::size_t count = 0, bytes = 0;
+  for (auto names = segments_of(job); !names.empty() && count < max_estimated_segments;
+       names = segments_of(job, names.back())) {
+    const auto& sample = names[names.size() / 2];
+    bytes += names.size() * stored_bytes(segment_path(sample), segment_data(sample).size());
+    count += names.size();
+  }
+  accesses += count;
+  return bytes;
+}
+
+std::string log_store::next_run(const std::string& job, const std::string& after) const {
+  // '/' sorts right after '.'.
+  const auto names =
+      tree_.children_after(segments_, job + "." + after + (after.empty() ? "" : "/"), 1);
+  return names.empty() || !names[0].starts_with(job + ".") ? "" : log_name_part(names[0], 1);
+}
+
+std::vector<std::string> log_store::segments_of(const std::string& owner,
+                                                const std::string& after) const {
   const auto prefix = owner + ".";
+  const auto& start = after.empty() ? prefix : after;
   // Each listed name costs an access, and most owners have no segment or one.
-  auto names = tree_.children_after(segments_, prefix, 2);
+  auto names = tree_.children_after(segments_, start, 2);
   if (names.size() == 2 && names.back().starts_with(prefix))
-    names = tree_.children_after(segments_, prefix, segments_per_log);
+    names = tree_.children_after(segments_, start, segments_per_log);
   std::erase_if(names, [&](const std::string& name) { return !name.starts_with(prefix); });
   return names;
 }
@@ -158,21 +256,15 @@ void log_store::add_segment(const std::string& name, std::string_view data) {
   create_closed(index_ + "/" + log_index_entry(tree_.elapsed().ms, name), {});
 }
 
-void log_store::remove_segment(const std::string& name) {
+bool log_store::remove_segment(const std::string& name, troupe::zxid until) {
   const auto path = segment_path(name);
   const auto node = tree_.node(path);
-  if (!node) return;
+  if (!node || node->stat.czxid > until) return false;
+  freed_bytes_ += stored_bytes(path, node->data.size());
   must(tree_.remove(path, troupe::any_version), "remove", path);
   const auto created = tree_.elapsed_at(node->stat.czxid, {node->stat.ctime_ms});
   remove_if_present(tree_, index_ + "/" + log_index_entry(created.ms, name));
-}
-
-void log_store::remove_oldest(std::size_t count) {
-  if (count == 0) return;
-  for (const auto& entry : tree_.children_after(index_, {}, count)) {
-    remove_if_present(tree_, index_ + "/" + entry);
-    remove_if_present(tree_, segment_path(entry.substr(entry.find('.') + 1)));
-  }
+  return true;
 }
 
 }  // namespace scheduler

@@ -8,6 +8,7 @@
 
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/runs.hpp"
@@ -18,9 +19,6 @@
 
 namespace scheduler {
 namespace {
-
-/// An estimate of what the record of a new run or task, with its index entry, adds to the tree.
-constexpr std::size_t new_record_bytes = 384;
 
 /// Returns null for a quarantined run, which counts as executing.
 const run_record* readable_run(book& with, const std::string& job, const std::string& run) {
@@ -84,10 +82,11 @@ bool fits_decision(const book& with, std::size_t tasks, std::size_t max_copied =
 enum class run_room : std::uint8_t { fits, later, none };
 
 run_room room_for_run(book& with, const std::string& job) {
-  if (is_full(with, job) || !fits_decision(with, tasks_at_first(newest_definition(with, job))))
-    return run_room::later;
+  if (!fits_decision(with, tasks_at_first(newest_definition(with, job)))) return run_room::later;
+  const bool evicts_more = evict_for_run(with, job, bytes_for_run(with, job));
+  if (is_full(with, job)) return run_room::later;
   if (run_fits_tree(with, job)) return run_room::fits;
-  return with.begun_tasks > 0 ? run_room::later : run_room::none;
+  return evicts_more || with.begun_tasks > 0 ? run_room::later : run_room::none;
 }
 
 bool is_spared(const run_record& run) {
@@ -315,12 +314,15 @@ std::string waiting_reason(book& with, const std::string& job, const std::string
   return "the job's runs start one at a time, in the order of their requests";
 }
 
-bool run_fits_tree(book& with, const std::string& job) {
+std::size_t bytes_for_run(book& with, const std::string& job) {
   const auto& definition = newest_definition(with, job);
   // The tree does not have the records of this decision yet.
   const auto records = with.begun_tasks + tasks_at_first(definition) + 1;
-  return with.tree().has_room(with.paths().folder("runs"),
-                              records * new_record_bytes + definition.parameters.size());
+  return records * small_record_bytes + definition.parameters.size();
+}
+
+bool run_fits_tree(book& with, const std::string& job) {
+  return with.tree().has_room(with.paths().folder("runs"), bytes_for_run(with, job));
 }
 
 }  // namespace scheduler

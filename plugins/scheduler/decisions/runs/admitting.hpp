@@ -44,6 +44,8 @@ void end_catching_up_if_slow(book& with, const std::string& job, const schedule&
 /// Returns why a run waits its turn, or an empty text if it does not.
 std::string waiting_reason(book& with, const std::string& job, const std::string& run);
 
+/// Estimates the room that this decision needs with one more run of the job.
+std::size_t bytes_for_run(book& with, const std::string& job);
 /// Whether the tree and the mount have room for one more run of the job.
 bool run_fits_tree(book& with, const std::string& job);
 

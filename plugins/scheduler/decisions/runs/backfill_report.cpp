@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "decisions/runs/archive.hpp"
 #include "decisions/runs/triggers.hpp"
 
 namespace scheduler {
@@ -46,6 +47,8 @@ backfill_report report_backfill(book& with, const std::string& job, instant from
   if (report.more) times.pop_back();
   report.fire_times = times.size();
   if (times.empty()) return report;
+  if (const auto watermark = evictions_of(with, job).fire_time; times.front() <= watermark)
+    report.evicted_until = watermark;
   fire_time_runs runs;
   for (const auto due : times)
     runs[run_of(due)] = read_run(with, with.paths().runs(job), run_of(due), false);

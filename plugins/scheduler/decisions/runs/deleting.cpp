@@ -6,6 +6,7 @@
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
+#include "decisions/runs/archive.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
@@ -26,7 +27,7 @@ void remove_node(book& with, const std::string& path) {
 
 /// Deletes at most `allowance` segments of the logs of JOB or JOB.RUN. Returns true if more remain.
 bool remove_logs(book& with, const std::string& owner, std::size_t& allowance) {
-  return log_store{with.tree(), with.paths(), with.common().max_log_bytes}.erase(owner, allowance);
+  return log_store{with}.erase(owner, allowance);
 }
 
 /// Returns null if the definition is corrupt or missing.
@@ -128,14 +129,6 @@ bool remove_below(book& with, const std::string& path, std::size_t& left) {
   return false;
 }
 
-/// The run of this name in the history; empty: there is none.
-std::string history_of(book& with, const std::string& job, const std::string& run) {
-  const auto folder = with.paths().history(job);
-  for (const auto& day : with.tree().children(folder))
-    if (auto path = folder + "/" + day + "/" + run; with.tree().node(path)) return path;
-  return {};
-}
-
 }  // namespace
 
 void delete_job(book& with, const std::string& job) {
@@ -188,15 +181,15 @@ void delete_run(book& with, const std::string& job, const std::string& run) {
     if (continue_deleting_run(with, job, run)) with.set_bulk(job, run, {bulk_phase::remove});
     return;
   }
-  const auto path = history_of(with, job, run);
-  if (path.empty()) {
+  const auto archived = find_archived(with, job, run);
+  if (!archived) {
     refuse(error_code::no_node,
            "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
   }
-  remove_node(with, path);
+  remove_node(with, archived->path);
   if (auto* trigger = with.trigger(job); trigger != nullptr && trigger->newest_finished == run)
     trigger->failing = false;
-  // No call can read any further segments, and newer logs replace them.
+  // Compaction deletes any further segments.
   auto allowance = most_tasks_removed;
   remove_logs(with, job + "." + run, allowance);
 }

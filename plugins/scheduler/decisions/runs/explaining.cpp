@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "decisions/runs/archive.hpp"
 #include "decisions/runs/queries.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
@@ -57,6 +58,10 @@ std::string why_none(book& with, const std::string& job, instant due) {
     return "it waits until no other run is active (overlap: queue)";
   }
   if (due > trigger.last) return why_not_yet(with, job, due);
+  if (due <= evictions_of(with, job).fire_time) {
+    return "it may have had a run that was evicted for lack of space; `troupe tasks backfill "
+           "--force` starts one";
+  }
   return "there is no record of it; the job or its schedule may have been defined later, or the "
          "run was deleted";
 }

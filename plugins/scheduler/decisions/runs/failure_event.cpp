@@ -49,7 +49,7 @@ std::vector<task_name> first_dead_tasks(book& with, const std::string& job, cons
 }
 
 std::string announced_log(book& with, const task_name& name, std::uint64_t fence) {
-  const log_store logs{with.tree(), with.paths(), with.common().max_log_bytes};
+  const log_store logs{with};
   log_page page;
   // A gap ends a page, and the last page has the end of the log.
   while (!page.complete && with.announcing_cost < max_announcing_cost) {

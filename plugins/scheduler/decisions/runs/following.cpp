@@ -16,6 +16,9 @@ using troupe::error_code;
 
 namespace {
 
+/// The end of a run cannot leave its searches to the next decision, as the sources of runs do.
+constexpr std::size_t follower_search_reserve = 3'000;
+
 /// The state of a job's run of this name, or nothing if it has none. A keyed run that has freed its
 /// key counts only for a `repaired` run, and only if it had not freed the key when that run began.
 std::optional<run_state> state_of_namesake(book& with, const std::string& job,
@@ -25,16 +28,27 @@ std::optional<run_state> state_of_namesake(book& with, const std::string& job,
   const instant since = finds_freed ? repaired->begun - with.common().keep_runs : 0;
   if (const auto* retained = with.run(job, run))
     return finds_freed && retained->ended >= since ? std::optional{retained->state} : std::nullopt;
-  const auto path = finds_freed ? past_run_since(with, job, run, since) : past_run(with, job, run);
-  if (path.empty()) return std::nullopt;
-  const auto outcome = facts_in(with.tree().node(path)->data.view());
-  return outcome && outcome->ended >= since ? std::optional{outcome->state} : std::nullopt;
+  if (!may_look_back(with, follower_search_reserve)) return std::nullopt;
+  auto archived = archived_key_holder(with, job, run);
+  if (archived) return archived->summary.state;
+  if (finds_freed || due_of(run))
+    archived = find_archived(with, job, run, {since, with.now() + one_day});
+  if (!archived || archived->summary.ended < since) return std::nullopt;
+  return archived->summary.state;
+}
+
+/// Whether `state_of_namesake` might have found a run before an eviction.
+bool may_be_evicted(book& with, const std::string& job, const std::string& run,
+                    const run_record* repaired) {
+  if (const auto due = due_of(run)) return *due <= evictions_of(with, job).fire_time;
+  return repaired != nullptr &&
+         evictions_of(with, job).keyed_end >= repaired->begun - with.common().keep_runs;
 }
 
 void note_not_started(book& with, const std::string& follower, const std::string& run,
                       const std::string& cause) {
   with.seen.notices.push_back({"scheduler_follower_not_started", follower, run, "",
-                               "the repaired run does not start this follower, because " + cause +
+                               "the run does not start this follower, because " + cause +
                                    "; start it with `troupe tasks run` or `backfill` if needed"});
 }
 
@@ -45,19 +59,21 @@ bool is_due_to_follow(book& with, const job_definition& follower, const std::str
   std::string absent;
   for (const auto& job : follower.follows) {
     const auto state = state_of_namesake(with, job, run, repaired);
-    if (!state) absent = job;
+    if (!state && (repaired != nullptr || may_be_evicted(with, job, run, nullptr))) absent = job;
     if (!state || *state == run_state::active) continue;
     counts.add(*state == run_state::succeeded ? task_state::succeeded : task_state::dead);
   }
   const auto verdict = judge(follower.follow_rule, counts);
-  const bool lacks_run = repaired != nullptr && verdict == readiness::wait && !absent.empty();
+  const bool lacks_run = verdict == readiness::wait && !absent.empty();
   if (verdict != readiness::go && !lacks_run) return false;
-  const bool may_search = may_look_back(with);
+  const bool may_search = may_look_back(with, follower_search_reserve);
   if (state_of_namesake(with, follower.name, run, repaired)) return false;
-  if (repaired == nullptr) return true;
   const auto remembered =
       std::max(with.common().keep_runs, duration{86'400'000} * follower.days_kept);
-  if (!lacks_run && may_search && with.now() - repaired->begun <= remembered) return true;
+  const bool is_remembered =
+      repaired == nullptr || (may_search && with.now() - repaired->begun <= remembered);
+  if (!lacks_run && is_remembered && !may_be_evicted(with, follower.name, run, repaired))
+    return true;
   note_not_started(with, follower.name, run,
                    lacks_run ? "no such run of job \"" + absent + "\" was found"
                              : std::string{"its history cannot show whether it has run already"});

@@ -8,8 +8,13 @@
 #include <vector>
 
 #include "decisions/nodes/book.hpp"
+#include "decisions/runs/archive.hpp"
 
 namespace scheduler {
+
+/// A compaction applies the limits of age, measures what is left, and then enforces the budget of
+/// bytes (eviction.hpp).
+enum class compact_phase : std::uint8_t { by_age, measure, evict };
 
 /// How far somebody has got who compacts a job.
 struct compact_place {
@@ -21,6 +26,7 @@ struct compact_place {
   /// The job still had too many runs after a pass that spared those younger than `keep_runs`.
   bool takes_recent = false;
   bool takes_failed = false;  ///< The same after a further pass that spared the failed runs.
+  compact_phase phase = compact_phase::by_age;
 };
 
 struct compact_reply {
@@ -49,29 +55,10 @@ inline constexpr duration repair_window = 7 * duration{86'400'000};
 /// `before` is elapsed time.
 ///
 /// Unless `keep_failed` is 0, a failed run is retained for that long after its end, and the job's
-/// newest finished run until another one finishes. None is retained while the mount is nearly full.
+/// newest finished run until another one finishes. Logs go with their entries in the history.
 /// Surplus runs move early, failed ones last. A quarantined job continues only a deletion.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {}, duration keep_failed = 0);
-
-/// Returns the run that occupies this name, or null. A retained run counts as history, so it does
-/// not occupy its key.
-const run_record* current_run(book& with, const std::string& job, const std::string& run);
-
-/// Moves a retained run into the history, if it has this name and does not occupy it.
-void vacate_key(book& with, const std::string& job, const std::string& run);
-
-/// Where the history has the run of an instant; empty: it has none. Also empty for a run that is
-/// called after a key, because keys may be used again, and if this decision has looked for too
-/// many.
-std::string past_run(book& with, const std::string& job, const std::string& run);
-
-/// Like `past_run`, for any name: the newest outcome from the day of `since` or a later one.
-std::string past_run_since(book& with, const std::string& job, const std::string& run,
-                           instant since);
-
-/// Whether this decision may still search the history.
-bool may_look_back(const book& with);
 
 /// The text of a run's outcome; above 256 KiB the rest of its tasks is left out.
 std::string outcome_of(book& with, const std::string& job, const std::string& run);

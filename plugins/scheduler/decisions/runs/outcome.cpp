@@ -183,13 +183,15 @@ std::string outcome_of(book& with, const std::string& job, const std::string& ru
   return outcome_from_records(with, job, run, outcome_form::stored).text;
 }
 
+std::string without_tasks(std::string_view stored) {
+  return std::string{stored.substr(0, stored.find('\n') + 1)}.append(more_tasks_line);
+}
+
 run_outcome load_outcome(book& with, const std::string& job, const std::string& run) {
   if (run.empty()) return {.text = explain_job(with, job)};
   if (with.run(job, run)) return outcome_from_records(with, job, run, outcome_form::shown);
-  const auto history = with.paths().history(job);
-  for (const auto& date : with.tree().children(history))
-    if (const auto node = with.tree().node(history + "/" + date + "/" + run))
-      return decode_history(node->data.view());
+  if (const auto archived = find_archived(with, job, run))
+    return decode_history(archived->node.data.view());
   if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
   if (auto line = explain_dropped_run(with, job, run); !line.empty())
     return {.text = std::move(line)};

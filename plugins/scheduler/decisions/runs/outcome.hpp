@@ -25,6 +25,9 @@ struct run_outcome {
   std::string text = {};
 };
 
+/// Shortens an outcome in the history to the line of the run.
+std::string without_tasks(std::string_view stored);
+
 /// Describes a run from its records, or else from the history. For an empty `run`, or a fire time
 /// without a run, there is only a text. Refuses any other run that does not exist.
 run_outcome load_outcome(book& with, const std::string& job, const std::string& run);

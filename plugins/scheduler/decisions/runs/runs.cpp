@@ -5,6 +5,7 @@
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/triggers.hpp"
@@ -130,6 +131,8 @@ void check_definition(book& with, const job_definition& job,
     with.tree().require_level(troupe::feature_level::v0_4,
                               "the job key `" + std::string{key} + "`");
   }
+  if (job.unique_keys)
+    with.tree().require_level(troupe::feature_level::v0_5, "the job key `unique_keys`");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
@@ -180,10 +183,14 @@ run_reply request_run(book& with, const run_request& request) {
     if (request.now) release_run(with, request.job, run);
     return {run, false};
   }
+  const auto archived = find_archived(with, request.job, run);
+  if (archived && holds_key(with, request.job, *archived)) return {run, false};
+  const bool reuses_key = archived || with.run(request.job, run) != nullptr;
   if (with.job(request.job)->deleted) {
     refuse(error_code::no_node, "job \"" + request.job +
         "\" is being deleted; define it again when it is gone");
   }
+  evict_for_run(with, request.job, bytes_for_run(with, request.job) + request.parameters.size());
   require_quota(with, request.job);
   if (is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
@@ -201,7 +208,7 @@ run_reply request_run(book& with, const run_request& request) {
                " (max_active); try again when fewer runs are active");
   }
   settle(with);
-  return {run, true};
+  return {run, true, reuses_key};
 }
 
 std::vector<task_name> tasks_of(book& with, const std::string& job, const std::string& run) {

@@ -7,6 +7,7 @@
 #include "core/firing.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/failure_event.hpp"
 #include "decisions/runs/following.hpp"
@@ -23,38 +24,21 @@ namespace {
 
 /// Instants that one call deals with; the trigger is armed again for the rest.
 constexpr std::size_t most_instants = 100;
-/// The same of a backfill, with the folders of the history that are looked at.
-constexpr std::size_t most_looked_at = 2'000;
 /// At a job that can begin nothing because its runs have to become history first.
 constexpr duration look_again = 1'000;
-/// A decision leaves the fire times beyond this value of `history_checks` to the next one.
-constexpr std::size_t max_history_checks = 4'000;
-constexpr duration one_day = 86'400'000;
 
-/// Whether the run of an instant is history. It is in the folder of a day on which it ended.
-/// @param days folders of the job's history; those that are looked at are added to `spent`.
-bool was_run(book& with, const std::string& job, instant due, const std::vector<std::string>& days,
-             std::size_t& spent) {
-  const auto run = "/" + run_of(due);
-  for (auto one = std::lower_bound(days.begin(), days.end(), day_of(due)); one != days.end();
-       ++one, ++spent)
-    if (with.tree().node(with.paths().history(job) + "/" + *one + run)) return true;
-  return false;
+bool was_run(book& with, const std::string& job, instant due) {
+  ++with.looked_back;
+  return with.run(job, run_of(due)) != nullptr || find_archived(with, job, run_of(due));
 }
 
-/// Lists the history's folders from the day of `due` on. A listing costs as many accesses as its
-/// limit allows, even if it returns fewer names, so the pages are small.
-std::vector<std::string> history_days_from(book& with, const std::string& job, instant due) {
-  constexpr std::size_t page_size = 8;
-  std::vector<std::string> days;
-  auto after = day_of(due - one_day) + "~";  // '~' sorts after every suffix.
-  while (days.size() < max_history_checks) {
-    const auto page = with.tree().children_after(with.paths().history(job), after, page_size);
-    days.insert(days.end(), page.begin(), page.end());
-    if (page.size() < page_size) break;
-    after = page.back();
-  }
-  return days;
+/// Reports fire times that start no runs, because they are at or below the job's watermark.
+void note_evicted(book& with, const std::string& job, instant first, instant last) {
+  with.seen.notices.push_back(
+      {"scheduler_instant_dropped", job, run_of(last), "",
+       "the fire times from " + run_of(first) + " to " + run_of(last) +
+           " started no runs, because their history was evicted and they may have run already; "
+           "`troupe tasks backfill --force` starts them"});
 }
 
 /// `step` is the clock step that has just been noticed, or 0.
@@ -81,7 +65,7 @@ void note_existing_run(book& with, const std::string& job, instant due) {
 void begin_due(book& with, const std::string& job, const job_definition& definition,
                duration step) {
   const auto when = schedule_of(with, definition);
-  if (!when || with.history_checks >= max_history_checks) return;
+  if (!when || !may_look_back(with)) return;
   auto& trigger = trigger_of(with, job);
   auto rules = definition.misfire;
   // What the job's own jitter delays is not late.
@@ -94,15 +78,15 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
     note_missed(with, job, *when, {first, last, 0, reason_of(rules, last, with.now()), ""}, step);
   }
   auto newest = due.newest.value_or(trigger.last);
-  std::vector<std::string> days;
-  if (!due.fire.empty()) days = history_days_from(with, job, due.fire.front());
-  with.history_checks += days.size();
   for (const auto one : due.fire) {
     const bool later = one + jitter(job, one, definition.spread) > with.now() ||
-                       (one != due.fire.front() && with.history_checks >= max_history_checks);
-    if (with.run(job, run_of(one)) != nullptr ||
-        (!later && was_run(with, job, one, days, with.history_checks))) {
+                       (one != due.fire.front() && !may_look_back(with));
+    if (with.run(job, run_of(one)) != nullptr || (!later && was_run(with, job, one))) {
       note_existing_run(with, job, one);
+      continue;
+    }
+    if (!later && one <= evictions_of(with, job).fire_time) {
+      note_evicted(with, job, one, one);
       continue;
     }
     if (!later) end_catching_up_if_slow(with, job, *when, one);
@@ -129,12 +113,17 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
   auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from == 0) return;
   const auto when = schedule_of(with, definition);
-  const auto days = with.tree().children(with.paths().history(job));
   const auto request = backfill_request(trigger);
-  for (std::size_t spent = 0; spent < most_looked_at && !would_hold(with, job, request); ++spent) {
+  while (may_look_back(with) && !would_hold(with, job, request)) {
     const auto due = when ? next_after(*when, trigger.backfill_from - 1) : std::nullopt;
     if (!due || *due > trigger.backfill_until) return end_backfill(trigger);
-    if (!was_run(with, job, *due, days, spent) && with.run(job, run_of(*due)) == nullptr) {
+    if (!was_run(with, job, *due)) {
+      const auto watermark = evictions_of(with, job).fire_time;
+      if (*due <= watermark && !trigger.backfill.force) {
+        note_evicted(with, job, *due, std::min(watermark, trigger.backfill_until));
+        trigger.backfill_from = watermark + 1;
+        continue;
+      }
       const run_offer offer{request, run_of(*due), *due, {}, trigger.backfill.user};
       if (offer_run(with, job, offer) == admission::hold) return;
       std::erase(trigger.queued, *due);  // else it would begin again when this run is history
@@ -146,9 +135,9 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
 /// Offers the runs that follow runs of other jobs, and have their names.
 void offer_followed_runs(book& with, const std::string& job, const job_definition& definition) {
   auto& pending = trigger_of(with, job).following;
-  for (; !pending.empty(); pending.erase(pending.begin())) {
+  for (; !pending.empty() && may_look_back(with); pending.erase(pending.begin())) {
     const auto run = pending.front();
-    if (current_run(with, job, run) != nullptr) continue;
+    if (is_name_taken(with, job, run)) continue;
     const run_record* before = nullptr;
     for (const auto& followed : definition.follows)
       if (before == nullptr) before = current_run(with, followed, run);
@@ -176,6 +165,7 @@ void offer_events(book& with, const std::string& job) {
   const auto present = with.tree().node(folder);
   if (!present || present->stat.num_children == 0) return;
   for (const auto& key : with.tree().children(folder)) {
+    if (!may_look_back(with)) return;
     const auto path = folder + "/" + key;
     const auto event = with.tree().node(path);
     if (!event) continue;
@@ -183,7 +173,7 @@ void offer_events(book& with, const std::string& job) {
     if (auto problem = problem_of_event(run, event->data); !problem.empty()) {
       ++with.seen.dropped;
       with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
-    } else if (current_run(with, job, run) == nullptr) {
+    } else if (!is_name_taken(with, job, run)) {
       const auto created = with.tree().elapsed_at(event->stat.czxid, {event->stat.ctime_ms});
       const run_offer offer{event_request(event->data), run, created.ms + with.clock_offset(),
                             event->data.view()};
@@ -351,6 +341,7 @@ void stop_backfill(book& with, const std::string& job) {
 void run_ended(book& with, const std::string& job, const std::string& run) {
   auto& trigger = trigger_of(with, job);
   std::erase(trigger.active, run);
+  with.common().retention->add_bytes(job, small_record_bytes * (1 + with.run(job, run)->tasks));
   const auto* record = with.job(job);
   if (!can_advance_line(with, job) && !has_admissible_request(with, job)) {
     end_catching_up_if_idle(with, job);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "decisions/nodes/log_store.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/outcome.hpp"
 
 namespace scheduler {
@@ -75,11 +76,17 @@ const attempt_record& find_logged_attempt(const task_outcome& task, std::uint32_
 
 void append_logs(book& with, const std::string& worker, const std::vector<log_chunk>& chunks) {
   with.tree().require_level(troupe::feature_level::v0_3, "storing task logs");
-  log_store logs{with.tree(), with.paths(), with.common().max_log_bytes};
-  for (const auto& chunk : chunks)
-    if (is_attempt_of_worker(with, worker, chunk))
-      with.seen.dropped_log_bytes +=
-          logs.append(log_name(chunk.task, chunk.fence), chunk.offset, chunk.data);
+  log_store logs{with};
+  for (const auto& chunk : chunks) {
+    if (!is_attempt_of_worker(with, worker, chunk)) continue;
+    const auto bytes = std::min(chunk.data.size(), with.common().max_log_bytes);
+    enforce_budget(with, chunk.task.job, log_store::room_for(bytes));
+    const auto dropped = logs.append(log_name(chunk.task, chunk.fence), chunk.offset, chunk.data);
+    with.seen.dropped_log_bytes += dropped;
+    with.common().retention->add_bytes(chunk.task.job, chunk.data.size() - dropped);
+  }
+  // One decision cannot afford both a long eviction and the listing. The next call catches up.
+  if (can_afford_eviction(with)) logs.trim();
 }
 
 log_page read_log(book& with, const task_name& name, std::uint32_t attempt, std::uint64_t offset,
@@ -87,7 +94,7 @@ log_page read_log(book& with, const task_name& name, std::uint32_t attempt, std:
   const auto task = find_logged_task(with, name, caller);
   if (attempt == 0 && task.attempts.empty()) return {.complete = is_over(task.state)};
   const auto& found = attempt == 0 ? task.attempts.back() : find_logged_attempt(task, attempt);
-  const log_store logs{with.tree(), with.paths(), with.common().max_log_bytes};
+  const log_store logs{with};
   auto page = logs.read(log_name(name, found.fence), offset);
   page.attempt = found.number;
   if (page.offset > offset) drop_cut_character_at_start(page);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/repair.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
@@ -100,7 +101,9 @@ bool needs_quota(std::string_view result, const std::vector<std::string>& items)
 std::string quota_problem(book& with, const task_name& name, std::string_view result,
                           const std::vector<std::string>& items) {
   const auto path = with.paths().job(name.job);
-  if (!needs_quota(result, items) || !with.tree().is_quota_full(path)) return {};
+  if (!needs_quota(result, items)) return {};
+  enforce_budget(with, name.job, result.size());
+  if (!with.tree().is_quota_full(path)) return {};
   return "a quota of " + path + " is full, so a task may return at most " +
          std::to_string(max_result_at_full_quota) + " bytes and no items; this result has " +
          std::to_string(result.size()) + " bytes and " + std::to_string(items.size()) +

@@ -1,0 +1,214 @@
+#include "decisions/runs/archive.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdio>
+#include <vector>
+
+#include <troupe/base/check.hpp>
+
+#include "decisions/runs/history.hpp"
+#include "decisions/runs/runs.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr std::int32_t max_runs_per_folder = 1'000;
+constexpr std::size_t max_archive_search = 3'000;  // accesses
+constexpr std::size_t day_name_length = 8;
+constexpr std::string_view key_until_field = " key_until=";
+
+/// Calls `visit` with the names of the folders in order, until it returns true. A listing costs as
+/// much as its limit, so the pages start small.
+void visit_archive_folders(book& with, const std::string& job, archive_days days, auto visit) {
+  // '~' sorts after every suffix.
+  auto after = days.since <= 0 ? std::string{} : day_of(days.since - one_day) + "~";
+  const auto last = (days.until == 0 ? std::string{} : day_of(days.until)) + "~";
+  for (std::size_t limit = 2;; limit = std::min<std::size_t>(2 * limit, 64)) {
+    const auto page = with.tree().children_after(with.paths().history(job), after, limit);
+    with.looked_back += 1 + limit;
+    for (const auto& name : page)
+      if (name > last || visit(name)) return;
+    if (page.size() < limit) return;
+    after = page.back();
+  }
+}
+
+/// Returns the day's last folder, or a new one after it: 20261122, 20261122-0001 and so on. A
+/// later run of a key is therefore never in an earlier folder.
+std::string open_archive_folder(book& with, const std::string& job, instant ended,
+                                const std::string& run) {
+  const auto history = with.paths().history(job) + "/";
+  auto name = day_of(ended);
+  visit_archive_folders(with, job, {ended, ended}, [&](const std::string& folder) {
+    name = folder;
+    return false;
+  });
+  if (const auto last = with.tree().node(history + name)) {
+    if (last->stat.num_children < max_runs_per_folder ||
+        with.tree().node(history + name + "/" + run))
+      return name;
+    unsigned number = 0;
+    if (name.size() > day_name_length)
+      std::from_chars(name.data() + day_name_length + 1, name.data() + name.size(), number);
+    std::array<char, 16> suffix{};
+    std::snprintf(suffix.data(), suffix.size(), "-%04u", number + 1);
+    name = day_of(ended) + suffix.data();
+  }
+  create_node(with.tree(), history + name, {});
+  return name;
+}
+
+void create_archive_of_job(book& with, const std::string& job) {
+  const auto path = with.paths().history(job);
+  if (with.tree().node(path)) return;
+  // The history of a closed job is closed too.
+  troupe::create_op folder{path, {}, with.tree().acl_of(with.paths().runs(job))};
+  must(with.tree().create(std::move(folder), {}).error, "create", path);
+}
+
+bool has_unique_keys(book& with, const std::string& job) {
+  return with.job(job) != nullptr && newest_definition(with, job).unique_keys;
+}
+
+}  // namespace
+
+std::optional<archived_run> read_archived(book& with, const std::string& folder,
+                                          const std::string& run) {
+  const auto path = folder + "/" + run;
+  const auto node = with.tree().node(path);
+  if (!node) return std::nullopt;
+  const auto line = node->data.view().substr(0, node->data.view().find('\n'));
+  archived_run found{run, path, *node, facts_in(line).value_or(run_facts{})};
+  if (const auto field = line.rfind(key_until_field); field != line.npos) {
+    std::from_chars(line.data() + field + key_until_field.size(), line.data() + line.size(),
+                    found.key_until);
+  }
+  return found;
+}
+
+std::optional<archived_run> find_archived(book& with, const std::string& job,
+                                          const std::string& run, archive_days days) {
+  std::optional<archived_run> found;
+  const auto probe = [&](const std::string& folder) {
+    ++with.looked_back;
+    found = read_archived(with, with.paths().history(job) + "/" + folder, run);
+    return found.has_value();
+  };
+  if (const auto due = due_of(run)) {  // It has one run, which has usually ended on the same day.
+    visit_archive_folders(with, job, {*due, days.until}, probe);
+    return found;
+  }
+  std::vector<std::string> folders;
+  visit_archive_folders(with, job, days, [&](const std::string& folder) {
+    folders.push_back(folder);
+    return false;
+  });
+  while (!folders.empty() && !probe(folders.back()))
+    folders.pop_back();
+  return found;
+}
+
+bool may_look_back(const book& with, std::size_t reserve) {
+  return with.looked_back < max_archive_search + reserve;
+}
+
+instant elapsed_end(book& with, const std::string& job, const std::string& run) {
+  const auto& record = *with.run(job, run);
+  if (record.retained_end != 0) return record.retained_end;
+  // The end is the last change of the record, until the run is retained.
+  return with.tree().elapsed_at(with.run_zxids(job, run).written, {record.ended}).ms;
+}
+
+void remove_finished_task(book& with, const task_name& name) {
+  const auto* task = name.task.starts_with('~') ? nullptr : with.task(name);
+  if (task != nullptr) keep_fence(with, name.job, *task);
+  const auto path = with.paths().task(name);
+  must(with.tree().remove(path, troupe::any_version), "remove", path);
+  with.forget_task(name);
+}
+
+void archive_run(book& with, const std::string& job, const std::string& run, instant key_until) {
+  TROUPE_CHECK(with.run(job, run) != nullptr, "the caller has read the run");
+  // Searches for a run begin at the day of its fire time.
+  const auto ended =
+      std::max(elapsed_end(with, job, run) + with.clock_offset(), with.run(job, run)->due);
+  auto text = outcome_of(with, job, run);
+  if (key_until > with.elapsed())
+    text.insert(text.find('\n'), std::string{key_until_field} + std::to_string(key_until));
+  const auto path = with.paths().run(job, run);
+  for (const auto& child : with.tree().children(path))
+    remove_finished_task(with, {job, run, child});
+  must(with.tree().remove(path, troupe::any_version), "remove", path);
+  with.forget_run(job, run);
+  create_archive_of_job(with, job);
+  const auto folder = open_archive_folder(with, job, ended, run);
+  const auto entry = with.paths().history(job) + "/" + folder + "/" + run;
+  if (with.tree().node(entry)) {  // An earlier run of the key.
+    must(with.tree().set_data(entry, troupe::blob{text}, troupe::any_version), "write", entry);
+  } else {
+    create_node(with.tree(), entry, troupe::blob{text});
+  }
+  for (auto& cursor : with.common().retention->of(job).cursors)
+    if (folder <= cursor.folder) cursor.folder.clear();
+}
+
+const run_record* current_run(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.run(job, run);
+  if (record == nullptr || record->retained_end == 0 || due_of(run)) return record;
+  return with.bulk(job, run) != nullptr || has_unique_keys(with, job) ? record : nullptr;
+}
+
+bool holds_key(book& with, const std::string& job, const archived_run& archived) {
+  return !due_of(archived.run) &&
+         (archived.key_until > with.elapsed() || has_unique_keys(with, job));
+}
+
+std::optional<archived_run> archived_key_holder(book& with, const std::string& job,
+                                                const std::string& run) {
+  if (due_of(run)) return std::nullopt;
+  if (!has_unique_keys(with, job)) {
+    const auto evicted = evictions_of(with, job).at;
+    if (evicted == 0 || evicted + with.common().keep_runs <= with.elapsed()) return std::nullopt;
+  }
+  auto found = find_archived(with, job, run);
+  if (found && !holds_key(with, job, *found)) found.reset();
+  return found;
+}
+
+bool is_name_taken(book& with, const std::string& job, const std::string& run) {
+  if (current_run(with, job, run) != nullptr) return true;
+  if (due_of(run)) return find_archived(with, job, run, {0, with.now() + one_day}).has_value();
+  return archived_key_holder(with, job, run).has_value();
+}
+
+void vacate_key(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.run(job, run);
+  if (record == nullptr || current_run(with, job, run) != nullptr) return;
+  with.begun_tasks += record->tasks;
+  archive_run(with, job, run);
+}
+
+eviction_record evictions_of(book& with, const std::string& job) {
+  const auto node = with.tree().node(with.paths().history(job));
+  eviction_record record;
+  if (!node || node->data.view().empty()) return record;
+  // A corrupt record cannot have covered a later time than that of its last change.
+  if (!decode(node->data.view(), record)) return {node->stat.mtime_ms, node->stat.mtime_ms, 0};
+  // A watermark from a clock that was far ahead must not stop the schedule until that date.
+  const auto date = record.at + with.clock_offset();
+  for (auto* const watermark : {&record.fire_time, &record.keyed_end})
+    if (*watermark > date + one_day) *watermark = date;
+  return record;
+}
+
+void store_evictions(book& with, const std::string& job, const eviction_record& record) {
+  TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_5),
+               "every possible leader respects the watermarks");
+  create_archive_of_job(with, job);
+  const auto path = with.paths().history(job);
+  must(with.tree().set_data(path, encode(record), troupe::any_version), "write", path);
+}
+
+}  // namespace scheduler

@@ -1,0 +1,378 @@
+#include "decisions/runs/eviction.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "decisions/nodes/log_store.hpp"
+#include "decisions/runs/archive.hpp"
+#include "decisions/runs/outcome.hpp"
+#include "decisions/runs/runs.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr std::size_t past_per_free_byte = 4;
+/// A batch evicts this fraction of a job's past, so that one search serves many records.
+constexpr std::size_t eviction_batch_divisor = 16;
+/// A decision begins no further batch or page after so many accesses. One measurement takes fewer.
+constexpr std::size_t max_eviction_cost = 3'000;
+/// The limits of a batch: its records and segments, the runs in a page, the tasks of one run.
+constexpr std::size_t max_evicted_records = 300, eviction_page_runs = 500, max_evicted_tasks = 300;
+constexpr std::size_t max_measured_folders = 256;
+/// The estimates are too coarse to rule out a smaller run.
+constexpr std::size_t large_run_bytes = 32 << 10;
+/// A client that waits for a run has this long to read its results.
+constexpr duration result_grace = 5'000;
+constexpr duration budget_check_period = 1'000, eviction_idle_time = 2'000;
+constexpr duration eviction_cursor_life = 600'000, cut_short_time = 3'600'000;
+
+bool can_evict(book& with) { return with.tree().has_level(troupe::feature_level::v0_5); }
+
+bool mount_has_room(book& with, std::size_t bytes) {
+  return with.tree().has_room(with.paths().folder("runs"), bytes);
+}
+
+/// Some quotas count paths. With paths of one length, jobs that share a limit have the same room.
+bool job_has_room(book& with, const std::string& job, std::size_t bytes) {
+  auto path = with.paths().job(job) + "/_";
+  path.append(64 - std::min<std::size_t>(job.size(), 64), '_');
+  return with.tree().has_room(path, bytes);
+}
+
+/// Returns the smallest number of bytes that does not fit, or `limit` if that is less.
+std::size_t room_of_job(book& with, const std::string& job, std::size_t limit) {
+  std::size_t low = 0;
+  while (low < limit) {
+    const auto middle = low + (limit - low) / 2;
+    if (job_has_room(with, job, middle)) {
+      low = middle + 1;
+    } else {
+      limit = middle;
+    }
+  }
+  return low;
+}
+
+std::size_t children_count(book& with, const std::string& path) {
+  const auto node = with.tree().node(path);
+  return node ? static_cast<std::size_t>(node->stat.num_children) : 0;
+}
+
+/// Estimates the size of a znode's children from the median of a sample.
+std::size_t estimate_children(book& with, const std::string& parent) {
+  std::vector<std::size_t> sizes;
+  for (const auto& name : with.tree().sample_children(parent)) {
+    const auto path = parent + "/" + name;
+    sizes.push_back(stored_bytes(path, with.tree().node(path).value().data.size()));
+  }
+  std::ranges::sort(sizes);
+  return sizes.empty() ? 0 : sizes[sizes.size() / 2] * children_count(with, parent);
+}
+
+bool can_give_way(book& with, const retention_hints::job_hints& hints) {
+  return hints.bytes > 0 && hints.idle_until <= with.elapsed();
+}
+
+struct eviction_candidates {
+  std::string largest = {};
+  std::size_t bytes = 0;  ///< Of all together.
+};
+
+eviction_candidates candidates_where(book& with, auto is_included) {
+  eviction_candidates found;
+  std::size_t max_bytes = 0;
+  for (const auto& [job, hints] : with.common().retention->jobs()) {
+    if (!can_give_way(with, hints) || !is_included(job)) continue;
+    found.bytes += hints.bytes;
+    if (hints.bytes > max_bytes) found.largest = job;
+    max_bytes = std::max(max_bytes, hints.bytes);
+  }
+  return found;
+}
+
+/// The jobs that count against the limit which refuses `bytes` of `job`.
+eviction_candidates candidates_at_limit(book& with, const std::string& job, std::size_t bytes) {
+  const auto room = room_of_job(with, job, bytes);
+  const bool is_mount_full = !mount_has_room(with, room);
+  return candidates_where(with, [&](const std::string& other) {
+    return is_mount_full ||
+           (!job_has_room(with, other, room) && (room == 0 || job_has_room(with, other, room - 1)));
+  });
+}
+
+/// These two return the job that has to give way, or an empty name.
+std::string victim_in_mount(book& with, std::size_t bytes) {
+  if (mount_has_room(with, bytes + with.common().retention->total_bytes() / past_per_free_byte))
+    return {};
+  const auto all = candidates_where(with, [](const std::string&) { return true; });
+  return mount_has_room(with, bytes + all.bytes / past_per_free_byte) ? "" : all.largest;
+}
+
+std::string victim_for_job(book& with, const std::string& job, std::size_t bytes) {
+  if (!job_has_room(with, job, bytes)) return candidates_at_limit(with, job, bytes).largest;
+  if (auto victim = victim_in_mount(with, bytes); !victim.empty()) return victim;
+  const auto& own = with.common().retention->of(job);
+  const bool is_over =
+      can_give_way(with, own) && !job_has_room(with, job, bytes + own.bytes / past_per_free_byte);
+  return is_over ? job : "";
+}
+
+/// Evicts the first records of one job in this order: the history, then the finished runs, and then
+/// both again for failed runs. A finished run first loses its logs, and then moves to the history.
+class eviction_batch {
+public:
+  eviction_batch(book& with, const std::string& job, std::size_t wanted_bytes, bool takes_newest)
+      : with_(with), job_(job), wanted_bytes_(wanted_bytes), takes_newest_(takes_newest),
+        hints_(with.common().retention->of(job)), logs_(with), marks_(evictions_of(with, job)) {
+    if (hints_.cursors_expire > with.elapsed()) return;
+    hints_.cursors = {};
+    hints_.cursors_expire = with.elapsed() + eviction_cursor_life;
+  }
+
+  /// Returns false if the job has nothing left to evict.
+  bool run(bool takes_active_logs) {
+    if (!search_history(false) && !search_runs(false)) {
+      // Failed runs do not go in place of runs that can go in a moment.
+      if (recent_bytes_ > wanted_bytes_ && !takes_newest_) return false;
+      if (!search_history(true) && !search_runs(true)) {
+        if (takes_active_logs) logs_.erase(job_, allowance_);
+        if (freed() == 0) return false;
+      }
+    }
+    if (freed() > 0) record();
+    return true;
+  }
+
+private:
+  [[nodiscard]] std::size_t freed() const { return freed_ + logs_.freed_bytes(); }
+  [[nodiscard]] bool is_complete() const { return freed() > wanted_bytes_ || allowance_ == 0; }
+
+  void count(std::size_t records, std::size_t bytes) {
+    allowance_ -= std::min(allowance_, records);
+    freed_ += bytes;
+  }
+
+  /// Passes a page without candidates. Returns true if the next decision has to continue.
+  bool advance(std::string& cursor, const std::string& last) {
+    if (!with_.has_evicted) cursor = last;  // A rollback would bring evicted records back.
+    return with_.eviction_cost >= max_eviction_cost;
+  }
+
+  bool search_history(bool failed) {
+    const auto history = with_.paths().history(job_);
+    auto& cursor = hints_.cursors.at(failed ? 1 : 0).folder;
+    for (auto names = with_.tree().children_after(history, cursor, 2); !names.empty();
+         names = with_.tree().children_after(history, names.front(), 2)) {
+      evict_from_folder(history + "/" + names.front(), failed);
+      if (freed() > 0 || (names.size() > 1 && advance(cursor, names.front()))) return true;
+    }
+    return false;
+  }
+
+  void evict_from_folder(const std::string& folder, bool failed) {
+    std::vector<archived_run> entries;
+    const auto names = with_.tree().children(folder);
+    with_.eviction_cost += 5 + 2 * names.size();
+    for (const auto& name : names) {
+      auto entry = read_archived(with_, folder, name);
+      if (entry && (entry->summary.state == run_state::failed) == failed)
+        entries.push_back(std::move(*entry));
+    }
+    std::ranges::stable_sort(entries, {}, [](const auto& entry) { return entry.summary.ended; });
+    for (auto entry = entries.begin(); entry != entries.end() && !is_complete(); ++entry)
+      evict_entry(*entry);
+    if (with_.tree().node(folder).value().stat.num_children == 0)
+      must(with_.tree().remove(folder, troupe::any_version), "remove", folder);
+  }
+
+  /// An entry that holds its key shrinks to its first line. Any other one raises a watermark.
+  void evict_entry(const archived_run& entry) {
+    const auto text = entry.node.data.view();
+    const auto key_record = without_tasks(text);
+    const bool stays = holds_key(with_, job_, entry);
+    if (stays && key_record.size() >= text.size()) return;
+    if (logs_.erase(job_ + "." + entry.run, allowance_, entry.node.stat.mzxid)) return;
+    if (stays) {
+      must(with_.tree().set_data(entry.path, troupe::blob{key_record}, troupe::any_version),
+           "write", entry.path);
+      return count(1, text.size() - key_record.size());
+    }
+    must(with_.tree().remove(entry.path, troupe::any_version), "remove", entry.path);
+    count(1, stored_bytes(entry.path, text.size()));
+    const auto due = due_of(entry.run);
+    auto& watermark = due ? marks_.fire_time : marks_.keyed_end;
+    watermark = std::max(watermark, due.value_or(entry.summary.ended));
+  }
+
+  bool search_runs(bool failed) {
+    auto& cursor = hints_.cursors.at(failed ? 1 : 0).run;
+    for (auto after = cursor;;) {
+      const auto names =
+          with_.tree().children_after(with_.paths().runs(job_), after, eviction_page_runs);
+      evict_from_runs(names, failed);
+      if (freed() > 0 || names.size() < eviction_page_runs) return freed() > 0;
+      after = names.back();
+      if (advance(cursor, after)) return true;
+    }
+  }
+
+  void evict_from_runs(const std::vector<std::string>& names, bool failed) {
+    std::vector<std::pair<instant, std::string>> finished;
+    with_.eviction_cost += 1 + 2 * names.size();
+    for (const auto& name : names) {
+      if (with_.aside().has_run(with_.paths(), job_, name)) continue;
+      if (!takes_newest_ && name == trigger_of(with_, job_).newest_finished) continue;
+      const auto* record = with_.run(job_, name);
+      if (record != nullptr && record->state != run_state::active &&
+          (record->state == run_state::failed) == failed)
+        finished.emplace_back(elapsed_end(with_, job_, name), name);
+    }
+    std::ranges::sort(finished);
+    for (auto next = finished.begin(); next != finished.end() && !is_complete(); ++next)
+      evict_run(next->second, next->first);
+  }
+
+  void evict_run(const std::string& name, instant end) {
+    with_.eviction_cost += 4;
+    if (logs_.erase(job_ + "." + name, allowance_) || is_complete()) return;
+    if (end + result_grace > with_.elapsed()) {
+      recent_bytes_ += small_record_bytes * (1 + with_.run(job_, name)->tasks);
+      return;
+    }
+    if (with_.bulk(job_, name) != nullptr) return;
+    if (!with_.run(job_, name)->timer.empty()) return;  // Its failure is not announced yet.
+    const auto path = with_.paths().run(job_, name);
+    const auto tasks = with_.tree().children_after(path, {}, max_evicted_tasks);
+    count(tasks.size() + 4, small_record_bytes + estimate_children(with_, path));
+    if (tasks.size() < max_evicted_tasks)
+      return archive_run(with_, job_, name, end + with_.common().keep_runs);
+    for (const auto& task : tasks)
+      remove_finished_task(with_, {job_, name, task});
+  }
+
+  void record() {
+    if (!is_retention_cut_short(with_, job_)) {
+      with_.seen.notices.push_back(
+          {"scheduler_retention_cut_short", job_, "", "",
+           "the job's oldest history and logs are deleted early, because its quota, the mount or "
+           "the tree is nearly full; raise that limit, or lower the job's history_days"});
+    }
+    marks_.at = with_.elapsed();
+    store_evictions(with_, job_, marks_);
+    with_.has_evicted = true;
+    with_.eviction_cost += 5 * (max_evicted_records - allowance_);
+    // Only a search can show that nothing is left.
+    with_.common().retention->set_bytes(job_, hints_.bytes - std::min(hints_.bytes, freed()) + 1);
+  }
+
+  book& with_;
+  const std::string& job_;
+  const std::size_t wanted_bytes_;
+  const bool takes_newest_;
+  retention_hints::job_hints& hints_;
+  log_store logs_;
+  eviction_record marks_;
+  std::size_t freed_ = 0, recent_bytes_ = 0, allowance_ = max_evicted_records;
+};
+
+std::size_t estimate_history(book& with, const std::string& job) {
+  const auto history = with.paths().history(job);
+  std::size_t entries = 0, entry_bytes = 0;
+  for (const auto& name : with.tree().children_after(history, {}, max_measured_folders)) {
+    const auto count = children_count(with, history + "/" + name);
+    // Samples a folder that has more entries than all before it.
+    if (count > entries) entry_bytes = estimate_children(with, history + "/" + name) / count;
+    entries += count;
+    with.eviction_cost += 2;
+  }
+  return entries * entry_bytes;
+}
+
+std::size_t estimate_finished_runs(book& with, const std::string& job) {
+  const auto parent = with.paths().runs(job);
+  const auto count = children_count(with, parent), active = trigger_of(with, job).active.size();
+  if (count <= active) return 0;
+  // The smallest sample, because an estimate that is too high would evict too early.
+  auto run_bytes = SIZE_MAX;
+  for (const auto& name : with.tree().children_after(parent, {}, 3))
+    run_bytes = std::min(run_bytes, estimate_children(with, parent + "/" + name));
+  return (count - active) * (small_record_bytes + run_bytes);
+}
+
+}  // namespace
+
+bool can_afford_eviction(const book& with) {
+  constexpr std::size_t accesses_per_task = 10;
+  return with.eviction_cost + accesses_per_task * (with.begun_tasks + with.followed) <
+         max_eviction_cost;
+}
+
+void measure_past(book& with, const std::string& job) {
+  const auto* record = with.aside().has_job(with.paths(), job) ? nullptr : with.job(job);
+  if (record == nullptr || record->deleted) return with.common().retention->forget(job);
+  with.eviction_cost += 100;  // For the samples.
+  const auto logs = log_store{with}.estimate_bytes(job, with.eviction_cost);
+  with.common().retention->set_bytes(job, logs + estimate_history(with, job) +
+                                              estimate_finished_runs(with, job));
+}
+
+bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
+  std::set<std::string> measured;
+  for (;;) {
+    const auto victim = victim_for_job(with, job, bytes);
+    if (victim.empty() || !can_evict(with)) return false;
+    if (!can_afford_eviction(with)) return true;
+    if (measured.insert(victim).second) {
+      measure_past(with, victim);
+      if (victim_for_job(with, job, bytes) != victim) continue;
+    }
+    auto& hints = with.common().retention->of(victim);
+    const auto wanted =
+        hints.bytes / eviction_batch_divisor + bytes - room_of_job(with, job, bytes);
+    // Under a quota, the output of active runs displaces nothing of other owners.
+    const bool takes_active_logs = victim_in_mount(with, bytes) == victim;
+    if (eviction_batch{with, victim, wanted, false}.run(takes_active_logs)) continue;
+    hints.idle_until = with.elapsed() + eviction_idle_time;
+    for (auto& cursor : hints.cursors)
+      cursor.run.clear();  // Active runs may have finished by then.
+  }
+}
+
+bool evict_for_run(book& with, const std::string& job, std::size_t bytes) {
+  if (job_has_room(with, job, bytes)) return enforce_budget(with, job, bytes);
+  if (!can_evict(with)) return false;
+  if (!can_afford_eviction(with)) return true;
+  const auto missing = [&] { return bytes - room_of_job(with, job, bytes); };
+  measure_past(with, job);
+  with.common().retention->of(job).idle_until = 0;
+  if (bytes >= large_run_bytes && missing() > candidates_at_limit(with, job, bytes).bytes)
+    return false;
+  if (enforce_budget(with, job, bytes)) return true;
+  while (!job_has_room(with, job, bytes) && eviction_batch{with, job, missing(), true}.run(true))
+    if (!can_afford_eviction(with)) return true;
+  return false;
+}
+
+bool is_over_budget(book& with, const std::string& job) {
+  return !victim_for_job(with, job, 0).empty() && can_evict(with);
+}
+
+std::vector<std::string> jobs_over_budget(book& with) {
+  auto& hints = *with.common().retention;
+  if (with.elapsed() < hints.next_check || !can_evict(with)) return {};
+  hints.next_check = with.elapsed() + budget_check_period;
+  if (auto victim = victim_in_mount(with, 0); !victim.empty()) return {std::move(victim)};
+  std::vector<std::string> jobs;
+  for (const auto& [job, own] : hints.jobs())
+    if (can_give_way(with, own) && !job_has_room(with, job, own.bytes / past_per_free_byte))
+      jobs.push_back(job);
+  return jobs;
+}
+
+bool is_retention_cut_short(book& with, const std::string& job) {
+  const auto evicted = evictions_of(with, job).at;
+  return evicted != 0 && with.elapsed() < evicted + cut_short_time;
+}
+
+}  // namespace scheduler

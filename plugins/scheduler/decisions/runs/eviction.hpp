@@ -1,0 +1,43 @@
+/// Keeps the past, which is finished runs, history and logs, within its budget of bytes.
+///
+/// The past may take four fifths of the room that other data leaves in the tree, in the mount and
+/// in a job's quota. The rest stays free, because other clients' writes cannot wait for an
+/// eviction. Among the jobs that share a limit, the one with the largest past gives way.
+///
+/// Nothing is evicted below feature level 5, because an older leader ignores the watermarks.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+/// About what a znode with a small record counts against the limits.
+inline constexpr std::size_t small_record_bytes = 384;
+
+/// Evicts until the budget holds beside `bytes` more of the job. Returns true if the decision can
+/// afford no further eviction, and another one has to continue.
+bool enforce_budget(book& with, const std::string& job, std::size_t bytes = 0);
+
+/// The same for a new run, to which the job's newest finished run and the logs of its active runs
+/// give way too. Evicts nothing for a large run that would not fit even then.
+bool evict_for_run(book& with, const std::string& job, std::size_t bytes);
+
+/// Whether this decision has done little enough to begin a batch.
+bool can_afford_eviction(const book& with);
+
+/// Renews the estimate of the job's past, from samples.
+void measure_past(book& with, const std::string& job);
+
+/// Whether `enforce_budget` has work to do. Reads no znode.
+bool is_over_budget(book& with, const std::string& job);
+/// Returns the jobs that have to give way, at most once a second. Reads no znode.
+std::vector<std::string> jobs_over_budget(book& with);
+
+/// Whether the job's retention was cut short within the last hour.
+bool is_retention_cut_short(book& with, const std::string& job);
+
+}  // namespace scheduler

@@ -1,0 +1,341 @@
+/// The budget of the past, the watermarks, and keys. eviction_simulation_test.cpp has real limits.
+#include <catch2/catch.hpp>
+
+#include "decisions/nodes/log_store.hpp"
+#include "decisions/runs/backfill_report.hpp"
+#include "decisions/runs/eviction.hpp"
+#include "decisions/runs/repair.hpp"
+#include "decisions/tasks/logs.hpp"
+#include "desk.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr duration retention_minute = 60'000, retention_hour = 3'600'000;
+
+/// A tree in memory that has no room while the znode `obstacle` exists.
+class crowded_tree final : public troupe::decision_tree {
+public:
+  crowded_tree(troupe::testing::memory_tree& tree, std::string obstacle)
+      : tree_(tree), obstacle_(std::move(obstacle)) {}
+
+  bool has_room(std::string_view, std::size_t) override {
+    return !tree_.contents().nodes.contains(obstacle_);
+  }
+  std::optional<node_facts> node(std::string_view path) override { return tree_.node(path); }
+  std::vector<std::string> children(std::string_view path) override { return tree_.children(path); }
+  std::vector<std::string> sample_children(std::string_view path) override {
+    return tree_.sample_children(path);
+  }
+  std::vector<std::string> children_after(std::string_view path, std::string_view after,
+                                          std::size_t limit) override {
+    return tree_.children_after(path, after, limit);
+  }
+  bool is_open(troupe::session_id session) override { return tree_.is_open(session); }
+  bool allows(std::string_view, std::int32_t, const troupe::identities&) override { return true; }
+  [[nodiscard]] troupe::zxid next_zxid() const override { return tree_.next_zxid(); }
+  [[nodiscard]] troupe::wall_time now() const override { return tree_.now(); }
+  [[nodiscard]] troupe::milliseconds clock_offset(troupe::zxid at) const override {
+    return tree_.clock_offset(at);
+  }
+  troupe::level_status levels() override { return tree_.levels(); }
+  created create(troupe::create_op op, troupe::session_id owner) override {
+    return tree_.create(std::move(op), owner);
+  }
+  troupe::error_code remove(std::string_view path, std::int32_t version) override {
+    return tree_.remove(path, version);
+  }
+  troupe::error_code set_data(std::string_view path, troupe::blob data,
+                              std::int32_t version) override {
+    return tree_.set_data(path, std::move(data), version);
+  }
+
+private:
+  troupe::testing::memory_tree& tree_;
+  const std::string obstacle_;
+};
+
+struct retention_desk : scheduler_tests::desk {
+  retention_desk() {
+    tree.set_time({20'000 * one_day + 1});
+    common.max_log_bytes = 1 << 20;
+    common.keep_runs = retention_hour;
+    worker("w", 1, "slots: 100");
+    define("j");
+  }
+  void define(const std::string& name, const std::function<void(job_definition&)>& change = {}) {
+    auto definition = scheduler_tests::job(name, {scheduler_tests::task("a")});
+    if (change) change(definition);
+    decide([&](book& with) { define_job(with, definition); });
+  }
+  run_reply start(const std::string& key, const std::string& job = "j") {
+    return decide([&](book& with) { return request_run(with, {job, key, ""}); });
+  }
+  /// Executes the tasks that are due. Returns their number.
+  std::size_t execute(bool fails = false, const std::string& output = "output") {
+    pass(100);
+    tick();
+    assign();
+    const auto entries = node_names("/tasks/eu/inbox/w");
+    for (const auto& entry : entries) {
+      const auto name = *task_of(entry);
+      const auto held = record(name);
+      decide([&](book& with) {
+        const claim sender{"w", held.attempt, held.fence};
+        append_logs(with, "w", {{name, held.attempt, held.fence, 0, output}});
+        fails ? fail(with, name, sender, "", "no", true) : complete(with, name, sender, "", {});
+        note_events(with);
+      });
+    }
+    return entries.size();
+  }
+  void finish(const std::string& key, bool fails = false, const std::string& job = "j") {
+    REQUIRE(start(key, job).begun);
+    REQUIRE(execute(fails) == 1);
+  }
+  /// Gives `j` a schedule, and executes three fire times and their followers. Returns the first.
+  instant run_schedule() {
+    define("j", [](auto& job) { job.schedule = "0 * * * *"; });
+    const auto first = (tree.now().ms / retention_hour + 1) * retention_hour;
+    for (int i = 0; i < 3; ++i) {
+      tree.set_time({first + i * retention_hour});
+      REQUIRE(execute() == 1);
+      execute();
+    }
+    return first;
+  }
+  /// Compacts the job in a tree that is full while `obstacle` exists.
+  void compact_after(duration wait, const std::string& obstacle = "",
+                     const std::string& job = "j") {
+    pass(wait);
+    crowded_tree crowded{tree, obstacle};
+    compact_reply reply;
+    for (int decisions = 0; decisions == 0 || reply.more; ++decisions) {
+      REQUIRE(decisions < 100);
+      transact([&](auto&) {
+        book with{crowded, common, 1};
+        reply =
+            compact(with, job, with.elapsed() - common.keep_runs, 4'000, reply.next, repair_window);
+        with.commit();
+        note_events(with);
+      });
+    }
+  }
+  void note_events(const book& with) {
+    for (const auto& notice : with.seen.notices)
+      events.insert(notice.event);
+  }
+  std::string archived(const std::string& run, const std::string& job = "j") {
+    const auto found = decide([&](book& with) { return find_archived(with, job, run); });
+    return found ? found->path : "";
+  }
+  std::string explain(const std::string& run) {
+    return decide([&](book& with) { return find_outcome(with, "j", run); });
+  }
+  std::string log_of(const std::string& run, const std::string& job = "j") {
+    return decide([&](book& with) { return read_log(with, {job, run, "a"}, 0, 0, {}).text; });
+  }
+  std::size_t segments() { return node_names("/tasks/eu/.sdk/logs").size(); }
+  std::size_t backfill_one(instant due, bool force) {
+    decide([&](book& with) { backfill(with, "j", due, due, 1, {.force = force}); });
+    return execute() + execute();
+  }
+
+  std::multiset<std::string_view> events;
+};
+
+}  // namespace
+
+TEST_CASE("retention: the oldest records go first, and failed runs last", "[retention]") {
+  retention_desk desk;
+  desk.finish("failed", true);
+  for (const char* key : {"z", "y", "newest"})
+    desk.finish(key);
+  desk.compact_after(2 * retention_hour);
+  const auto is_cut_short = [](book& with) { return is_retention_cut_short(with, "j"); };
+  CHECK_FALSE(desk.decide(is_cut_short));
+  desk.compact_after(0, desk.archived("k-z"));
+  CHECK(desk.archived("k-z").empty());
+  CHECK(desk.log_of("k-y") == "output");
+  desk.compact_after(0, desk.archived("k-y"));
+  CHECK(desk.segments() == 2);
+  CHECK(desk.has_node("/tasks/eu/runs/j/k-failed"));
+  desk.start("active");
+  desk.compact_after(0, "/");
+  CHECK(desk.node_names("/tasks/eu/runs/j") == std::set<std::string>{"k-active", "k-newest"});
+  CHECK(desk.node_names("/tasks/eu/history/j").empty());
+  CHECK(desk.events.count("scheduler_retention_cut_short") == 1);
+  CHECK(desk.decide(is_cut_short));
+  desk.pass(retention_hour);
+  CHECK_FALSE(desk.decide(is_cut_short));
+}
+
+TEST_CASE("retention: an evicted fire time runs again only with force", "[retention]") {
+  retention_desk desk;
+  const auto first = desk.run_schedule();
+  desk.compact_after(retention_minute, "/");
+  CHECK(desk.decide([&](book& with) {
+    return report_backfill(with, "j", first, first).evicted_until;
+  }) == first + retention_hour);
+  CHECK_THAT(desk.explain(run_of(first)), Catch::Contains("--force"));
+  SECTION("in a backfill") {
+    CHECK(desk.backfill_one(first, false) == 0);
+    CHECK(desk.backfill_one(first, true) == 1);
+    CHECK(desk.backfill_one(first, true) == 0);
+  }
+  SECTION("after a clock step, unless the clock was far ahead") {
+    const auto days = GENERATE(0, 365);
+    desk.tree.step_calendar(troupe::milliseconds{first - 1 - desk.tree.now().ms - days * one_day});
+    desk.decide([](book& with) { fire(with, "j"); });
+    CHECK(desk.execute() == (days == 0 ? 0U : 1U));
+  }
+  SECTION("if the watermark is corrupt") {
+    desk.put_node("/tasks/eu/history/j", "scribbled");
+    CHECK(desk.backfill_one(first, false) == 0);
+  }
+}
+
+TEST_CASE("retention: eviction and unique_keys need level 5", "[retention]") {
+  retention_desk desk;
+  desk.tree.ensemble_level = {troupe::feature_level::v0_4};
+  const auto first = desk.run_schedule();
+  desk.compact_after(retention_minute, "/");
+  CHECK_FALSE(desk.archived(run_of(first)).empty());
+  CHECK(desk.node_data("/tasks/eu/history/j").empty());
+  CHECK_THROWS_WITH(desk.define("j", [](auto& job) { job.unique_keys = true; }),
+                    Catch::Contains("unique_keys"));
+}
+
+TEST_CASE("retention: a follower does not repeat an evicted run", "[retention]") {
+  retention_desk desk;
+  desk.define("after", [](auto& job) { job.follows = {"j"}; });
+  SECTION("of a fire time") {
+    const auto first = desk.run_schedule();
+    desk.compact_after(retention_minute, "/", "after");
+    CHECK(desk.backfill_one(first, true) == 1);
+  }
+  SECTION("of a key") {
+    desk.finish("1");
+    REQUIRE(desk.execute() == 1);
+    desk.finish("newest", false, "after");
+    desk.compact_after(2 * retention_hour, "/", "after");
+    desk.decide([](book& with) { rerun(with, "j", "k-1", {"a", false}); });
+    CHECK(desk.execute() + desk.execute() == 1);
+  }
+  CHECK(desk.events.count("scheduler_follower_not_started") == 1);
+}
+
+TEST_CASE("retention: an evicted run keeps its key, and counts for follows", "[retention]") {
+  retention_desk desk;
+  desk.define("other");
+  desk.define("after", [](auto& job) { job.follows = {"j", "other"}; });
+  desk.finish("1");
+  desk.finish("newest");
+  desk.compact_after(0, "/");
+  CHECK(desk.has_node("/tasks/eu/runs/j/k-1"));  // Its client may be about to read the result.
+  desk.compact_after(retention_minute, "/");
+  CHECK_THAT(desk.node_data(desk.archived("k-1")),
+             Catch::EndsWith(" key_until=1728003600101\nand more tasks\n"));
+  CHECK_FALSE(desk.start("1").begun);
+  desk.put_node("/tasks/eu/events/j/1", "");
+  desk.decide([](book& with) { fire(with, "j"); });
+  CHECK(desk.execute() == 0);
+  desk.finish("1", false, "other");
+  CHECK(desk.execute() == 1);
+  desk.pass(retention_hour);
+  CHECK(desk.start("1").reused_key);
+}
+
+TEST_CASE("retention: a reused key is reported, and names its newest run", "[retention]") {
+  retention_desk desk;
+  CHECK_FALSE(desk.start("1").reused_key);
+  desk.execute(true, "old");
+  desk.compact_after(one_day);
+  CHECK(desk.start("1").reused_key);
+  desk.execute(false, "new");
+  desk.finish("newest");
+  desk.compact_after(one_day);
+  CHECK_THAT(desk.explain("k-1"), Catch::StartsWith("run k-1 SUCCEEDED"));
+  CHECK(desk.log_of("k-1") == "new");
+  SECTION("for a deletion") {
+    desk.decide([](book& with) { delete_run(with, "j", "k-1"); });
+    CHECK_THAT(desk.explain("k-1"), Catch::StartsWith("run k-1 FAILED"));
+  }
+  SECTION("whose logs outlast those of the older run") {
+    desk.compact_after(29 * one_day);
+    CHECK(desk.segments() == 2);
+    CHECK(desk.log_of("k-1") == "new");
+    desk.compact_after(one_day);
+    CHECK(desk.segments() == 1);
+  }
+}
+
+TEST_CASE("retention: unique_keys keeps a key for history_days", "[retention]") {
+  retention_desk desk;
+  desk.define("j", [](auto& job) { job.unique_keys = true; });
+  desk.finish("1", GENERATE(false, true));
+  desk.finish("newest");
+  for (const char* obstacle : {"", "/"}) {
+    desk.compact_after(one_day, obstacle);
+    CHECK_FALSE(desk.start("1").begun);
+  }
+  desk.compact_after(28 * one_day, "/");
+  CHECK_FALSE(desk.start("1").begun);
+  desk.compact_after(one_day);
+  CHECK(desk.start("1").begun);
+}
+
+TEST_CASE("retention: logs that an older release has left behind are deleted", "[retention]") {
+  retention_desk desk;
+  for (const char* key : {"1", "1-2", "10", "newest"})
+    desk.finish(key);
+  desk.compact_after(2 * retention_hour);
+  for (const char* run : {"k-1", "k-10"})
+    desk.tree.erase(desk.archived(run));
+  desk.compact_after(0);
+  CHECK(desk.segments() == 2);
+  CHECK(desk.log_of("k-1-2") == "output");
+}
+
+TEST_CASE("retention: a talkative job loses its own logs, and its failures last", "[retention]") {
+  retention_desk desk;
+  desk.common.max_log_bytes = 4 * max_log_tail_bytes;
+  desk.define("quiet");
+  desk.finish("failed", true, "quiet");
+  desk.finish("succeeded", false, "quiet");
+  desk.finish("failed", true);
+  for (int i = 0; i < 10; ++i) {
+    desk.start(std::to_string(i));
+    desk.execute(false, std::string(max_log_tail_bytes, 'x'));
+    REQUIRE(desk.segments() * log_segment_bytes <= desk.common.max_log_bytes);
+  }
+  CHECK(desk.log_of("k-failed", "quiet") == "output");
+  CHECK(desk.log_of("k-succeeded", "quiet") == "output");
+  CHECK(desk.log_of("k-failed") == "output");
+  CHECK(desk.log_of("k-0").empty());
+  CHECK(desk.log_of("k-7").size() == max_log_tail_bytes);
+}
+
+TEST_CASE("retention: a large past goes in bounded decisions", "[retention][long]") {
+  retention_desk desk;
+  desk.define("j", [](auto& job) { job.tasks[0].shards = 900; });
+  desk.start("large");
+  while (desk.execute() > 0) {
+  }
+  desk.define("j");
+  desk.finish("newest");
+  const auto folder = "/tasks/eu/history/j/" + day_of(desk.tree.now().ms - one_day) + "-";
+  for (int i = 0; i < 12'000; ++i) {
+    desk.put_node(folder + std::to_string(1'000 + i / 1'000) + "/k-" + std::to_string(i),
+                  i < 11'000 ? "run k SUCCEEDED key_until=9000000000000\nand more tasks\n"
+                             : "run k FAILED\n");
+  }
+  desk.tree.stats.max_accesses = 0;
+  desk.compact_after(retention_minute, "/");
+  CHECK(desk.tree.stats.max_accesses < 10'000);
+  CHECK_FALSE(desk.has_node(folder + "1011"));
+  CHECK(desk.node_names(folder + "1010").size() == 1'000);
+  CHECK(desk.node_names("/tasks/eu/runs/j") == std::set<std::string>{"k-newest"});
+}
+
+}  // namespace scheduler
