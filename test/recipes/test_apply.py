@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """`troupe tasks apply`, and the commands that show or repair its jobs."""
 
+import os
+import pty
 import shutil
 import subprocess
 
@@ -110,6 +112,30 @@ class Apply(CommandCase):
         self.write_job(".", "a", "schedule: 0 0 24,25 12 * UTC\nskip_dates: [ 12-25 ]")
         self.assertEqual({time[5:10] for time in self.json("check", "a.yaml")["next_fire_times"]},
                          {"12-24"})
+
+
+class Listings(CommandCase):
+
+    def test_jobs_shows_the_schedule_only_on_a_terminal(self):
+        self.define("yearly", {"name": "t"}, schedule="0 5 1 7 *", timezone="Europe/Berlin")
+        self.assertEqual(self.troupe("tasks", "jobs").stdout.splitlines()[0].lower().split(),
+                         "job state revision active queued last next problem".split())
+        self.assertNotIn("schedule", self.json("tasks", "jobs")["jobs"][0])
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        with subprocess.Popen([troupe_program(), "tasks", "jobs"], stdout=theirs,
+                              env=self.environment):
+            self.read_until(ours, "0 5 1 7 * (Europe/Berlin)")
+
+    def test_waiting_lists_more_kinds_than_a_page_has(self):
+        labels = [f"l{number}" for number in range(201)]
+        self.define("wide", *({"name": label, "labels": [label]} for label in labels))
+        self.troupe("tasks", "run", "wide")
+        rows = self.json("tasks", "waiting")["ready"]
+        self.assertCountEqual([row["labels"] for row in rows], labels)
+        self.assertEqual({row["since"] for row in rows},
+                         {self.json("tasks", "runs", "wide")["runs"][0]["begun"]})
 
 
 class Repair(CommandCase):

@@ -37,6 +37,30 @@ std::optional<read_result> node_at(workplace& at, const std::string& path) {
   return answer;
 }
 
+/// Returns the result of a `Read` of each path, with one round trip for a page of them.
+template <class Read>
+std::vector<read_result> read_in_pages(workplace& at, const std::vector<std::string>& paths) {
+  constexpr std::size_t reads_per_page = 100;
+  std::vector<read_result> results;
+  for (std::size_t first = 0; first < paths.size(); first += reads_per_page) {
+    std::vector<read_op> page;
+    for (auto i = first; i < std::min(paths.size(), first + reads_per_page); ++i)
+      page.emplace_back(Read{paths[i]});
+    for (auto& result : at.with.read_all(page)) {
+      const bool is_final = result.error == error_code::ok || result.error == error_code::no_node;
+      results.push_back(is_final ? std::move(result) : at.with.read(Read{paths[results.size()]}));
+    }
+  }
+  return results;
+}
+
+std::vector<read_result> read_named(workplace& at, const std::string& parent,
+                                    std::vector<std::string> names) {
+  for (auto& name : names)
+    name = child_path(parent, name);
+  return read_in_pages<get_data_op>(at, names);
+}
+
 /// Returns the entries in `field` of all pages of one of the scheduler's lists.
 nlohmann::json readable_entries(const task_wish& wish, workplace& at, const std::string& method,
                                 const std::string& field) {
@@ -61,12 +85,15 @@ std::vector<std::string> readable_names(const task_wish& wish, workplace& at,
   return names;
 }
 
+/// Gets a znode's name, the znode, and its namesake in the folder of details, or null.
+using row_describer = std::function<std::optional<table_line>(
+    const std::string& name, const read_result& node, const read_result* details)>;
+
 /// A line for each node below the mount's folder; `describe` gives nothing for what it cannot read,
 /// and what is deleted meanwhile is left out.
 int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
-                const table_line& columns,
-                const std::function<std::optional<table_line>(const std::string&,
-                                                              const read_result&)>& describe,
+                const std::string& details_folder, const table_line& columns,
+                const row_describer& describe,
                 const std::function<void(const std::vector<table_line>&)>& print = {}) {
   const auto path = wish.mount + "/" + folder;
   const auto answer = at.with.read(get_children_op{path});
@@ -81,15 +108,18 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
   auto names = is_filtered ? readable_names(wish, at, folder) : answer.names.to_vector();
   std::sort(names.begin(), names.end());
   std::vector<table_line> all;
-  for (const auto& name : names) {
-    const auto node = node_at(at, child_path(path, name));
-    if (!node) continue;
-    auto line = describe(name, *node);
+  const auto nodes = read_named(at, path, names);
+  std::vector<read_result> details;
+  if (!details_folder.empty()) details = read_named(at, wish.mount + "/" + details_folder, names);
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (nodes[i].error != error_code::ok) continue;
+    const bool has_details = !details.empty() && details[i].error == error_code::ok;
+    auto line = describe(names[i], nodes[i], has_details ? &details[i] : nullptr);
     if (!line) {
       line.emplace(columns.size());
       line->back() = "(cannot be read)";
     }
-    line->insert(line->begin(), name);
+    line->insert(line->begin(), names[i]);
     line->resize(columns.size());
     all.push_back(std::move(*line));
   }
@@ -100,27 +130,36 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
   return exit_ok;
 }
 
-/// The names below a node, in order.
-std::vector<std::string> names_below(workplace& at, const std::string& path) {
-  auto names = at.with.read(get_children_op{path}).names.to_vector();
-  std::sort(names.begin(), names.end());
-  return names;
+/// Returns the paths of the first `limit` children of each parent.
+std::vector<std::string> first_children(workplace& at, const std::vector<std::string>& parents,
+                                        std::size_t limit) {
+  std::vector<std::string> paths;
+  const auto listings = read_in_pages<get_children_op>(at, parents);
+  for (std::size_t i = 0; i < parents.size(); ++i) {
+    auto names = listings[i].names.to_vector();
+    std::sort(names.begin(), names.end());
+    names.resize(std::min(names.size(), limit));
+    for (const auto& name : names)
+      paths.push_back(child_path(parents[i], name));
+  }
+  return paths;
 }
 
-/// Since when the task of a kind waits that has waited longest. Below a kind are its priorities,
+/// Since when the task of each kind waits that has waited longest. Below a kind are its priorities,
 /// below these portions of names that begin with that moment; the first portion is the oldest.
-std::int64_t waits_since(workplace& at, const std::string& kind) {
-  std::int64_t first = 0;
-  for (const auto& priority : names_below(at, kind)) {
-    const auto of_priority = child_path(kind, priority);
-    const auto portions = names_below(at, of_priority);
-    if (portions.empty()) continue;
-    const auto tasks = names_below(at, child_path(of_priority, portions.front()));
-    if (tasks.empty()) continue;
-    const std::int64_t since = std::strtoll(tasks.front().c_str(), nullptr, 10);
+std::map<std::string, std::int64_t> waits_since(workplace& at, const std::string& folder,
+                                                std::vector<std::string> kinds) {
+  for (auto& kind : kinds)
+    kind = child_path(folder, kind);
+  const auto priorities = first_children(at, kinds, SIZE_MAX);
+  std::map<std::string, std::int64_t> oldest;
+  for (const auto& entry : first_children(at, first_children(at, priorities, 1), 1)) {
+    const std::int64_t since = std::strtoll(&entry[entry.rfind('/') + 1], nullptr, 10);
+    const auto below = entry.substr(folder.size() + 1);
+    auto& first = oldest[below.substr(0, below.find('/'))];
     if (first == 0 || since < first) first = since;
   }
-  return first;
+  return oldest;
 }
 
 /// "cpu=2/8": the used amount and the capacity of each resource that is in use.
@@ -185,8 +224,7 @@ std::optional<std::set<std::string>> offered_labels(const task_wish& wish, workp
   const auto workers = at.with.read(get_children_op{path});
   if (workers.error != error_code::ok) return std::nullopt;
   std::set<std::string> labels;
-  for (const auto& name : workers.names.to_vector()) {
-    const auto node = at.with.read(get_data_op{child_path(path, name)});
+  for (const auto& node : read_named(at, path, workers.names.to_vector())) {
     if (node.error == error_code::no_node) continue;
     if (node.error != error_code::ok) return std::nullopt;
     const auto record = scheduler::read_worker(node.data.view());
@@ -240,7 +278,11 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     // In JSON, `last` stays the time up to which the schedule has been followed.
     auto& line = shown.emplace_back(row);
     if (found != known.end()) line["last"] = last_run_ms == 0 ? "-" : utc_text(last_run_ms);
+    const bool has_zone = !job.schedule.empty() && !job.timezone.empty();
+    line["schedule"] = has_zone ? job.schedule + " (" + job.timezone + ")" : job.schedule;
   }
+  // Scripts rely on the released columns.
+  if (::isatty(STDOUT_FILENO) != 0) columns.insert(std::ranges::find(columns, "last"), "schedule");
   columns.emplace_back("problem");
   at.show.record(json_line({{"jobs", rows}}), table_text(shown, columns));
 }
@@ -271,13 +313,13 @@ int show_jobs(const task_wish& wish, task_door& door, workplace& at) {
   const bool all_paused = all && pool_state_in(all->data.view()).value_or(pool_state{}).paused;
   const table_line columns{"job", "state", "revision", "active", "queued", "last", "next"};
   return show_folder(
-      wish, at, "jobs", columns,
-      [&](const std::string& name, const read_result& node) -> std::optional<table_line> {
+      wish, at, "jobs", "triggers", columns,
+      [&](const std::string&, const read_result& node,
+          const read_result* trigger) -> std::optional<table_line> {
         const auto state = job_state_in(node.data.view());
         if (!state) return std::nullopt;
         trigger_state due;
-        if (const auto trigger = node_at(at, wish.mount + "/triggers/" + name))
-          due = trigger_state_in(trigger->data.view()).value_or(due);
+        if (trigger) due = trigger_state_in(trigger->data.view()).value_or(due);
         return table_line{state->deleted  ? "being deleted"
                           : state->paused ? "paused"
                           : all_paused    ? "all paused"
@@ -306,12 +348,11 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
 
 int show_workers(const task_wish& wish, task_door&, workplace& at) {
   return show_folder(
-      wish, at, "workers",
+      wish, at, "workers", "inbox",
       {"worker", "session", "slots", "tasks", "load", "used", "labels", "draining", "problem"},
-      [&](const std::string& name, const read_result& node) {
+      [](const std::string& name, const read_result& node, const read_result* inbox) {
         const auto parsed = scheduler::read_worker(node.data.view());
         const auto record = parsed ? *parsed : scheduler::worker_record{0, 0, {}, {}, false};
-        const auto inbox = node_at(at, wish.mount + "/inbox/" + name);
         holding_state has;
         if (inbox) has = holding_state_in(inbox->data.view()).value_or(has);
         const auto tasks = inbox ? inbox->stat.num_children : 0;
@@ -327,8 +368,9 @@ int show_workers(const task_wish& wish, task_door&, workplace& at) {
 }
 
 int show_pools(const task_wish& wish, task_door&, workplace& at) {
-  return show_folder(wish, at, "pools", {"pool", "limit", "used", "state"},
-                     [](const std::string&, const read_result& node) -> std::optional<table_line> {
+  return show_folder(wish, at, "pools", "", {"pool", "limit", "used", "state"},
+                     [](const std::string&, const read_result& node,
+                        const read_result*) -> std::optional<table_line> {
                        const auto pool = pool_state_in(node.data.view());
                        if (!pool) return std::nullopt;
                        const bool limited = pool->limit != std::uint32_t(-1);
@@ -341,7 +383,8 @@ int show_pools(const task_wish& wish, task_door&, workplace& at) {
 int show_waiting(const task_wish& wish, task_door&, workplace& at) {
   const table_line columns{"kind", "job", "pool", "labels", "since", "why"};
   // Reading the znodes also works with a server that lacks `list_waiting`.
-  if (at.with.read(get_children_op{wish.mount + "/ready"}).error == error_code::no_auth) {
+  const auto kinds = at.with.read(get_children_op{wish.mount + "/ready"});
+  if (kinds.error == error_code::no_auth) {
     std::vector<table_line> rows;
     for (const auto& kind : readable_entries(wish, at, "list_waiting", "kinds")) {
       rows.push_back({kind.at("kind"), kind.at("job"), kind.at("pool"),
@@ -351,12 +394,15 @@ int show_waiting(const task_wish& wish, task_door&, workplace& at) {
     at.show.lines("ready", columns, rows);
     return exit_ok;
   }
+  auto oldest = waits_since(at, wish.mount + "/ready", kinds.names.to_vector());
   return show_folder(
-      wish, at, "ready", columns,
-      [&](const std::string& name, const read_result& node) -> std::optional<table_line> {
+      wish, at, "ready", "", columns,
+      [&](const std::string& name, const read_result& node,
+          const read_result*) -> std::optional<table_line> {
         const auto kind = waiting_kind_in(node.data.view());
         if (!kind) return std::nullopt;
-        const auto since = waits_since(at, wish.mount + "/ready/" + name);
+        if (!oldest.contains(name)) oldest.merge(waits_since(at, wish.mount + "/ready", {name}));
+        const auto since = oldest[name];
         return table_line{kind->job, kind->pool, kind->labels, utc_text(since), kind->obstacle};
       },
       [&](const std::vector<table_line>& all) { print_waiting(wish, at, columns, all); });
