@@ -30,6 +30,7 @@ from runner.security import SECURITY
 from runner.servers import KINDS, BenchError
 from runner.single import SINGLE as ALONE
 from runner.submit_paths import SUBMIT_PATHS
+from runner.task_crowd import TASK_CROWD
 from runner.task_logs import TASK_LOGS
 from runner.undo import UNDO
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
@@ -40,7 +41,7 @@ PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= ACCESS_CONTROL
-SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS
+SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 MOST_STOLEN = 0.02
 
 
@@ -66,6 +67,7 @@ def arguments():
                "`access-instructions` counts those that access control adds; "
                "`quota-instructions` counts those that quotas add; "
                "`task-instructions` counts those of a scheduler's task; "
+               "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "

@@ -25,6 +25,7 @@ from runner.jetstream import jetstream
 from runner.neighbours import NEIGHBOURS
 from runner.scheduler import scheduler
 from runner.servers import BareEpoll, BareKj, Troupe, binary
+from runner.task_crowd import task_crowd
 from runner.task_logs import task_logs
 from runner.undo import undo
 from runner.workloads import COMPARABLE, run_load
@@ -162,6 +163,7 @@ def test_runner(folder):
 def test_scheduler(folder):
     """The scheduler's measurements of ./dev bench."""
     figures = scheduler(folder, Tiny(), ["troupe"], 2, 16, 2)
+    figures += task_crowd(folder, Tiny(), ["troupe"], 20)
     expect_page_rows(figures, "scheduler")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
