@@ -98,7 +98,6 @@ void numbers::count(const tally& seen) const {
 }
 
 void numbers::show(const batch_reply& found) const {
-  if (!found.saw_all) return;
   classes_.set(static_cast<std::uint64_t>(found.classes));
   stuck_.set(static_cast<std::uint64_t>(found.stuck));
   slots_.set(static_cast<std::uint64_t>(found.slots));

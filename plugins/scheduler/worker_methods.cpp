@@ -74,6 +74,7 @@ void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
                 wire::Scheduler::PollResults::Builder results) {
   const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
   in.with.common().logins->note(in.call.session, in.call.who);
+  in.with.common().touched->workers.insert(string_of(params.getWorker()));  // For a new login.
   std::vector<std::string_view> names, known;
   auto list = results.initAssignments(list_size(inbox));
   for (unsigned i = 0; i < list.size(); ++i) {

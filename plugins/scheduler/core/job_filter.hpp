@@ -27,6 +27,7 @@ struct job_filter {
   [[nodiscard]] bool admits(std::string_view job) const {
     return (named.empty() || matches_any(named, job)) && (!granted || matches_any(*granted, job));
   }
+  bool operator==(const job_filter&) const = default;
 };
 
 }  // namespace scheduler

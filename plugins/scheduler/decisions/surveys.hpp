@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "decisions/nodes/book.hpp"
-#include "decisions/workers/assigning.hpp"
 
 namespace scheduler {
 
@@ -28,13 +27,5 @@ struct job_survey {
 
 inline constexpr std::size_t max_surveyed_jobs = 500;
 job_survey survey_jobs(book& with, std::span<const std::string> jobs);
-
-/// A count of all workers and kinds of waiting tasks, for a mount that has more than a batch sees.
-struct census {
-  batch_reply totals = {};  ///< Its `last_worker` and `last_class` say how far the count has come.
-  bool has_all_workers = false, is_complete = false;
-};
-
-census continue_census(book& with, census so_far);
 
 }  // namespace scheduler

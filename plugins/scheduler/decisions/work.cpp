@@ -94,7 +94,7 @@ work_done do_work(book& with, const work& what) {
                          with.copied >= most_copied;
   done.assign_again = what.assign && is_enough;
   if (what.assign && !done.assign_again)
-    done.assigned = assign_batch(with, what.limits, what.after_class, what.after_worker);
+    done.assigned = assign_batch(with, what.limits, what.batch);
   if (what.bulk && continue_bulk(with, what.bulk->job, what.bulk->run))
     done.bulk_runs.push_back(*what.bulk);
   if (what.preempt) preempt(with, what.limits);

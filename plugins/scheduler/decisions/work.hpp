@@ -37,7 +37,7 @@ struct work {
   compact_place compact_from;  ///< of them those after this place
   duration keep = 0;           ///< runs that ended so long ago
   batch_limits limits;
-  std::string after_class, after_worker;
+  batch_request batch;
   rebalance_limits balancing;
   std::string balance_after;  ///< a worker
 };

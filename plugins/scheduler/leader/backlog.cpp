@@ -19,7 +19,7 @@ Cursor take_step_cursor(std::map<std::string, Cursor>& cursors, const std::strin
 
 void backlog::add(const loop_step& step) {
   if (step.kind == step_kind::sweep) sweep_cursors_.erase(step.name);
-  if (step.kind == step_kind::assign) restarts_turns_ = true;
+  if (step.kind == step_kind::assign) feed_.wake();
   enqueue(step);
 }
 
@@ -87,10 +87,8 @@ void backlog::add_to_request(const loop_step& step, work& request) {
     request.time = true;
     break;
   case step_kind::assign:
-    if (std::exchange(restarts_turns_, false)) turns_.begin_anew();
     request.assign = true;
-    request.after_class = turns_.after_class();
-    request.after_worker = turns_.after_worker();
+    request.batch = feed_.next_request();
     break;
   case step_kind::preempt:
     request.preempt = true;
@@ -117,7 +115,6 @@ void backlog::restore(const step_batch& batch) {
     if (!queued_.insert(*step).second) std::erase(queue, *step);
     queue.push_front(*step);
   }
-  if (batch.request.assign) restarts_turns_ = true;
 }
 
 void backlog::add_remainder(const work& request, const work_done& done) {
@@ -137,8 +134,8 @@ void backlog::add_remainder(const work& request, const work_done& done) {
   if (done.assign_again || request.bulk) add({step_kind::assign});
   if (request.balance) balance_cursor_ = done.balanced;
   if (done.assigned) {
-    turns_.count(*done.assigned);
-    if (turns_.is_due()) enqueue({step_kind::assign});
+    feed_.confirm(*done.assigned);
+    if (done.assigned->has_more) enqueue({step_kind::assign});
   }
 }
 

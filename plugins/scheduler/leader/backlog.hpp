@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "decisions/work.hpp"
-#include "decisions/workers/batch_turns.hpp"
+#include "decisions/workers/batch_feed.hpp"
 
 namespace scheduler {
 
@@ -52,7 +52,7 @@ public:
   /// `defaults` has the limits of every request, and no steps.
   explicit backlog(work defaults) : defaults_(std::move(defaults)) {}
 
-  /// A sweep or an assignment that is partly done starts over.
+  /// A sweep that is partly done starts over.
   void add(const loop_step& step);
   /// Removes the next decision's steps: only one if `single`. The backlog must not be empty.
   [[nodiscard]] step_batch take(bool single);
@@ -61,6 +61,7 @@ public:
   /// Adds the steps that a committed decision has left unfinished.
   void add_remainder(const work& request, const work_done& done);
 
+  [[nodiscard]] batch_feed& feed() noexcept { return feed_; }
   [[nodiscard]] bool empty() const noexcept { return queued_.empty(); }
   [[nodiscard]] std::size_t count(step_kind kind) const {
     return queues_.at(static_cast<std::size_t>(kind)).size();
@@ -92,8 +93,7 @@ private:
   std::map<std::string, std::string> sweep_cursors_;
   std::map<std::string, compact_place> compact_cursors_;
   std::string balance_cursor_;
-  batch_turns turns_;
-  bool restarts_turns_ = false;
+  batch_feed feed_;
 };
 
 }  // namespace scheduler

@@ -74,14 +74,6 @@ std::optional<loop_step> step_for_change(const mount_change& change) {
   return std::nullopt;
 }
 
-bool may_allow_assignment(const mount_change& change) {
-  // Later writes below `ready` only record why tasks wait.
-  if (change.parent == "ready") return change.created;
-  if (change.parent == "inbox")
-    return change.deleted && !change.rest.empty() && !change.rest.ends_with("/report");
-  return change.parent == "workers" || change.parent == "pools" || change.parent == "jobs";
-}
-
 }  // namespace
 
 mount_change::mount_change(const layout& paths, const std::string& changed, troupe::event_kind kind)
@@ -143,7 +135,13 @@ void leader_loop::on_change(const mount_change& change) {
   if (const auto step = step_for_change(change)) add(*step);
   const bool is_bucket = change.parent == "timers" && change.rest.empty() && !change.deleted;
   if (is_bucket || change.parent == "workers") add({step_kind::timers});
-  if (may_allow_assignment(change)) add({step_kind::assign});
+  if (backlog_.feed().note(change.parent, change.name, change.rest, change.created, change.deleted))
+    add({step_kind::assign});
+}
+
+void leader_loop::on_policy_change() {
+  backlog_.feed().note_policy_change();
+  add({step_kind::assign});  // A worker may have gained the permission for waiting tasks.
 }
 
 void leader_loop::on_deadline(time_point now) {
@@ -153,7 +151,10 @@ void leader_loop::on_deadline(time_point now) {
     return true;
   };
   if (due_.resume <= now) become_batching();
-  if (expire(due_.timers, no_deadline)) add({step_kind::timers});
+  if (expire(due_.timers, no_deadline)) {
+    add({step_kind::timers});
+    add({step_kind::assign});  // For changes that start no batch, such as a worker's new login.
+  }
   if (expire(due_.compact, now + compact_period)) effects_.scan_jobs = true;
   if (expire(due_.balance, now + troupe::milliseconds{options_.rebalance}))
     add({step_kind::balance});
@@ -193,8 +194,7 @@ void leader_loop::on_committed(const work_done& done, time_point now) {
   }
   if (std::exchange(clock_offset_, done.clock_offset) != done.clock_offset)
     effects_.scan_schedules = true;
-  if (done.assigned)
-    has_stuck_tasks_ = done.assigned->stuck > 0 || (has_stuck_tasks_ && !done.assigned->saw_all);
+  if (done.assigned) has_stuck_tasks_ = done.assigned->crowded > 0;
   if (state_ == loop_state::isolating) {
     if (--single_steps_left_ == 0 || backlog_.empty()) become_batching();
   } else if (quarantine_.deadline() == no_deadline) {

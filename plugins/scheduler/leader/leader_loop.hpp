@@ -87,6 +87,7 @@ public:
 
   void add(const loop_step& step) { backlog_.add(step); }
   void on_change(const mount_change& change);
+  void on_policy_change();
   /// The tree has been read.
   void on_started(troupe::monotonic_time now);
   void on_deadline(troupe::monotonic_time now);
@@ -137,7 +138,7 @@ private:
     time_point timers = no_deadline, compact = no_deadline;
     time_point balance = no_deadline, preempt = no_deadline;
   } due_;
-  bool has_stuck_tasks_ = false;  ///< The last assignments found tasks that fit no worker.
+  bool has_stuck_tasks_ = false;  ///< Tasks wait for room at the workers that match them.
   duration clock_offset_ = 0;     ///< The offset for which the schedules were last scanned.
   std::map<std::string_view, std::string> complaints_;  ///< The last reason of each event.
   loop_effects effects_;

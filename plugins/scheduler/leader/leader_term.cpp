@@ -42,8 +42,8 @@ void leader_term::on_change(const troupe::sdk::recipe_change& event) {
 }
 
 void leader_term::on_policy_change() {
-  jobs_.survey_soon();             // Access control decides whether findings name jobs.
-  loop_.add({step_kind::assign});  // A worker may have gained the permission for waiting tasks.
+  jobs_.survey_soon();  // Access control decides whether findings name jobs.
+  loop_.on_policy_change();
   advance();
 }
 
@@ -115,7 +115,7 @@ void leader_term::on_work_done(const work_done& done) {
                               {{"mount", term_.paths.root()}, {"reason", problem}});
   if (!done.assigned) return;
   term_.metrics.given_out.add(done.assigned->given_out);
-  load_.show(*done.assigned);
+  term_.metrics.show(*done.assigned);
 }
 
 // ---------------------------------------------------------------- calls

@@ -5,7 +5,7 @@
 namespace scheduler {
 namespace {
 
-constexpr troupe::milliseconds survey_pause{1'000}, census_pause{5'000}, queue_age_period{10'000};
+constexpr troupe::milliseconds survey_pause{1'000}, queue_age_period{10'000};
 
 }  // namespace
 
@@ -55,36 +55,6 @@ void job_surveyor::survey() {
 }
 
 load_surveyor::load_surveyor(const term_context& term) : term_(term) { measure_age_later(); }
-
-void load_surveyor::show(const batch_reply& batch) {
-  term_.metrics.show(batch);
-  coverage_ = batch.saw_all ? coverage::complete : coverage::partial;
-  census_soon();
-}
-
-void load_surveyor::census_soon() {
-  if (coverage_ != coverage::partial || census_timer_) return;
-  census_timer_ = term_.actor.after(census_pause, [this] {
-    if (coverage_ == coverage::partial) coverage_ = coverage::counted;
-    take_census({});
-  });
-}
-
-void load_surveyor::take_census(const census& so_far) {
-  term_.decide(
-      "census", [so_far](book& with) { return continue_census(with, so_far); },
-      [this](const troupe::sdk::decided<census>& outcome) {
-        if (coverage_ == coverage::complete) return census_timer_.reset();
-        if (outcome.value == nullptr)
-          coverage_ = coverage::partial;
-        else if (outcome.value->is_complete)
-          term_.metrics.show(outcome.value->totals);
-        else
-          return take_census(*outcome.value);
-        census_timer_.reset();
-        census_soon();
-      });
-}
 
 void load_surveyor::measure_age_later() {
   age_timer_ = term_.actor.after(queue_age_period, [this] {

@@ -30,29 +30,16 @@ private:
   troupe::sdk::timer timer_;
 };
 
-/// Sets the gauges of workers and waiting tasks.
+/// Sets the gauge of the oldest waiting task's age.
 class load_surveyor {
 public:
   explicit load_surveyor(const term_context& term);
 
-  /// Shows what an assignment has seen. If that was not everything, a census follows.
-  void show(const batch_reply& batch);
-
 private:
-  enum class coverage : std::uint8_t {
-    complete,  ///< The newest assignment has seen everything.
-    partial,   ///< It has not, and no census has begun since.
-    counted,   ///< It has not, but a census has begun since.
-  };
-
-  void census_soon();
-  void take_census(const census& so_far);
   void measure_age_later();
 
   const term_context& term_;
-  coverage coverage_ = coverage::complete;
-  troupe::sdk::timer census_timer_;  ///< Set while a census is planned or in flight.
-  queue_age age_;                    ///< Of the queues that the current pass has read.
+  queue_age age_;  ///< Of the queues that the current pass has read.
   troupe::sdk::timer age_timer_;
 };
 

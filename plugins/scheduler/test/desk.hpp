@@ -65,7 +65,7 @@ public:
   }
   scheduler::batch_reply assign(std::size_t most = 64) {
     return decide([&](scheduler::book& with) {
-      return assign_batch(with, {most, 256, 256}, "", "");
+      return assign_batch(with, {most, 256, 256});
     });
   }
   std::size_t tick(std::size_t most = 1000) {

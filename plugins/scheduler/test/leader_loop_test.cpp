@@ -86,7 +86,7 @@ TEST_CASE_METHOD(loop_rig, "changes during a decision share the next one", "[loo
 TEST_CASE_METHOD(loop_rig, "a bulk operation that a timer creates runs to its end", "[loop]") {
   const step_list bulk{{step_kind::bulk, "j", "k-1"}};
   pass(5s);
-  CHECK(next() == step_list{{step_kind::timers}});
+  CHECK(next() == step_list{{step_kind::timers}, {step_kind::assign}});
   change("/t/runs/j/k-1/~bulk");
   loop.on_committed({}, now);
   CHECK(next() == bulk);

@@ -49,7 +49,7 @@ TEST_CASE("a task that was ready by a clock that was set back has not waited", "
   f.worker("w", 7);
   f.pass(-5'000);
   const auto waited = f.decide([](book& with) {
-    assign_batch(with, {64, 256, 256}, "", "");
+    assign_batch(with, {64, 256, 256});
     return with.seen.waited;
   });
   CHECK(waited == std::vector<duration>{0});

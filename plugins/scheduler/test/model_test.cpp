@@ -107,7 +107,7 @@ private:
   }
 
   void assign() {
-    both_.move_tasks("assign", [](book& with) { assign_batch(with, {8, 256, 256}, "", ""); });
+    both_.move_tasks("assign", [](book& with) { assign_batch(with, {8, 256, 256}); });
   }
 
   void pass_time() {

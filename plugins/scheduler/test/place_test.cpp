@@ -37,7 +37,6 @@ TEST_CASE("workers are counted by how much they have to do", "[life]") {
   f.worker("one", 1, "slots: 1");
   f.worker("two", 2, "slots: 2\nload: 1");
   f.worker("three", 3, "slots: 3\nload: 100");
-  CHECK(f.assign().idle == 3);
   const auto now = f.assign();
   CHECK((now.workers == 3 && now.full == 1 && now.idle == 1));
   CHECK((now.slots == 6 && now.free_slots == 4));

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "begun.hpp"
+#include "decisions/workers/batch_feed.hpp"
 #include "decisions/workers/preempting.hpp"
 #include "decisions/workers/rebalancing.hpp"
 
@@ -240,12 +241,13 @@ TEST_CASE("kinds that nobody can help do not keep one from its turn that somebod
   kinds.push_back(task("low"));
   begun f{kinds};
   f.worker("w", 1, "slots: 1");
-  std::string last;
+  batch_feed feed;
   const auto assign_all = [&] {  // they are more than one batch looks at
     std::size_t given = 0;
     for (int i = 0; i < 2; ++i) {
-      const auto reply = f.decide([&](book& with) { return assign_batch(with, {}, last, ""); });
-      last = reply.last_class;
+      const auto reply =
+          f.decide([&](book& with) { return assign_batch(with, {}, feed.next_request()); });
+      feed.confirm(reply);
       given += reply.given_out;
     }
     return given;

@@ -5,6 +5,7 @@
 #include <ctime>
 #include <iostream>
 
+#include "decisions/workers/batch_feed.hpp"
 #include "desk.hpp"
 
 using namespace scheduler;
@@ -86,14 +87,13 @@ TEST_CASE("many kinds of tasks wait: batches look at some after the others", "[s
   for (std::uint64_t i = 1; i <= 64; ++i)
     f.worker("w" + std::to_string(i), i, "slots: 100");
   f.tree.stats.max_accesses = 0;
-  std::string last;
-  std::set<std::string> seen;
+  batch_feed feed;
   for (int i = 0; i < 10; ++i) {
-    const auto reply = f.decide([&](book& with) { return assign_batch(with, {}, last, ""); });
-    CHECK_FALSE(reply.saw_all);
+    const auto reply =
+        f.decide([&](book& with) { return assign_batch(with, {}, feed.next_request()); });
+    feed.confirm(reply);
     CHECK(reply.given_out == 64);
-    last = reply.last_class;
-    CHECK(seen.insert(last).second);
+    if (i <= 3) CHECK((reply.classes == 150) == (i == 3));  // Four batches reach all kinds.
   }
   CHECK(f.tree.stats.max_accesses < 12'000);
 }

@@ -12,6 +12,7 @@
 
 #include "core/layout.hpp"
 #include "core/records.hpp"
+#include "decisions/nodes/change_set.hpp"
 #include "decisions/nodes/definition_cache.hpp"
 #include "decisions/nodes/retention_hints.hpp"
 #include "decisions/nodes/table.hpp"
@@ -44,6 +45,9 @@ struct settings {
   duration keep_runs = 0;  ///< For so long after its end, a run occupies its key.
   /// Never null.
   std::shared_ptr<retention_hints> retention = std::make_shared<retention_hints>();
+  /// Changes that the next batch must know before the actor can report them. It could otherwise see
+  /// the slot that a task has freed, but miss that task's urgent successor. Never null.
+  std::shared_ptr<change_set> touched = std::make_shared<change_set>();
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.

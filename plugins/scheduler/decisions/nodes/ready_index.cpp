@@ -47,6 +47,7 @@ std::string class_for(book& with, const class_record& what) {
     const auto all = with.tree().node(folder);
     if (all && static_cast<std::size_t>(all->stat.num_children) >= most_classes) return {};
     create_node(with.tree(), path, bytes);
+    with.common().touched->kinds.emplace(troupe::base_name(path));
     return path;
   }
 }

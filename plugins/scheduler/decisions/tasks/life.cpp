@@ -56,6 +56,7 @@ void count_in_pool(book& with, const std::string& name, bool more) {
     ++pool->used;
   } else if (pool->used > 0) {
     --pool->used;
+    with.common().touched->pools.insert(name);
   }
   if (pool->used == 0 && pool->limit == no_limit && !pool->paused) with.drop_pool(name);
 }
@@ -102,6 +103,7 @@ void release(book& with, const task_name& name, task_record& task, reason why) {
   auto* holding = with.holding(attempt.worker);
   if (holding == nullptr || holding->tasks == 0) return;
   --holding->tasks;
+  with.common().touched->workers.insert(attempt.worker);
   holding->load -= definition.weight;
   for (const auto& [resource, amount] : definition.needs.needs) {
     auto& used = holding->used[resource];

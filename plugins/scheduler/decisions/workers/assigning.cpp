@@ -1,6 +1,9 @@
 #include "decisions/workers/assigning.hpp"
 
 #include <algorithm>
+#include <set>
+
+#include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
 #include "core/assignment.hpp"
@@ -19,63 +22,32 @@ constexpr std::size_t alternatives_kept = 4;
 /// Names of waiting tasks that one batch lists, about.
 constexpr std::size_t most_listed = 6'000;
 
-/// What stands in the way of all tasks of a class: the obstacle of the worker that comes closest.
-obstacle obstacle_for(const class_record& what, const std::vector<open_worker>& workers) {
-  const open_task probe{1, what.weight, &what.needs, what.job};
-  auto best = obstacle::no_worker;
-  for (const auto& worker : workers) {
-    const auto one = obstacle_to(probe, worker);
-    if (one == obstacle::none) return one;
-    if (best == obstacle::no_worker || one > best) best = one;
-  }
-  return best;
-}
-
 void note_obstacle(book& with, const waiting_class& which, obstacle what) {
   auto record = which.what;
   record.obstacle = what == obstacle::none ? "" : std::string{to_string(what)};
   if (record == which.what) return;
+  if (with.subject.empty()) with.subject = which.path;
   must(with.tree().set_data(which.path, encode(record), troupe::any_version), "write", which.path);
 }
 
-/// Whether the node of a class tells of a worker that came closer than this.
-bool came_closer(const class_record& noted, obstacle than) {
-  for (auto one = obstacle::pool; one > than; one = obstacle(static_cast<int>(one) - 1))
-    if (noted.obstacle == to_string(one)) return true;
-  return false;
-}
-
 /// Whether tasks of this class may be given out at all.
-bool may_go(book& with, waiting_class& which, std::size_t most) {
-  const auto& what = which.what;
+bool may_go(book& with, const class_record& what) {
   const auto& aside = with.aside();
   if (aside.has_job(with.paths(), what.job)) return false;
   if (!what.needs.pool.empty() && aside.has(with.paths().pool(what.needs.pool))) return false;
   const auto* job = with.job(what.job);
-  if (job == nullptr) {  // deleted, and these could not be read then
-    list_first(with, which, most);
-    for (const auto& one : which.first)
-      remove_entry(with.tree(), one.entry, with.paths().folder("ready"));
-    which.listed += which.first.size();
-    which.first.clear();
-  }
   return job != nullptr && !job->paused;
 }
 
-/// Whether one of this class fits somewhere; what stands in the way is in its node.
-bool fits(book& with, const waiting_class& which, const std::vector<open_worker>& workers,
-          std::size_t room, batch_reply& reply) {
-  auto what = obstacle_for(which.what, workers);
-  if (what == obstacle::none && (room == 0 || room_in_pool(with, which.what.needs.pool, 1) == 0)) {
-    what = obstacle::pool;
-  }
-  // That worker may be among those that this batch does not see.
-  const bool stays =
-      reply.worker_turns > 1 && what != obstacle::none && came_closer(which.what, what);
-  if (!stays) note_obstacle(with, which, what);
-  ++reply.classes;
-  if (what != obstacle::none) ++reply.stuck;
-  return what == obstacle::none;
+/// Removes entries that could not be read when their job was deleted. Returns whether it found any.
+bool remove_orphans(book& with, waiting_class& which, std::size_t limit) {
+  const auto& job = which.what.job;
+  if (with.aside().has_job(with.paths(), job) || with.job(job) != nullptr) return false;
+  list_first(with, which, limit);
+  for (const auto& head : which.first)
+    remove_entry(with.tree(), head.entry, with.paths().folder("ready"));
+  which.listed += which.first.size();
+  return !which.first.empty();
 }
 
 /// A class's tasks are interchangeable, so a batch needs no more of them than there are free slots.
@@ -85,34 +57,9 @@ void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t
   const bool needs_all = free_slots >= limit || !with.aside().scopes().empty() ||
                          with.definition(job, with.job(job)->revision).uses_near;
   list_first(with, which, needs_all ? limit : free_slots);
-}
-
-/// The classes that fit somewhere, with their heads; without those of runs that are set aside. Only
-/// these are listed, and no more than a decision can: the next batch begins after the last one.
-std::vector<waiting_class> look_at_classes(book& with, const batch_limits& limits,
-                                           std::string_view after, std::size_t room,
-                                           const std::vector<open_worker>& workers,
-                                           batch_reply& reply) {
-  const auto folder = with.tree().node(with.paths().folder("ready"));
-  const auto all = folder ? static_cast<std::size_t>(folder->stat.num_children) : 0;
-  std::vector<waiting_class> found;
-  std::size_t listed = 0, seen = 0;
-  for (const auto& path : classes_after(with, after, limits.classes)) {
-    if (listed >= most_listed) break;
-    ++seen;
-    reply.last_class = path.substr(path.rfind('/') + 1);
-    if (with.aside().has(path)) continue;
-    auto one = look_into(with, path);
-    const bool good = may_go(with, one, limits.tasks) && fits(with, one, workers, room, reply);
-    if (good) list_heads(with, one, limits.tasks, reply.free_slots);
-    listed += one.listed;
-    std::erase_if(one.first, [&](const auto& head) {
-      return with.aside().has_run(with.paths(), head.name.job, head.name.run);
-    });
-    if (good) found.push_back(std::move(one));
-  }
-  if (seen > 0) reply.class_turns = (all + seen - 1) / seen;
-  return found;
+  std::erase_if(which.first, [&](const auto& head) {
+    return with.aside().has_run(with.paths(), head.name.job, head.name.run);
+  });
 }
 
 /// The heads of all these classes; what matters most first.
@@ -153,45 +100,149 @@ std::string explanation_of(const std::vector<alternative>& all,
   return text;
 }
 
+/// Examines the queued kinds, assigns their first tasks, and records why the others wait.
+class assignment_batch {
+public:
+  assignment_batch(book& with, const batch_limits& limits, match_cache& cache)
+      : with_(with), limits_(limits), cache_(cache) {}
+
+  /// Returns the number of assigned tasks.
+  std::size_t run() {
+    for (const auto& name : cache_.queued_kinds(limits_.classes)) {
+      examine(name);
+      if (listed_ >= most_listed || cache_.is_exhausted()) break;
+    }
+    if (fitting_.empty()) return 0;
+    std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
+    const auto room = room_in_pool(with_, std::string{all_tasks}, limits_.tasks);
+    const auto chosen = candidates_of(with_, fitting_, room);
+    hand_out_all(chosen, workers_for(chosen));
+    for (const auto& id : receivers_)
+      cache_.refresh_worker(with_, id);
+    for (const auto& kind : fitting_)
+      examine_again(kind);
+    return assigned_;
+  }
+
+private:
+  kind_verdict judge(const class_record& kind, std::size_t enough_slots) {
+    const auto closest = cache_.workers().closest(task_of_kind(kind), enough_slots);
+    if (is_mismatch(closest.reason)) return {kind_state::unmatched, closest};
+    if (closest.reason != obstacle::none) return {kind_state::crowded, closest};
+    for (const auto& pool : {kind.needs.pool, std::string{all_tasks}})
+      if (room_in_pool(with_, pool, 1) == 0) return {kind_state::pool_full, closest, pool};
+    return {kind_state::fitting, closest};
+  }
+
+  void conclude(const std::string& name, const waiting_class& kind, const kind_verdict& verdict) {
+    note_obstacle(with_, kind, verdict.full_pool.empty() ? verdict.closest.reason : obstacle::pool);
+    cache_.record(name, kind.what, verdict, verdict.state == kind_state::fitting && progressed_);
+  }
+
+  void examine(const std::string& name) {
+    const auto path = with_.paths().folder("ready") + "/" + name;
+    if (with_.aside().has(path) || !with_.tree().node(path)) return cache_.forget(name);
+    auto kind = look_into(with_, path);
+    if (!may_go(with_, kind.what)) {
+      cache_.record(name, kind.what, {}, remove_orphans(with_, kind, limits_.tasks));
+      listed_ += kind.listed;
+      return;
+    }
+    const auto verdict = judge(kind.what, limits_.tasks);
+    if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
+    cache_.record(name, kind.what, verdict, true);
+    list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
+    listed_ += kind.listed;
+    fitting_.push_back(std::move(kind));
+  }
+
+  /// Saves the batch that would only find out that the workers are full now.
+  void examine_again(const waiting_class& kind) {
+    const std::string name{troupe::base_name(kind.path)};
+    if (!with_.tree().node(kind.path)) return cache_.forget(name);
+    if (!progressed_ || !cache_.is_exhausted()) conclude(name, kind, judge(kind.what, 1));
+  }
+
+  worker_index::id_set shortlist(const std::vector<candidate>& chosen) {
+    worker_index::id_set ids;
+    std::set<const waiting_class*> seen;
+    for (const auto& task : chosen) {
+      if (auto near = near_whom(with_, task.which->name); !near.empty())
+        ids.insert(std::move(near));
+      if (!seen.insert(task.of).second) continue;
+      const auto& kind = task.of->what;
+      // The other tasks may take this kind's best workers, so it needs one for each of them.
+      auto count = std::max(chosen.size(), alternatives_kept);
+      if (ids.size() >= limits_.workers)
+        count = static_cast<std::size_t>(std::ranges::count(chosen, task.of, &candidate::of));
+      cache_.workers().shortlist(task_of_kind(kind), count, ids);
+    }
+    cache_.workers().fill(alternatives_kept, ids);  // For the explanations.
+    return ids;
+  }
+
+  std::vector<open_worker> workers_for(const std::vector<candidate>& chosen) {
+    std::vector<open_worker> workers;
+    for (const auto& id : shortlist(chosen)) {
+      if (cache_.verify_worker(with_, id)) progressed_ = true;
+      if (const auto* worker = cache_.workers().find(id)) workers.push_back(*worker);
+    }
+    for (const auto& kind : fitting_)
+      if (!kind.what.needs.spread.empty() && std::ranges::count(chosen, &kind, &candidate::of) > 0)
+        cache_.workers().copy_zone_counts(task_of_kind(kind.what), workers);
+    return workers;
+  }
+
+  void hand_out_all(const std::vector<candidate>& chosen, const std::vector<open_worker>& workers) {
+    std::vector<open_task> tasks;
+    for (const auto& task : chosen)
+      tasks.push_back(task_of_kind(task.of->what, task.matters));
+    const auto given = place(with_, chosen, tasks, workers);
+    for (std::size_t i = 0; i < chosen.size() && with_.copied < most_copied; ++i) {
+      if (!given[i]) continue;
+      const auto& name = chosen[i].which->name;
+      with_.subject = chosen[i].which->entry;
+      auto* task = with_.task(name);
+      if (task == nullptr || task->place != chosen[i].which->entry) {
+        // A client has removed the task, or has restored an older record.
+        remove_entry(with_.tree(), chosen[i].which->entry, with_.paths().folder("ready"));
+        progressed_ = true;
+        continue;
+      }
+      if (is_stopping(with_, name.job, name.run)) continue;
+      const auto& worker = workers[*given[i]].id;
+      const auto why = explain(tasks, workers, given, i, alternatives_kept);
+      on_behalf_of(chosen[i].of->path,
+                   [&] { hand_out(with_, name, *task, worker, explanation_of(why, workers)); });
+      receivers_.insert(worker);
+      ++assigned_;
+      progressed_ = true;
+    }
+  }
+
+  book& with_;
+  const batch_limits& limits_;
+  match_cache& cache_;
+  std::vector<waiting_class> fitting_;
+  worker_index::id_set receivers_;
+  std::size_t listed_ = 0, assigned_ = 0;
+  bool progressed_ = false;  ///< If not, another batch with the same kinds would do the same.
+};
+
 }  // namespace
 
-batch_reply assign_batch(book& with, const batch_limits& limits, std::string_view after_class,
-                         std::string_view after_worker) {
-  batch_reply reply;
-  const auto present = workers_after(with, after_worker, limits.workers);
-  const auto& workers = present.workers;
-  reply.worker_turns = present.turns;
-  reply.last_worker = present.last;
-  reply.slots = present.slots;
-  reply.free_slots = present.free_slots;
-  reply.workers = workers.size();
-  reply.full = present.full;
-  reply.idle = present.idle;
-  const auto room = room_in_pool(with, std::string{all_tasks}, limits.tasks);
-  const auto classes = look_at_classes(with, limits, after_class, room, workers, reply);
-  reply.saw_all = reply.class_turns == 1 && reply.worker_turns == 1;
-  const auto chosen = candidates_of(with, classes, room);
-  std::vector<open_task> tasks;
-  for (const auto& one : chosen)
-    tasks.push_back({one.matters, one.of->what.weight, &one.of->what.needs, one.of->what.job});
-  const auto given = place(with, chosen, tasks, workers);
-  for (std::size_t i = 0; i < chosen.size() && with.copied < most_copied; ++i) {
-    if (!given[i]) continue;
-    const auto& name = chosen[i].which->name;
-    with.subject = chosen[i].which->entry;
-    auto* task = with.task(name);
-    if (task == nullptr || task->place != chosen[i].which->entry) {
-      // Somebody has removed the task, or put back an older one.
-      remove_entry(with.tree(), chosen[i].which->entry, with.paths().folder("ready"));
-      continue;
-    }
-    if (is_stopping(with, name.job, name.run)) continue;
-    const auto why = explain(tasks, workers, given, i, alternatives_kept);
-    on_behalf_of(chosen[i].of->path, [&] {
-      hand_out(with, name, *task, workers[*given[i]].id, explanation_of(why, workers));
-    });
-    ++reply.given_out;
-  }
+batch_reply assign_batch(book& with, const batch_limits& limits, const batch_request& request) {
+  const auto cache = request.cache ? request.cache : std::make_shared<match_cache>();
+  const auto number = cache->begin_batch(with, request.changes, request.confirmed);
+  if (request.woken) cache->queue_fitting_kinds();
+  std::size_t assigned = 0;
+  if (cache->read_changed_workers(with, limits.workers))
+    assigned = assignment_batch{with, limits, *cache}.run();
+  batch_reply reply{cache->workers().totals(), number, assigned, cache->has_work()};
+  reply.crowded = cache->count(kind_state::crowded);
+  reply.stuck =
+      reply.crowded + cache->count(kind_state::unmatched) + cache->count(kind_state::pool_full);
+  reply.classes = reply.stuck + cache->count(kind_state::fitting);
   return reply;
 }
 

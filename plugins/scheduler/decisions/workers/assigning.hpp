@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
+#include <cstdint>
+#include <memory>
 
 #include "decisions/nodes/book.hpp"
+#include "decisions/workers/match_cache.hpp"
 
 namespace scheduler {
 
@@ -15,23 +17,25 @@ struct batch_limits {
   std::size_t workers = 256;  ///< looked at
 };
 
-struct batch_reply {
+/// Comes from `batch_feed`. With the default, a batch starts from the znodes alone.
+struct batch_request {
+  std::shared_ptr<match_cache> cache = {};
+  std::uint64_t confirmed = 0;  ///< The number of the last committed batch.
+  change_set changes = {};      ///< Since the request of that batch.
+  bool woken = false;           ///< False if this batch only continues the last one.
+};
+
+/// The totals are those of the whole mount after the batch.
+struct batch_reply : worker_totals {
+  std::uint64_t number = 0;
   std::size_t given_out = 0;
-  /// Where the next batch should begin to look, among classes and workers; names.
-  std::string last_class, last_worker;
-  /// Every class and every worker was looked at. Then, if nothing was given out, no waiting task
-  /// fits any worker.
-  bool saw_all = true;
-  /// So many batches like this one look at all classes, and at all workers.
-  std::size_t class_turns = 1, worker_turns = 1;
-  std::size_t classes = 0, stuck = 0;           ///< that wait, and that fit no worker
-  std::size_t slots = 0, free_slots = 0;        ///< of the workers, before anything was given out
-  std::size_t workers = 0, full = 0, idle = 0;  ///< as in `roster`
+  bool has_more = false;               ///< Another batch is due, even if nothing changes.
+  std::size_t classes = 0, stuck = 0;  ///< that wait, and that fit no worker
+  std::size_t crowded = 0;             ///< The stuck classes that preemption might help.
 };
 
 /// Gives the tasks that matter most to the workers that fit, so that Σ importance × load is small.
 /// Each task remembers why this worker, and each class why none of it was placed.
-batch_reply assign_batch(book& with, const batch_limits& limits, std::string_view after_class,
-                         std::string_view after_worker);
+batch_reply assign_batch(book& with, const batch_limits& limits, const batch_request& request = {});
 
 }  // namespace scheduler

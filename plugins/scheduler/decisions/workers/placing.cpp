@@ -23,16 +23,6 @@ std::int64_t cost_of(const demand& needs, const std::string& near, const open_wo
   return std::min(cost, most_cost);
 }
 
-/// The worker that did the task upstream that this one wants to be near; empty: none.
-std::string near_whom(book& with, const task_name& name) {
-  const auto* task = with.task(name);
-  if (task == nullptr) return {};
-  const auto& upstream = with.definition(name, *task).near;
-  const auto* before = upstream.empty() ? nullptr : with.task({name.job, name.run, upstream});
-  return before == nullptr || before->attempts.empty() ? std::string{}
-                                                       : before->attempts.back().worker;
-}
-
 /// The tasks by what decides where they go, as numbers.
 struct sorted_tasks {
   std::vector<std::size_t> costly, spread, others;
@@ -95,6 +85,15 @@ std::vector<std::size_t> those_placed(const assignment& given) {
 }
 
 }  // namespace
+
+std::string near_whom(book& with, const task_name& name) {
+  const auto* task = with.task(name);
+  if (task == nullptr) return {};
+  const auto& upstream = with.definition(name, *task).near;
+  const auto* before = upstream.empty() ? nullptr : with.task({name.job, name.run, upstream});
+  return before == nullptr || before->attempts.empty() ? std::string{}
+                                                       : before->attempts.back().worker;
+}
 
 assignment place(book& with, const std::vector<candidate>& chosen,
                  const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {

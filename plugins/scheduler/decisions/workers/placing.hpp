@@ -16,6 +16,9 @@ struct candidate {
   importance matters;
 };
 
+/// The worker that did the task upstream that this one wants to be near; empty: none.
+std::string near_whom(book& with, const task_name& name);
+
 /// Tasks for which it matters where they are done go where it costs least; then those that are
 /// spread to zones that have few of them; then all others, so that Σ importance × load is small.
 /// But no task is left without room that it would have without those behind it.

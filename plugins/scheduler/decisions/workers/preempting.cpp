@@ -30,6 +30,13 @@ bool may_begin(book& with, const class_record& what) {
          room_in_pool(with, std::string{all_tasks}, 1) > 0;
 }
 
+/// No other obstacle goes away when a task gives way.
+bool lacks_room(const class_record& kind) {
+  return kind.obstacle == to_string(obstacle::slots) ||
+         kind.obstacle == to_string(obstacle::resource) ||
+         kind.obstacle == to_string(obstacle::apart);
+}
+
 struct candidate {
   waiting_class::one which;
   class_record what;
@@ -47,7 +54,7 @@ std::vector<candidate> those_in_need(book& with, const batch_limits& limits) {
     if (listed >= max_running_listed || kinds >= most_kinds) break;
     if (with.aside().has(path)) continue;
     auto of = look_into(with, path);
-    if (of.what.obstacle.empty() || with.aside().has_job(with.paths(), of.what.job)) continue;
+    if (!lacks_room(of.what) || with.aside().has_job(with.paths(), of.what.job)) continue;
     list_first(with, of, most_of_class);
     listed += of.listed;
     ++kinds;

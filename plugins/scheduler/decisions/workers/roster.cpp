@@ -10,20 +10,17 @@
 
 namespace scheduler {
 
-namespace {
-
-/// The worker as it can be given tasks; nothing if it cannot.
-std::optional<open_worker> look_at(book& with, const std::string& id, std::size_t& slots) {
+std::optional<indexed_worker> available_worker(book& with, const std::string& id) {
   if (with.aside().has(with.paths().inbox(id))) return std::nullopt;
   const auto facts = with.tree().node(with.paths().worker(id));
   if (!facts || !facts->stat.ephemeral_owner || !is_name(id)) return std::nullopt;
   if (!with.tree().is_open(facts->stat.ephemeral_owner)) return std::nullopt;
   const auto said = read_worker(facts->data.view());
   if (!said || said->draining) return std::nullopt;
-  open_worker worker;
+  indexed_worker worker;
   worker.id = id;
   worker.slots = said->slots;
-  slots += said->slots;
+  worker.all_slots = said->slots;
   worker.load = said->load;
   worker.capacity = said->capacity;
   worker.capacity[suspect_resource] = suspect_capacity;
@@ -35,6 +32,7 @@ std::optional<open_worker> look_at(book& with, const std::string& id, std::size_
     has->gone = false;  // it has come back; what it lost it may still reclaim
     worker.slots = said->slots - std::min(said->slots, has->tasks);
     worker.surplus = has->tasks - std::min(said->slots, has->tasks);
+    worker.tasks = has->tasks;
     worker.load += has->load;
     worker.used = has->used;
     worker.apart.insert(has->apart.begin(), has->apart.end());
@@ -43,24 +41,14 @@ std::optional<open_worker> look_at(book& with, const std::string& id, std::size_
   return worker;
 }
 
+namespace {
+
 roster look_at_first(book& with, std::vector<std::string> names, std::size_t most) {
   roster found;
-  if (names.size() > most) {
-    found.turns = (names.size() + most - 1) / most;
-    names.resize(most);
-  }
+  if (names.size() > most) names.resize(most);
   if (!names.empty()) found.last = names.back();
   for (const auto& name : names)
-    if (auto worker = look_at(with, name, found.slots)) found.workers.push_back(std::move(*worker));
-  for (const auto& one : found.workers) {
-    found.free_slots += one.slots;
-    const auto* has = with.holding(one.id);
-    if (one.slots == 0) {
-      ++found.full;
-    } else if (has == nullptr || has->tasks == 0) {
-      ++found.idle;
-    }
-  }
+    if (auto worker = available_worker(with, name)) found.workers.push_back(std::move(*worker));
   return found;
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/placement.hpp"
+#include "core/worker_index.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -15,11 +15,11 @@ namespace scheduler {
 /// Workers that may be given tasks, with the room that they have.
 struct roster {
   std::vector<open_worker> workers;
-  std::size_t turns = 1;  ///< so many of these are everybody
-  std::string last;       ///< the name of the last one that was
-  std::size_t slots = 0, free_slots = 0;
-  std::size_t full = 0, idle = 0;  ///< workers without a free slot, and others without a task
+  std::string last;  ///< the name of the last one that was looked at
 };
+
+/// The worker as it can be given tasks; nothing if it cannot.
+std::optional<indexed_worker> available_worker(book& with, const std::string& id);
 
 /// Looks at most at `most` workers, from the one after `after` on and around.
 roster workers_after(book& with, std::string_view after, std::size_t most);

@@ -1,0 +1,146 @@
+#include "decisions/workers/match_cache.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include <troupe/base/check.hpp>
+#include <troupe/base/znode_path.hpp>
+
+#include "decisions/workers/roster.hpp"
+
+namespace scheduler {
+
+std::uint64_t match_cache::begin_batch(book& with, change_set changes, std::uint64_t confirmed) {
+  TROUPE_CHECK(confirmed <= batches_, "a confirmed batch has used this cache");
+  if (confirmed != batches_) changes.add(std::move(last_read_));
+  changes.add(std::exchange(*with.common().touched, {}));
+  note_quarantines(with, changes);
+  if (batches_++ == 0) changes.everything = true;
+  last_read_ = {.everything = changes.everything};
+  workers_.comparisons = 0;
+  if (changes.everything) list_everything(with, changes);
+  next_round_.merge(changes.workers);
+  queue_kinds(changes);
+  return batches_;
+}
+
+void match_cache::note_quarantines(book& with, change_set& changes) {
+  const auto& scopes = with.aside().scopes();
+  std::vector<std::string> changed;
+  std::ranges::set_symmetric_difference(quarantined_, scopes, std::back_inserter(changed));
+  for (const auto& scope : changed) {
+    const std::string name{troupe::base_name(scope)};
+    if (scope == with.paths().inbox(name)) changes.workers.insert(name);
+    if (scope == with.paths().job(name)) changes.jobs.insert(name);
+    if (scope == with.paths().pool(name)) changes.everything = true;
+    if (troupe::parent_path(scope) == with.paths().folder("ready")) changes.kinds.insert(name);
+  }
+  if (!changed.empty()) quarantined_ = scopes;
+}
+
+void match_cache::list_everything(book& with, change_set& changes) {
+  workers_.fill(std::numeric_limits<std::size_t>::max(), changes.workers);
+  for (const auto& [name, kind] : kinds_)
+    changes.kinds.insert(name);
+  for (auto& id : with.tree().children(with.paths().folder("workers")))
+    changes.workers.insert(std::move(id));
+  for (auto& name : with.tree().children(with.paths().folder("ready")))
+    changes.kinds.insert(std::move(name));
+}
+
+void match_cache::queue_kinds(const change_set& changes) {
+  for (const auto& name : changes.kinds) {
+    const auto& kind = kinds_.try_emplace(name, cached_kind{name, ++turns_}).first->second;
+    queue_.emplace(kind.turn, &kind);
+  }
+  for (const auto& job : changes.jobs) {
+    const auto prefix = job + ".";
+    for (auto kind = kinds_.lower_bound(prefix);
+         kind != kinds_.end() && kind->first.starts_with(prefix); ++kind)
+      queue_.emplace(kind->second.turn, &kind->second);
+  }
+  if (changes.pools.empty()) return;
+  for (const auto& [turn, kind] : by_state_[kind_state::pool_full])
+    if (changes.pools.contains(kind->verdict.full_pool)) queue_.emplace(turn, kind);
+}
+
+bool match_cache::read_changed_workers(book& with, std::size_t limit) {
+  if (this_round_.empty()) this_round_.swap(next_round_);
+  for (; limit > 0 && !this_round_.empty() && !is_exhausted(); --limit)
+    refresh_worker(with, this_round_.extract(this_round_.begin()).value());
+  return this_round_.empty();
+}
+
+bool match_cache::verify_worker(book& with, const std::string& id) {
+  return !last_read_.workers.contains(id) && refresh_worker(with, id);
+}
+
+bool match_cache::refresh_worker(book& with, const std::string& id) {
+  last_read_.workers.insert(id);  // First, because reading may refuse the decision.
+  const auto change = workers_.update(id, available_worker(with, id));
+  if (change == worker_index::change::none) return false;
+  if (change == worker_index::change::offer) queue_affected(kind_state::unmatched, id);
+  for (const auto state : {kind_state::crowded, kind_state::pool_full, kind_state::fitting})
+    queue_affected(state, id);
+  return true;
+}
+
+/// A verdict holds until its closest worker gives another reason, or another worker comes closer.
+void match_cache::queue_affected(kind_state state, const std::string& worker_id) {
+  const auto* const worker = workers_.find(worker_id);
+  for (const auto& [turn, kind] : by_state_[state]) {
+    const auto& closest = kind->verdict.closest;
+    const bool was_closest = closest.id == worker_id;
+    if (!was_closest && closest.reason == obstacle::none) continue;
+    const auto reason = worker != nullptr ? workers_.compare(task_of_kind(kind->record), *worker)
+                                          : obstacle::no_worker;
+    if (was_closest ? reason != closest.reason : is_closer(reason, closest.reason))
+      queue_.emplace(turn, kind);
+  }
+}
+
+void match_cache::queue_fitting_kinds() {
+  const auto& fitting = by_state_[kind_state::fitting];
+  queue_.insert(fitting.begin(), fitting.end());
+}
+
+std::vector<std::string> match_cache::queued_kinds(std::size_t limit) const {
+  std::vector<std::string> names;
+  for (auto kind = queue_.begin(); kind != queue_.end() && names.size() < limit; ++kind)
+    names.push_back(kind->second->name);
+  return names;
+}
+
+match_cache::cached_kind& match_cache::unlist(const std::string& name) {
+  last_read_.kinds.insert(name);
+  auto& kind = kinds_.at(name);
+  const auto removed = queue_.erase(kind.turn);
+  TROUPE_CHECK(removed == 1, "only a queued kind is examined");
+  by_state_[kind.verdict.state].erase(kind.turn);
+  return kind;
+}
+
+void match_cache::record(const std::string& name, const class_record& kind, kind_verdict verdict,
+                         bool queued) {
+  auto& cached = unlist(name);
+  cached.record = kind;
+  cached.verdict = std::move(verdict);
+  if (queued) {
+    cached.turn = ++turns_;
+    queue_.emplace(cached.turn, &cached);
+  }
+  by_state_[cached.verdict.state].emplace(cached.turn, &cached);
+}
+
+void match_cache::forget(const std::string& name) {
+  unlist(name);
+  kinds_.erase(name);
+}
+
+bool match_cache::has_work() const noexcept {
+  return !(queue_.empty() && this_round_.empty() && next_round_.empty());
+}
+
+}  // namespace scheduler

@@ -1,0 +1,88 @@
+/// What the leader remembers between batches: the workers, and why each kind of task waits.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/worker_index.hpp"
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+/// The outcome of a kind's last examination. It decides which change queues the kind again.
+enum class kind_state : std::uint8_t {
+  inactive,   ///< Paused, quarantined or not examined yet. Waits for a change of its job.
+  unmatched,  ///< No worker has its labels and takes its job. Waits for a worker's offer.
+  crowded,    ///< The matching workers have no room. Waits for a change of one of them.
+  pool_full,  ///< Waits for a change of that pool.
+  fitting,    ///< Stays queued. If a batch assigns nothing, it waits for any change.
+};
+
+struct kind_verdict {
+  kind_state state = kind_state::inactive;
+  closest_worker closest = {};
+  std::string full_pool = {};
+};
+
+inline open_task task_of_kind(const class_record& kind, importance matters = 1) {
+  return {matters, kind.weight, &kind.needs, kind.job};
+}
+
+/// Only selects what a batch reads: every assignment rests on znodes that its own decision has
+/// read. A decision may be refused or repeated, so all that a batch has read is read again, unless
+/// the next batch confirms it. Only decisions use the cache, and they share one thread.
+class match_cache {
+public:
+  /// Begins a batch and returns its number. `confirmed` is that of the last committed batch.
+  std::uint64_t begin_batch(book& with, change_set changes, std::uint64_t confirmed);
+  /// Reads up to `limit` changed workers. Returns false if more must be read before assigning.
+  bool read_changed_workers(book& with, std::size_t limit);
+  /// Returns whether the worker differs from its cached state.
+  bool refresh_worker(book& with, const std::string& id);
+  /// The same, unless this batch has already read the worker.
+  bool verify_worker(book& with, const std::string& id);
+
+  /// The kinds to examine, beginning with the one whose last turn is longest ago.
+  [[nodiscard]] std::vector<std::string> queued_kinds(std::size_t limit) const;
+  /// Stores the outcome of an examination. A kind that stays queued goes to the end.
+  void record(const std::string& name, const class_record& kind, kind_verdict verdict, bool queued);
+  void forget(const std::string& name);
+  void queue_fitting_kinds();
+
+  [[nodiscard]] worker_index& workers() noexcept { return workers_; }
+  [[nodiscard]] std::size_t count(kind_state state) { return by_state_[state].size(); }
+  [[nodiscard]] bool has_work() const noexcept;
+  /// Whether this batch has used up its comparisons of kinds with workers.
+  [[nodiscard]] bool is_exhausted() const noexcept { return workers_.comparisons >= 65'536; }
+
+private:
+  struct cached_kind {
+    std::string name;
+    std::uint64_t turn = 0;  ///< Unique; the key in `queue_` and `by_state_`.
+    class_record record = {};
+    kind_verdict verdict = {};
+  };
+  using kinds_by_turn = std::map<std::uint64_t, const cached_kind*>;
+
+  void note_quarantines(book& with, change_set& changes);
+  void list_everything(book& with, change_set& changes);
+  void queue_kinds(const change_set& changes);
+  void queue_affected(kind_state state, const std::string& worker_id);
+  cached_kind& unlist(const std::string& name);
+
+  worker_index workers_;
+  /// Changed workers are read in rounds, so that a stream of changes cannot hold up assignment.
+  std::set<std::string> this_round_, next_round_;
+  std::map<std::string, cached_kind> kinds_;
+  std::map<kind_state, kinds_by_turn> by_state_;
+  kinds_by_turn queue_;
+  std::set<std::string> quarantined_;
+  change_set last_read_;  ///< By the batch with the number `batches_`.
+  std::uint64_t batches_ = 0, turns_ = 0;
+};
+
+}  // namespace scheduler
