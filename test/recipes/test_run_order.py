@@ -18,7 +18,7 @@ def task(name, command="true", **keys):
             "command": f"echo $TROUPE_RUN.$TROUPE_TASK >> order; {command}"}
 
 
-class RunOrder(CommandCase):
+class RunCase(CommandCase):
 
     def tasks(self, words, **options):
         return self.troupe("tasks", *words.split(), **options)
@@ -54,6 +54,9 @@ class RunOrder(CommandCase):
         self.environment.pop("TROUPE_AUTH_TOKEN", None)
         self.troupe("user", "add", user)
         self.environment["TROUPE_AUTH_TOKEN"] = self.troupe("token", "create", user).stdout.strip()
+
+
+class RunOrder(RunCase):
 
     def test_a_repair_keeps_the_order_and_names_followers_and_users(self):
         self.define("etl", task("extract", "echo no route >&2; false"),
@@ -101,6 +104,9 @@ class RunOrder(CommandCase):
         self.tasks("backfill now 2024-02-29 2024-02-29 --at-a-time 1")
         self.wait_for_runs("now", "active", 3)
         self.assertNotIn("waiting", self.on_terminal("runs now"))
+        self.define("later", task("a"), overlap="forbid", schedule="0 0 29 2 *")
+        self.tasks("run later")
+        self.assertIn("waits its turn", self.tasks("backfill later 2024-02-29 2024-02-29").stderr)
 
     def test_a_task_can_wait_for_a_run_of_its_own_job(self):
         inner = f"'{troupe_program()}' tasks run own --key inner --max-wait 30s"
@@ -136,6 +142,23 @@ class RunOrder(CommandCase):
                        {"schedule": "30 2 * * *"}, {"schedule": "* 9-17 * * *"}):
             (self.home / "a.json").write_text(json.dumps(hourly | change))
             self.assertEqual("repeat_dst" in self.troupe("check", "a.json").stdout, not change)
+
+
+class Eviction(RunCase):
+    options = {"tasks.max_mount_bytes": "256KiB"}
+
+    def test_an_evicted_fire_time_needs_force(self):
+        self.define("old", task("a", "seq 8000 >&2"), schedule="0 0 * 2 *", history_days=3650)
+        self.work("old")
+        self.tasks("backfill old 2024-02-01 2024-02-12")
+        wait_until(lambda: "--force" in self.tasks("explain old 2024-02-01").stdout
+                   and "backfill" not in self.tasks("explain old").stdout, "the eviction")
+        plain = self.tasks("backfill old 2024-02-01 2024-02-01")
+        self.assertIn("leaving out 1 fire time up to 2024-02-01T", plain.stderr)
+        self.assertIn("starting 0 runs", plain.stdout)
+        wait_until(lambda: "backfill" not in self.tasks("explain old").stdout, "the backfill")
+        self.assertEqual(self.tasks("backfill old 2024-02-01 2024-02-01 --force").stderr, "")
+        wait_until(lambda: self.order().count("20240201T000000Z.a") == 2, "the repeat")
 
 
 if __name__ == "__main__":

@@ -45,7 +45,8 @@ class RunOutcomes(CommandCase):
         self.server.start()  # A new leader compacts at once.
         wait_until(self.api.serves, "the API")
         self.assertEqual(self.describe(), recent)
-        wait_until(lambda: self.call("start_run", job="copy", key="1")["started"], "a free key")
+        wait_until(lambda: "an earlier run had the key 1" in
+                   self.troupe("tasks", "run", "copy", "--key", "1").stderr, "a free key")
         # The new run has moved the failed one to the history, and hides it.
         self.call("control", action="delete_run", job="copy", run="k-1")
         recent["summary"]["archived"] = True

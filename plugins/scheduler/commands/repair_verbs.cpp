@@ -1,10 +1,12 @@
 /// The commands that make up for runs: `rerun`, `succeed`, `skip` and `backfill`.
 #include <algorithm>
+#include <cstdlib>
 #include <ostream>
 
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
+#include "codec/record_codec.hpp"
 #include "commands/date_range.hpp"
 #include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
@@ -40,6 +42,18 @@ std::size_t report_evicted(const tasks::check_backfill& range, task_door& door, 
       << " up to " << utc_text(epoch_ms(range.until))
       << ": that history was evicted, so a run could be a repeat; --force includes that period\n";
   return count;
+}
+
+/// The scheduler creates a backfill's runs after the call, so no reply can say that they wait.
+bool backfill_has_to_wait(const task_wish& wish, workplace& at) {
+  const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
+  if (wish.now || !job || job->overlap.policy == scheduler::overlap_policy::allow) return false;
+  scheduler::trigger_record trigger;
+  const auto node = at.with.read(get_data_op{wish.mount + "/triggers/" + wish.on.job});
+  if (!scheduler::decode(node.data.view(), trigger) || trigger.active.empty()) return false;
+  return std::ranges::any_of(at.with.server_facts(), [](const auto& fact) {
+    return fact.first == "feature_level" && std::strtol(fact.second.c_str(), nullptr, 10) >= 5;
+  });
 }
 
 /// `reply` is the result of `rerun` or `control`.
@@ -92,6 +106,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const tasks::check_backfill evicted_range{wish.on.job, time_at(from),
                                             time_at(std::min(until, evicted_until)), wish.mount};
   const auto evicted = needs_force && !wish.force ? report_evicted(evicted_range, door, at) : 0;
+  const bool waits = backfill_has_to_wait(wish, at);
   door.call(tasks::backfill{.job = wish.on.job,
                             .from = time_at(from),
                             .until = time_at(until),
@@ -99,6 +114,9 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
                             .mount = wish.mount,
                             .now = wish.now,
                             .force = needs_force && wish.force});
+  if (waits)
+    at.err << "troupe: the backfill waits its turn: a run is active, and the job's runs must not "
+              "overlap\n";
   const auto end = std::min(until, wall_clock_ms());
   const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
   if (reply)
