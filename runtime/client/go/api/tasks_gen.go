@@ -59,7 +59,8 @@ func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlR
 
 // DefineJob: Creates a job, or replaces its definition for later runs. An identical one changes
 // nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as
-// false. A leader of release 0.2.0 drops each task's `result`.
+// false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
+// `unique_keys`.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
 	return Send[TasksDefineJobResult](ctx, c.Caller, c.route("define_job", false), p)
 }
@@ -289,6 +290,8 @@ type TasksJob struct {
 	Tasks           []TasksTask `json:"tasks,omitempty"`
 	// An IANA time zone. Empty: UTC.
 	Timezone string `json:"timezone,omitempty"`
+	// A key starts no second run for `history_days`.
+	UniqueKeys *bool `json:"unique_keys,omitempty"`
 	// How long a lost worker keeps its tasks. Default: 10000.
 	WorkerGraceMs *int64 `json:"worker_grace_ms,omitempty"`
 }

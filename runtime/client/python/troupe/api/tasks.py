@@ -79,7 +79,8 @@ class Tasks(_api.Calls[_api.CallerT]):
     def define_job(self, *, job: Job, wait_ms: int | None = None) -> _api.Request[DefineJobResult]:
         """Creates a job, or replaces its definition for later runs. An identical one changes
         nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands`
-        as false. A leader of release 0.2.0 drops each task's `result`.
+        as false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
+        `unique_keys`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -354,6 +355,7 @@ class Job:
     sla_ms: A run is overdue this long after it was due.
     start_deadline_ms: An older fire time never starts a run.
     timezone: An IANA time zone. Empty: UTC.
+    unique_keys: A key starts no second run for `history_days`.
     worker_grace_ms: How long a lost worker keeps its tasks. Default: 10000.
     """
     cancel_grace_ms: int | None = None
@@ -380,6 +382,7 @@ class Job:
     start_deadline_ms: int | None = None
     tasks: Sequence[Task] | None = None
     timezone: str | None = None
+    unique_keys: bool | None = None
     worker_grace_ms: int | None = None
 
 

@@ -69,7 +69,7 @@ public final class Tasks {
   /**
    * Creates a job, or replaces its definition for later runs. An identical one changes nothing. A
    * leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false. A
-   * leader of release 0.2.0 drops each task's `result`.
+   * leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`.
    */
   public DefineJobResult defineJob(DefineJobParams params) {
     return route("define_job", false).send(caller, params, DefineJobResult.class);
@@ -336,6 +336,7 @@ public final class Tasks {
     private Long startDeadlineMs;
     private List<Task> tasks;
     private String timezone;
+    private Boolean uniqueKeys;
     private Long workerGraceMs;
     /** How long a worker has to stop a cancelled task. Default: 30000. */
     public Job cancelGraceMs(long value) { cancelGraceMs = value; return this; }
@@ -405,6 +406,9 @@ public final class Tasks {
     /** An IANA time zone. Empty: UTC. */
     public Job timezone(String value) { timezone = value; return this; }
     public String timezone() { return timezone; }
+    /** A key starts no second run for `history_days`. */
+    public Job uniqueKeys(boolean value) { uniqueKeys = value; return this; }
+    public Boolean uniqueKeys() { return uniqueKeys; }
     /** How long a lost worker keeps its tasks. Default: 10000. */
     public Job workerGraceMs(long value) { workerGraceMs = value; return this; }
     public Long workerGraceMs() { return workerGraceMs; }
