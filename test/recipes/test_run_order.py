@@ -145,14 +145,15 @@ class RunOrder(RunCase):
 
 
 class Eviction(RunCase):
-    options = {"tasks.max_mount_bytes": "256KiB"}
+    options = {"tasks.max_mount_bytes": "64KiB"}
 
     def test_an_evicted_fire_time_needs_force(self):
-        self.define("old", task("a", "seq 8000 >&2"), schedule="0 0 * 2 *", history_days=3650)
+        self.define("old", task("a"), schedule="@daily", history_days=3650)
         self.work("old")
-        self.tasks("backfill old 2024-02-01 2024-02-12")
+        self.tasks("backfill old 2024-02-01 2024-06-30 --at-a-time 4")
         wait_until(lambda: "--force" in self.tasks("explain old 2024-02-01").stdout
-                   and "backfill" not in self.tasks("explain old").stdout, "the eviction")
+                   and "backfill" not in self.tasks("explain old").stdout, "the eviction",
+                   DEADLINE_S)
         plain = self.tasks("backfill old 2024-02-01 2024-02-01")
         self.assertIn("leaving out 1 fire time up to 2024-02-01T", plain.stderr)
         self.assertIn("starting 0 runs", plain.stdout)
