@@ -359,3 +359,6 @@ func TestDeregisteredInstanceStaysAway(t *testing.T) {
 	<-registration.Done()
 	expect(t, registration.Deregister(), ErrNoNode)
 }
+
+// Released programs may compare these results, which a map's key type requires too.
+var _ map[api.TasksControlResult]map[api.TasksRerunResult]bool

@@ -10,6 +10,8 @@ INITIALISMS = {"acl": "ACL", "dns": "DNS", "http": "HTTP", "id": "ID", "ids": "I
                "ttl": "TTL", "url": "URL"}
 SCALARS = {"bool": "bool", "int": "int64", "uint": "uint64", "float": "float64", "string": "string",
            "bytes": "[]byte", "json": "map[string]any"}
+# These released results could be compared with ==, so the lists that they gain are pointers.
+COMPARABLE_TYPES = {"TasksControlResult", "TasksRerunResult"}
 
 
 def files(components: list[Component], package: str | None) -> dict[str, str]:
@@ -105,7 +107,9 @@ class _File:
                 rows = []
             is_optional = struct.is_sent and not field.is_required
             tag = "json:" + quoted(field.name + ",omitempty" * is_optional)
-            rows.append([scope.claim(_exported(field.name)), self._type(field, is_optional),
+            pointer = "*" if field.depth and name in COMPARABLE_TYPES else ""
+            rows.append([scope.claim(_exported(field.name)),
+                         pointer + self._type(field, is_optional),
                          quoted(tag) if "`" in tag else f"`{tag}`"])
         return [*lines, *_aligned(rows), "}"]
 
