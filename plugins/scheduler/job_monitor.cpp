@@ -57,7 +57,7 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
           "scheduler_quota_full",
           {{"job", health.job},
            {"do", "the job starts no runs and its output is dropped; delete runs, or raise the "
-                  "quota that `troupe quota` shows"}});
+                  "quota that `troupe quota` shows, or else max_mount_bytes or tree.max_bytes"}});
     }
     entry.health = health;
     // A time in the future comes from a clock that was wrong.
@@ -151,10 +151,11 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                   {"scheduler_runs_missed", "jobs that have recently missed a fire time",
                    "run `troupe tasks explain JOB`, and backfill the runs that you need"},
                   missing);
-  add_job_finding(facts,
-                  {"scheduler_quota_full", "jobs that start no runs and drop output at a quota",
-                   "run `troupe quota`. Delete runs, or raise the quota"},
-                  full);
+  add_job_finding(
+      facts,
+      {"scheduler_quota_full", "jobs that start no runs and drop output at a limit",
+       "run `troupe quota`. Delete runs, or raise the quota, max_mount_bytes or tree.max_bytes"},
+      full);
   add_job_finding(facts,
                   {"scheduler_retention_cut_short", "jobs that lose history or logs early",
                    "raise their quota, max_mount_bytes or the tree's max_bytes, or lower their "

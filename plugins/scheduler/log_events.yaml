@@ -39,8 +39,8 @@ sections:
       meaning: A run or task missed its deadline.
       action: Run `troupe tasks explain`.
     scheduler_quota_full:
-      meaning: A job's [quota](../operate/quotas.md) is full; its runs wait, and output is dropped.
-      action: Delete runs, or raise the quota.
+      meaning: A job's [quota](../operate/quotas.md), mount or tree is full; its runs wait, and output is dropped.
+      action: Delete runs, or raise that limit.
     scheduler_report_refused:
       meaning: A worker's report is invalid.
       action: Fix the worker.

@@ -39,7 +39,7 @@ std::size_t report_evicted(const tasks::check_backfill& range, task_door& door, 
   const auto count = reply.fire_times - reply.existing.size();
   at.err
       << "troupe: leaving out " << (reply.more ? "at least " : "") << count_of(count, "fire time")
-      << " up to " << utc_text(epoch_ms(range.until))
+      << " up to " << utc_text(epoch_ms(range.until) / 1000 * 1000)
       << ": that history was evicted, so a run could be a repeat; --force includes that period\n";
   return count;
 }
