@@ -41,7 +41,7 @@ STORIES = {
 
 
 class Player:
-    """The worker and the operator. `call(method, **parameters)` calls the scheduler in a session."""
+    """The worker and the operator. `call(method, **fields)` calls the scheduler in a session."""
 
     def __init__(self, call, worker):
         self.call, self.worker = call, worker

@@ -383,8 +383,8 @@ void check_random_histories(std::uint64_t count) {
   }
 }
 
-void check_all_histories(std::size_t tasks, int commands) {
-  for (const auto& graph : all_graphs(tasks)) {
+void check_all_histories(const std::vector<task_graph>& graphs, int commands) {
+  for (const auto& graph : graphs) {
     lockstep both{{modelled_job{"etl", graph}}};
     check_history(both, [&] { all_histories{both}.run(commands); });
   }
@@ -399,13 +399,22 @@ TEST_CASE("the scheduler agrees with its model for 2000 seeds", "[model][long]")
 }
 
 TEST_CASE("the scheduler agrees with its model in all graphs of up to three tasks", "[model]") {
-  check_all_histories(1, 3);
-  check_all_histories(2, 3);
-  check_all_histories(3, 1);
+  check_all_histories(all_graphs(1), 3);
+  check_all_histories(all_graphs(2), 3);
+  check_all_histories(all_graphs(3), 1);
+}
+
+TEST_CASE("the scheduler agrees with its model in larger graphs that chance rarely finds",
+          "[model]") {
+  using enum dependency_rule;
+  const task_graph result_is_taken_back{{}, {{0}, all_done}, {}, {{1, 2}, one_success}};
+  const task_graph failure_follows_skip{
+      {}, {{0}, all_done}, {}, {{1, 2}, all_success}, {{0, 3}, none_failed}};
+  check_all_histories({result_is_taken_back, failure_follows_skip}, 1);
 }
 
 TEST_CASE("the scheduler agrees with its model after any three commands", "[model][long]") {
-  check_all_histories(3, 3);
+  check_all_histories(all_graphs(3), 3);
 }
 
 }  // namespace

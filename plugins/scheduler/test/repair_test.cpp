@@ -126,6 +126,14 @@ TEST_CASE("an attempt whose input a repair repeats does not count", "[repair]") 
   CHECK(f.execute() == executed{"a", "clean"});
 }
 
+TEST_CASE("a repair runs a shard that was paused when its group was skipped", "[repair]") {
+  repair_bench f{{task("a"), sharded("parts", {"a"})}};
+  f.decide([&](book& with) { pause_task(with, f.name("parts~1")); });
+  f.execute({"a"});
+  f.succeed("a");
+  CHECK(f.execute() == executed{"parts~0", "parts~1"});
+}
+
 TEST_CASE("items run although their group could end before its source", "[repair]") {
   auto each = with_rule(for_each_listed("each"), dependency_rule::one_success);
   each.upstream.emplace_back("fast");

@@ -111,7 +111,6 @@ class UpgradeUnderLoad(unittest.TestCase):
     def caller(self):
         return Caller(self.ensemble, self.login)
 
-
     def lead(self, number):
         make_leader(self.ensemble, number)
 
