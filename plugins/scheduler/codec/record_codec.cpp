@@ -146,6 +146,7 @@ bool decode(std::string_view bytes, dropped_record& to) {
   return read_into<wire::DroppedRecord>(bytes, [&](wire::DroppedRecord::Reader root) {
     to = {};
     unsigned next_run = 0;
+    const auto runs = root.getRuns();  // Each call counts the whole list against the read limit.
     for (const auto from : root.getRanges()) {
       dropped_range one{from.getFirst(),
                         from.getLast(),
@@ -156,7 +157,7 @@ bool decode(std::string_view bytes, dropped_record& to) {
                         from.getRepeated(),
                         from.getStepSeconds(),
                         from.getNoRoom()};
-      if (next_run < root.getRuns().size()) one.run = string_of(root.getRuns()[next_run++]);
+      if (next_run < runs.size()) one.run = string_of(runs[next_run++]);
       // A reason that is not known here stops no job: all this is for people.
       if (read_enum(from.getWhy(), drop_reasons, one.why)) to.ranges.push_back(std::move(one));
     }

@@ -110,6 +110,14 @@ void check_round_trip(const Record& record) {
   RC_ASSERT(back == record);
 }
 
+TEST_CASE("a full record of dropped runs can be read", "[codec]") {
+  dropped_record full, decoded_again;
+  full.ranges.resize(most_ranges);
+  full.ranges.back().run = "k-1";
+  REQUIRE(decode(encode(full).view(), decoded_again));
+  CHECK(decoded_again == full);
+}
+
 TEST_CASE("a task that somebody holds names who", "[codec]") {
   scheduler::task_record task;
   scheduler::task_record back;
