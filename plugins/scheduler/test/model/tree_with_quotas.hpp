@@ -1,4 +1,5 @@
-/// Adds full quotas, and a mailbox for failure events, to a `memory_tree`.
+/// Adds full quotas, and a mailbox for failure events, to a `memory_tree`. `has_room` stays true,
+/// so nothing is evicted: the model has no retention.
 #pragma once
 
 #include <troupe/base/znode_path.hpp>
@@ -14,9 +15,6 @@ public:
 
   bool is_quota_full(std::string_view path) override {
     return troupe::base_name(path) == full_job_;
-  }
-  bool has_room(std::string_view path, std::size_t /*bytes*/) override {
-    return !is_quota_full(path);
   }
   void send(const troupe::recipe_message& message) override {
     const auto event = message.data.substr(message.data.find('\n') + 1);
