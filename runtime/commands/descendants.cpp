@@ -13,6 +13,8 @@
 
 #include <kj/io.h>
 
+#include <troupe/commands/printer.hpp>
+
 #include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::cli {
@@ -30,14 +32,19 @@ public:
 
   /// The id of its parent; empty if it is gone itself.
   [[nodiscard]] std::string parent() const {
-    const kj::AutoCloseFd file{::openat(folder_.get(), "stat", O_RDONLY | O_CLOEXEC)};
-    std::string line(256, '\0');
-    if (file.get() < 0 || ::read(file.get(), line.data(), line.size()) <= 0) return {};
-    // "ID (NAME) STATE PARENT …", where the name may be anything.
+    const auto line = stat_line();
     internal::text_input rest{line.substr(line.rfind(')') + 1)};
     std::string state, found;
     rest >> state >> found;
     return found;
+  }
+
+  /// Returns "NAME (ID)", or an empty string if the process has ended.
+  [[nodiscard]] std::string description() const {
+    const auto line = stat_line();
+    const auto begin = line.find('(') + 1, end = line.rfind(')');
+    if (end == std::string::npos || line.compare(end, 3, ") Z") == 0) return {};
+    return harmless(line.substr(begin, end - begin)) + " (" + id_ + ")";
   }
 
   [[nodiscard]] bool send(int number) const {
@@ -45,6 +52,14 @@ public:
   }
 
 private:
+  /// "ID (NAME) STATE PARENT …", where the name may be anything. Empty if the process is gone.
+  [[nodiscard]] std::string stat_line() const {
+    const kj::AutoCloseFd file{::openat(folder_.get(), "stat", O_RDONLY | O_CLOEXEC)};
+    std::string line(256, '\0');
+    if (file.get() < 0 || ::read(file.get(), line.data(), line.size()) <= 0) return {};
+    return line;
+  }
+
   const std::string id_;
   const kj::AutoCloseFd folder_;
 };
@@ -77,17 +92,31 @@ std::deque<known_process> family_of(const std::string& self) {
   return found;
 }
 
-}  // namespace
-
-bool signal_descendants(int number) {
+std::deque<known_process> own_descendants() {
   std::error_code error;
   // Not `getpid`: /proc may count as another namespace does.
   const auto self = std::filesystem::read_symlink("/proc/self", error);
-  if (error) return false;
+  if (error) return {};
   auto all = family_of(self.string());
   all.pop_front();
+  return all;
+}
+
+}  // namespace
+
+std::string describe_descendants() {
+  constexpr std::size_t max_named = 3;
+  std::string text;
+  std::size_t count = 0;
+  for (const auto& process : own_descendants())
+    if (const auto name = process.description(); !name.empty() && ++count <= max_named)
+      text += (text.empty() ? "" : ", ") + name;
+  return count > max_named ? text + " and " + std::to_string(count - max_named) + " more" : text;
+}
+
+bool signal_descendants(int number) {
   bool reached = false;
-  for (const auto& one : all)
+  for (const auto& one : own_descendants())
     reached = one.send(number) || reached;
   return reached;
 }

@@ -26,6 +26,8 @@ namespace {
 
 /// Between two rounds of SIGKILL: a process may have begun another one meanwhile.
 constexpr int kill_again_ms = 50;
+/// The time that descendants get to finish after the command's normal exit.
+constexpr std::chrono::seconds descendants_linger{5};
 
 /// Says why, and exits as a shell does for a command that it cannot run.
 [[noreturn]] void cannot_run(const std::string& what, int error) {
@@ -51,6 +53,9 @@ pid_t start_command(kept_command& command, const sigset_t& mask) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() != parent) ::raise(SIGKILL);
   ::pthread_sigmask(SIG_SETMASK, &mask, nullptr);
+  if (const auto& tree = command.detached;
+      tree && !tree->directory.empty() && ::chdir(tree->directory.c_str()) != 0)
+    cannot_run(tree->directory, errno);
   const auto words = pointers_to(command.words);
   const auto variables = pointers_to(command.variables);
   ::execvpe(words.front(), words.data(), variables.data());
@@ -75,8 +80,8 @@ int ends_of_children() {
 class keeper {
 public:
   keeper(pid_t command, const kept_command& how, int orders, const ending_signals& signals)
-      : command_(command), grace_ms_(how.grace_ms), ends_descendants_(how.detached.has_value()),
-        orders_(orders), signals_(signals) {}
+      : command_(command), grace_ms_(how.grace_ms), tree_(how.detached), orders_(orders),
+        signals_(signals) {}
 
   [[nodiscard]] bool is_orphaned() const { return orders_ < 0; }
 
@@ -84,10 +89,13 @@ public:
   int run() {
     while (reap()) {
       if (status_ && !kill_at_) {
-        if (!ends_descendants_ && !was_disturbed()) break;
-        draining_ ? kill_in(grace_ms_) : end_all();
+        if (!tree_ && !was_disturbed()) break;
+        if (draining_)
+          kill_in(grace_ms_);
+        else
+          was_disturbed() ? end_all() : linger();
       }
-      if (patience_ms() == 0) kill_all();
+      if (kill_at_ && patience_ms() == 0) kill_all();
       wait();
     }
     return exit_code_in(status_.value_or(0));
@@ -108,6 +116,40 @@ private:
   /// A signal to the whole group waits here before the program can tell of it.
   [[nodiscard]] bool was_disturbed() const {
     return signalled_ || signals_.any_waits() || WIFSIGNALED(status_.value_or(0));
+  }
+
+  /// The command has exited normally, and descendants still run.
+  void linger() {
+    if (!linger_until_) {
+      linger_until_ = end_of_lingering();
+      notify(process_tree_event::kind::descendants_remain, {});
+    }
+    if (now() < *linger_until_) return;
+    const auto names = describe_descendants();
+    end_all();
+    if (!names.empty())
+      notify(process_tree_event::kind::descendants_terminated,
+             "terminated the processes that outlived the command: " + names);
+  }
+
+  [[nodiscard]] clock::time_point end_of_lingering() const {
+    if (tree_->waits_for_descendants) return clock::time_point::max();
+    const clock::time_point usual = now() + descendants_linger;
+    if (!tree_->max_lifetime_ms) return usual;
+    return std::min(usual, started_ + std::chrono::milliseconds{*tree_->max_lifetime_ms});
+  }
+
+  /// Never blocks, because the keeper must still send SIGKILL if the reader has stalled or gone.
+  void notify(process_tree_event::kind what, const std::string& message) const {
+    pollfd errors{STDERR_FILENO, POLLOUT, 0};
+    if (tree_->reports_events) {
+      const auto packet = static_cast<char>(what) + message;
+      ::send(orders_, packet.data(), packet.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    } else if (!message.empty() && ::poll(&errors, 1, 0) > 0) {
+      ::signal(SIGPIPE, SIG_IGN);
+      ::dprintf(STDERR_FILENO, "troupe: %s; to let them finish, make the command wait for them\n",
+                message.c_str());
+    }
   }
 
   void wait() {
@@ -158,18 +200,21 @@ private:
   void kill_in(int ms) { kill_at_ = now() + std::chrono::milliseconds{ms}; }
   /// Negative: for ever.
   [[nodiscard]] int patience_ms() const {
-    if (!kill_at_) return -1;
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*kill_at_ - now());
+    const auto deadline = kill_at_ ? kill_at_ : linger_until_;
+    if (!deadline) return -1;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*deadline - now());
     return static_cast<int>(std::clamp(left, {}, client::suspend_meter::check_interval).count());
   }
 
   const pid_t command_;
   const int grace_ms_;
-  const bool ends_descendants_;
+  const std::optional<process_tree_options>& tree_;
   int orders_;
   const ending_signals& signals_;
   const kj::AutoCloseFd ends_{ends_of_children()};
   client::suspend_meter suspended_;
+  const clock::time_point started_ = now();
+  std::optional<clock::time_point> linger_until_;  ///< Set at the command's normal exit.
   bool signalled_ = false, draining_ = false;
   std::optional<int> status_;                 ///< of the command, once it has ended
   std::optional<clock::time_point> kill_at_;  ///< set once everything has to end
@@ -220,9 +265,9 @@ pid_t start_keeper(kept_command command, const ending_signals& signals, kj::Auto
 }
 
 std::vector<std::string>
-environment_with(const std::vector<std::pair<std::string, std::string>>& added) {
+environment_with(const std::vector<std::pair<std::string, std::string>>& added, bool inherits) {
   std::vector<std::string> all;
-  for (char** one = environ; *one != nullptr; ++one) {
+  for (char** one = environ; inherits && *one != nullptr; ++one) {
     const std::string line = *one;
     if (std::none_of(added.begin(), added.end(),
                      [&](const auto& mine) { return line.starts_with(mine.first + "="); }))

@@ -7,13 +7,13 @@
 
 #include <sys/types.h>
 
-#include <array>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <troupe/commands/ending_signals.hpp>
+#include <troupe/commands/process_tree.hpp>
 
 namespace troupe::cli {
 
@@ -35,11 +35,7 @@ struct kept_command {
   std::vector<std::string> variables;  ///< NAME=VALUE
   int grace_ms = 0;                    ///< between SIGTERM and SIGKILL
   /// See `process_tree`: the keeper leaves the program's session, and always ends all descendants.
-  struct detachment {
-    std::array<int, 3> streams;
-    std::string scratch_directory;
-  };
-  std::optional<detachment> detached = {};
+  std::optional<process_tree_options> detached = {};
 };
 
 /// Forks the keeper, and returns its id. It reads its orders from the socket `line`, kills
@@ -54,7 +50,8 @@ int code_of(pid_t child);
 
 /// Returns this process's environment, with `added` in place of variables of the same names.
 std::vector<std::string>
-environment_with(const std::vector<std::pair<std::string, std::string>>& added);
+environment_with(const std::vector<std::pair<std::string, std::string>>& added,
+                 bool inherits = true);
 
 /// The exit code in a status of `waitpid`, or 128 and the number of the signal.
 int exit_code_in(int status) noexcept;

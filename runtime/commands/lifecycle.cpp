@@ -107,6 +107,17 @@ std::optional<json_value> lifecycle::wait(const std::string& method, const json_
   return results;
 }
 
+void lifecycle::wait_for_event(int descriptor, milliseconds timeout) {
+  std::vector<pollfd> watched{{descriptor, POLLIN, 0}, {command_wakeup_.get(), POLLIN, 0}};
+  {
+    const std::lock_guard lock{mutex_};
+    for (const auto* const command : commands_)
+      watched.push_back({command->tree_.ended(), POLLIN, 0});
+  }
+  ::poll(watched.data(), watched.size(), static_cast<int>(timeout.count()));
+  clear_wakeup(command_wakeup_);
+}
+
 // ---------------------------------------------------------------- signals
 
 void lifecycle::handle_signals() {
@@ -127,7 +138,8 @@ void lifecycle::handle_signals() {
       continue;
     }
     sigterm_at_.reset();
-    if (command_ != nullptr) command_->request_exit();
+    for (const auto* const command : commands_)
+      command->request_exit();
   }
 }
 
@@ -153,8 +165,9 @@ void lifecycle::begin_drain() {
 }
 
 void lifecycle::stop(int signal) {
-  if (command_ == nullptr || command_->has_ended()) ::_exit(128 + signal);
-  command_->stop_locked();
+  if (std::ranges::all_of(commands_, &supervised_command::has_ended)) ::_exit(128 + signal);
+  for (auto* const command : commands_)
+    command->stop_locked();
 }
 
 // ---------------------------------------------------------------- the supervised command
@@ -167,8 +180,9 @@ supervised_command::supervised_command(lifecycle& life, const supervised_options
              {options.input ? input_.get() : STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
              grace_ms},
             life.signals_.blocked()) {
+  input_ = nullptr;
   const std::lock_guard lock{life_.mutex_};
-  life_.command_ = this;
+  life_.commands_.push_back(this);
   const bool has_missed_sigterm =
       life_.has_signal() && life_.options_.sigterm_delay && !life_.sigterm_at_;
   if (has_missed_sigterm) request_exit();
@@ -180,7 +194,7 @@ supervised_command::~supervised_command() noexcept {
     becomes_readable(tree_.ended(), -1);
   }
   const std::lock_guard lock{life_.mutex_};
-  life_.command_ = nullptr;
+  std::erase(life_.commands_, this);
 }
 
 bool supervised_command::has_ended() const { return becomes_readable(tree_.ended(), 0); }

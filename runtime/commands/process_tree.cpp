@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include "runtime/commands/keeper.hpp"
@@ -10,8 +11,9 @@
 namespace troupe::cli {
 
 process_tree::process_tree(const process_tree_options& options, const ending_signals& signals) {
-  kept_command command{options.words, environment_with(options.variables), options.grace_ms};
-  command.detached = {options.streams, options.scratch_directory};
+  kept_command command{options.words,
+                       environment_with(options.variables, options.inherits_environment),
+                       options.grace_ms, options};
   keeper_ = start_keeper(std::move(command), signals, line_);
 }
 
@@ -24,6 +26,15 @@ process_tree::~process_tree() noexcept {
 void process_tree::terminate() const { tell_keeper(line_.get(), {keeper_order::kind::end_all}); }
 
 void process_tree::request_exit() const { tell_keeper(line_.get(), {keeper_order::kind::drain}); }
+
+std::optional<process_tree_event> process_tree::next_event() const {
+  std::array<char, 1024> packet{};
+  const auto size = ::recv(line_.get(), packet.data(), packet.size(), MSG_DONTWAIT);
+  if (size < 0 && errno == EAGAIN) return std::nullopt;
+  if (size <= 0) return process_tree_event{};
+  return process_tree_event{static_cast<process_tree_event::kind>(packet.front()),
+                            std::string(packet.data() + 1, packet.data() + size)};
+}
 
 int process_tree::wait() { return code_of(std::exchange(keeper_, -1)); }
 

@@ -58,6 +58,13 @@ class Consume(MessagingCase):
         self.assertEqual(consumer.wait(DEADLINE_S), 0)
         self.assertEqual(self.queue.stats().in_flight, 0)
 
+    def test_a_descendant_finishes_before_the_ack(self):
+        self.queue.put("a")
+        late = "(tail --pid $$ -s 0.05 -f /dev/null; echo finished) &"
+        consumer = self.background("queue", "consume", self.name, "-n", "1", "--", "sh", "-c", late)
+        self.assertEqual(self.started(consumer), ["finished"])
+        self.assertEqual(consumer.wait(DEADLINE_S), 0)
+
     def test_a_slow_command_holds_back_no_ack(self):
         self.queue.put_many(["a", "b", "c"])
         self.finish("a")

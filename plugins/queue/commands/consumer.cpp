@@ -5,17 +5,16 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
+#include <map>
 #include <optional>
 #include <ostream>
 #include <random>
 #include <utility>
 #include <variant>
 
-#include <troupe/commands/shutdown_signals.hpp>
+#include <troupe/commands/lifecycle.hpp>
 
 #include "client/consumer_core.hpp"
-#include "commands/command_set.hpp"
 #include "commands/pending_calls.hpp"
 
 namespace queues {
@@ -66,28 +65,27 @@ std::string text_of(const consumer_core::notice& notice) {
          "check the servers with `troupe doctor`";
 }
 
-/// Runs the jobs of a `consumer_core` as commands. One thread waits for them, for answers and for
-/// signals, because a `lifecycle` has only one command and one call at a time.
+/// Runs the jobs of a `consumer_core` as commands.
 class consumer_loop {
 public:
   consumer_loop(cli::recipe_client& client, const consumer_options& options)
-      : client_(client), queue_(options.queue), core_(rules_of(options, client.mount())),
-        sessions_(client.at, options.max_outage_s),
-        signals_(options.concurrency == 1 ? "a running command finishes first"
-                                          : "running commands finish first"),
-        commands_(options.command, signals_.blocked()) {}
+      : client_(client), queue_(options.queue), words_(options.command),
+        core_(rules_of(options, client.mount())),
+        life_(client, {.max_outage_s = options.max_outage_s,
+                       .drain = options.concurrency == 1 ? "a running command finishes first"
+                                                         : "running commands finish first"}) {}
+
+  /// Stops all commands first, so that their grace periods overlap.
+  ~consumer_loop() noexcept {
+    for (auto& [id, command] : commands_)
+      command.stop();
+  }
 
   int run() {
-    // The shell decides what a signal means for itself. It gets the signal when `signals_` goes.
-    const auto pass_signal = kj::defer([this] {
-      if (client_.at.in_shell && signals_.first_signal() != 0) ::raise(signals_.first_signal());
-    });
     begin_session();
     warn_if_missing();
     for (;;) {
-      read_signals();
-      collect_commands();
-      carry_out(core_.advance(steady_now()));
+      advance();
       if (core_.is_done()) return exit_code_;
       wait_for_event();
       const bool has_session = sessions_.has_session();
@@ -108,9 +106,7 @@ private:
     calls_.reset();
     core_.session_lost();
     const bool is_open = sessions_.ensure_session([this] {
-      read_signals();
-      collect_commands();
-      carry_out(core_.advance(steady_now()));
+      advance();
       return core_.is_done();
     });
     if (is_open) begin_session();
@@ -127,39 +123,35 @@ private:
                  });
   }
 
-  void wait_for_event() const {
-    std::vector<pollfd> watched{{signals_.descriptor(), POLLIN, 0},
-                                {calls_->descriptor(), POLLIN, 0}};
-    for (const int descriptor : commands_.descriptors())
-      watched.push_back({descriptor, POLLIN, 0});
+  void wait_for_event() {
     auto timeout = session_check_interval;
     if (const auto due = core_.deadline())
       timeout = std::clamp(std::chrono::ceil<milliseconds>(*due - steady_now()), milliseconds{0},
                            session_check_interval);
-    ::poll(watched.data(), watched.size(), static_cast<int>(timeout.count()));
+    life_.wait_for_event(calls_->descriptor(), timeout);
   }
 
-  void read_signals() {
-    while (const auto request = signals_.next()) {
-      report(request->event + ": " + request->explanation);
-      if (request->what == cli::shutdown_signals::request::kind::drain)
-        core_.drain();
-      else if (!commands_.stop_all())
-        ::_exit(128 + request->signal);
+  void advance() {
+    if (life_.is_draining()) core_.drain();
+    for (auto entry = commands_.begin(); entry != commands_.end();) {
+      if (!entry->second.has_ended()) {
+        ++entry;
+        continue;
+      }
+      on_command_end(entry->first, entry->second.wait());
+      entry = commands_.erase(entry);
     }
+    carry_out(core_.advance(steady_now()));
   }
 
-  void collect_commands() {
-    for (const auto& [id, code] : commands_.collect()) {
-      if (!code)
-        core_.stopped(id);
-      else if (*code == 0)
-        core_.handled(id);
-      else
-        core_.failed(id, "the command exited with " + std::to_string(*code),
-                     std::random_device{}());
-      if (exit_code_ == cli::exit_ok) drain_if_broken(code.value_or(0));
-    }
+  void on_command_end(std::uint64_t id, std::optional<int> code) {
+    if (!code)
+      core_.stopped(id);
+    else if (*code == 0)
+      core_.handled(id);
+    else
+      core_.failed(id, "the command exited with " + std::to_string(*code), std::random_device{}());
+    if (exit_code_ == cli::exit_ok) drain_if_broken(code.value_or(0));
   }
 
   /// A mistyped command would otherwise turn the whole queue into dead letters.
@@ -180,14 +172,17 @@ private:
     for (const auto& notice : effects.notices)
       report(cli::harmless(notice.message_id) + ": " + text_of(notice));
     for (const auto id : effects.aborts)
-      commands_.stop(id);
-    for (const auto& [id, message] : effects.starts)
-      commands_.start(id,
-                      {{"TROUPE_QUEUE", queue_},
-                       {"TROUPE_MESSAGE_ID", message.id},
-                       {"TROUPE_MESSAGE_GROUP", message.group},
-                       {"TROUPE_MESSAGE_DELIVERIES", std::to_string(message.deliveries)}},
-                      message.data);
+      if (const auto found = commands_.find(id); found != commands_.end()) found->second.stop();
+    for (const auto& [id, message] : effects.starts) {
+      const cli::supervised_options command{
+          words_,
+          {{"TROUPE_QUEUE", queue_},
+           {"TROUPE_MESSAGE_ID", message.id},
+           {"TROUPE_MESSAGE_GROUP", message.group},
+           {"TROUPE_MESSAGE_DELIVERIES", std::to_string(message.deliveries)}},
+          message.data};
+      commands_.try_emplace(id, life_, command);
+    }
   }
 
   template <class Request>
@@ -216,11 +211,12 @@ private:
 
   cli::recipe_client& client_;
   const std::string queue_;
+  const std::vector<std::string> words_;
   consumer_core core_;
-  cli::reconnector sessions_;
-  /// After `sessions_`, so that a signal ends the process while a session is slow to close.
-  cli::shutdown_signals signals_;
-  command_set commands_;  ///< After `sessions_`, so that commands end before their session does.
+  cli::lifecycle life_;
+  cli::reconnector& sessions_ = life_.sessions();
+  /// After `life_`, so that commands end before their session does.
+  std::map<std::uint64_t, cli::supervised_command> commands_;
   std::optional<pending_calls> calls_;  ///< Empty during an outage.
   bool has_paused_ = false;
   int exit_code_ = cli::exit_ok;

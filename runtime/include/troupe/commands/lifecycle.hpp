@@ -38,7 +38,7 @@ struct lifecycle_options {
 class supervised_command;
 
 /// Adds signals to a `reconnector`: the first one drains, and the second stops the supervised
-/// command or, if there is none, ends the process. A thread handles them, so they take effect while
+/// commands or, if none runs, ends the process. A thread handles them, so they take effect while
 /// the command's own thread waits for a server. The functions throw as the reconnector's do.
 class lifecycle {
 public:
@@ -60,6 +60,9 @@ public:
   /// As `try_call`, for a call that waits. The first signal ends it by closing the session, and so
   /// releases what the call may just have got.
   std::optional<json_value> wait(const std::string& method, const json_value& params);
+  /// For an event loop: waits until `descriptor` is readable, a supervised command has ended or the
+  /// drain begins, but at most for `timeout`.
+  void wait_for_event(int descriptor, milliseconds timeout);
 
 private:
   friend class supervised_command;
@@ -83,7 +86,7 @@ private:
   /// When the supervised command gets SIGTERM. Empty before the drain, and after that time.
   std::optional<std::chrono::steady_clock::time_point> sigterm_at_;
   client::blocking_session* waiting_session_ = nullptr;  ///< Set during `wait`.
-  supervised_command* command_ = nullptr;
+  std::vector<supervised_command*> commands_;
 
   std::thread thread_;
 };
@@ -98,7 +101,7 @@ struct supervised_options {
   bool kills_at_once = false;
 };
 
-/// The user's COMMAND. A lifecycle has at most one at a time.
+/// The user's COMMAND. Several can run at a time.
 class supervised_command {
 public:
   /// The time between SIGTERM and SIGKILL.
@@ -127,7 +130,7 @@ private:
 
   lifecycle& life_;
   const bool kills_at_once_;
-  const kj::AutoCloseFd input_;
+  kj::AutoCloseFd input_;  ///< Closed once the command has its own copy.
   process_tree tree_;
   bool was_stopped_ = false;  ///< Guarded by the lifecycle's mutex.
 };

@@ -6,6 +6,8 @@
 
 #include <array>
 #include <atomic>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -27,10 +29,30 @@ struct process_tree_options {
   int grace_ms = 0;
   /// A directory that is removed if the caller dies while the command runs. May be empty.
   std::string scratch_directory = {};
+  /// The command's working directory. Empty for the caller's.
+  std::string directory = {};
+  /// If false, the command gets only `variables`.
+  bool inherits_environment = true;
+  /// After the command's normal exit, its descendants get unlimited time instead of 5 seconds.
+  bool waits_for_descendants = false;
+  /// Those 5 seconds end at the latest so long after the command's start.
+  std::optional<std::int64_t> max_lifetime_ms = std::nullopt;
+  /// The caller reads `next_event`. Otherwise, the command's stderr names terminated descendants.
+  bool reports_events = false;
+};
+
+struct process_tree_event {
+  enum class kind : char {
+    descendants_remain,      ///< The command has exited normally, and descendants still run.
+    descendants_terminated,  ///< Their time is over.
+    ended,                   ///< Every process of the tree has ended.
+  };
+  kind what = kind::ended;
+  std::string message = {};  ///< Names the terminated descendants.
 };
 
 /// Runs a command in a session of its own, so that the caller's terminal does not signal it. No
-/// descendant outlives the command, this object or the calling process.
+/// descendant outlives this object or the calling process.
 class process_tree {
 public:
   /// A command that cannot be run reports that on its stderr, and exits with 126 or 127.
@@ -49,6 +71,8 @@ public:
   void request_exit() const;
   /// A descriptor that reaches end of file when every process of the tree has ended.
   [[nodiscard]] int ended() const noexcept { return line_.get(); }
+  /// Returns the next event without waiting. With `reports_events`, each makes `ended` readable.
+  [[nodiscard]] std::optional<process_tree_event> next_event() const;
   /// Waits for the end. Returns the command's exit code, or 128 plus the number of the signal that
   /// ended it. Call it at most once.
   int wait();
