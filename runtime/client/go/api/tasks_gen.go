@@ -398,9 +398,9 @@ type TasksControlParams struct {
 }
 
 type TasksControlResult struct {
-	Followers []string `json:"followers"`
-	Tasks     int64    `json:"tasks"`
-	Waiting   string   `json:"waiting"`
+	Followers *[]string `json:"followers"`
+	Tasks     int64     `json:"tasks"`
+	Waiting   string    `json:"waiting"`
 }
 
 type TasksDefineJobParams struct {
@@ -730,11 +730,11 @@ type TasksRerunParams struct {
 }
 
 type TasksRerunResult struct {
-	Followers      []string `json:"followers"`
-	NewestRevision int64    `json:"newest_revision"`
-	Revision       int64    `json:"revision"`
-	Tasks          int64    `json:"tasks"`
-	Waiting        string   `json:"waiting"`
+	Followers      *[]string `json:"followers"`
+	NewestRevision int64     `json:"newest_revision"`
+	Revision       int64     `json:"revision"`
+	Tasks          int64     `json:"tasks"`
+	Waiting        string    `json:"waiting"`
 }
 
 type TasksRunOnceParams struct {
