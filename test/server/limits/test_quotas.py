@@ -262,6 +262,19 @@ class Recipes(QuotaCase):
         self.assertFalse(self.call("tasks", "start_run", job="team-a", key="0")["started"])
         wait_until(lambda: "scheduler_retention_cut_short" in self.findings(), "the finding")
 
+    def test_logs_of_newest_runs_do_not_stop_a_team(self):
+        pattern = "/troupe/tasks/jobs/loud-*"
+        jobs = [f"loud-{i}" for i in range(4)]
+        for job in jobs:
+            self.call("tasks", "define_job", job={"name": job, "tasks": [
+                {"name": "t", "labels": ["printer"]}]})
+            self.addCleanup(self.call, "tasks", "control", job=job, action="delete_job")
+        self.access.troupe("quota-set", pattern, "--hard-bytes", "100000")
+        for job in jobs:
+            self.print_and_succeed(job, "1", 45_000)
+            self.assertLess(self.quota(pattern)["bytes"], 100_000)
+        self.assertEqual(self.log_size(jobs[-1], 1), 45_000)
+
     def test_results_and_items_stop_at_a_full_quota(self):
         limit, result = 128 * 1024, "x" * 60_000
         path = "/troupe/tasks/jobs/wide"

@@ -131,12 +131,14 @@ public:
   }
 
   /// Returns false if the job has nothing left to evict.
-  bool run(bool takes_active_logs) {
+  bool run() {
     if (!search_history(false) && !search_runs(false)) {
       // Failed runs do not go in place of runs that can go in a moment.
       if (recent_bytes_ > wanted_bytes_ && !takes_newest_) return false;
       if (!search_history(true) && !search_runs(true)) {
-        if (takes_active_logs) logs_.erase(job_, allowance_);
+        auto segments = std::min(allowance_, wanted_bytes_ / log_segment_bytes + 1);
+        allowance_ -= segments;
+        logs_.erase(job_, segments);
         if (freed() == 0) return false;
       }
     }
@@ -330,9 +332,7 @@ bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
     auto& hints = with.common().retention->of(victim);
     const auto wanted =
         hints.bytes / eviction_batch_divisor + bytes - room_of_job(with, job, bytes);
-    // Under a quota, the output of active runs displaces nothing of other owners.
-    const bool takes_active_logs = victim_in_mount(with, bytes) == victim;
-    if (eviction_batch{with, victim, wanted, false}.run(takes_active_logs)) continue;
+    if (eviction_batch{with, victim, wanted, false}.run()) continue;
     hints.idle_until = with.elapsed() + eviction_idle_time;
     for (auto& cursor : hints.cursors)
       cursor.run.clear();  // Active runs may have finished by then.
@@ -349,7 +349,7 @@ bool evict_for_run(book& with, const std::string& job, std::size_t bytes) {
   if (bytes >= large_run_bytes && missing() > candidates_at_limit(with, job, bytes).bytes)
     return false;
   if (enforce_budget(with, job, bytes)) return true;
-  while (!job_has_room(with, job, bytes) && eviction_batch{with, job, missing(), true}.run(true))
+  while (!job_has_room(with, job, bytes) && eviction_batch{with, job, missing(), true}.run())
     if (!can_afford_eviction(with)) return true;
   return false;
 }
