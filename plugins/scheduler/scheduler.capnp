@@ -482,6 +482,7 @@ struct TriggerRecord {
   backfillNow @20 :Bool;
   backfillForce @21 :Bool;
   backfillUser @22 :Text;
+  stoppingUntil @23 :Int64;     # Workers may still run a deleted run's tasks; elapsed time.
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first

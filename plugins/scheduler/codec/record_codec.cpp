@@ -56,7 +56,8 @@ troupe::blob encode(const trigger_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
     const bool is_extended = record.gaps != schedule_gaps{} || !record.newest_finished.empty() ||
                              record.last_success != 0;
-    const bool is_newest = record.catching_up || record.backfill != backfill_options{};
+    const bool is_newest =
+        record.catching_up || record.backfill != backfill_options{} || record.stopping_until != 0;
     auto root = init_record<wire::TriggerRecord>(pointer, is_newest, is_extended ? 13 : 5,
                                                  is_extended ? 5 : 4);
     root.setLast(record.last);
@@ -73,6 +74,7 @@ troupe::blob encode(const trigger_record& record) {
     root.setFence(record.fence);
     if (is_newest) {
       root.setCatchingUp(record.catching_up);
+      root.setStoppingUntil(record.stopping_until);
       root.setBackfillNow(record.backfill.now);
       root.setBackfillForce(record.backfill.force);
       root.setBackfillUser(text_of(record.backfill.user));
@@ -113,6 +115,7 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.failing = root.getFailing();
     to.last_success = root.getLastSuccess();
     to.catching_up = root.getCatchingUp();
+    to.stopping_until = root.getStoppingUntil();
     to.backfill = {root.getBackfillNow(), root.getBackfillForce(),
                    string_of(root.getBackfillUser())};
     return true;

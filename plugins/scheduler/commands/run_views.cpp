@@ -198,7 +198,7 @@ int missing_task(const task_wish& wish, task_door& door, workplace& at) {
   if (tasks.error == error_code::no_node)
     return no_result(wish,
                      "the run has moved to the history, which keeps no results; the scheduler's "
-                     "option keep_runs sets how long results are kept",
+                     "option keep_runs sets how long results are kept while there is room",
                      at);
   if (const auto error = at.with.read(get_data_op{child_path(run, wish.on.task)}).error;
       error == error_code::no_auth)

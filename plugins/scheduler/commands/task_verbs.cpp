@@ -71,7 +71,10 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
                                               .parameters = wish.parameters,
                                               .mount = wish.mount,
                                               .now = starts_now(wish)});
-  if (!got.started) at.err << "troupe: a run with this key exists, so no new run was started\n";
+  if (!got.started) {
+    at.err << "troupe: a run with this key exists, so no new run was started"
+           << (wish.now ? "; if it was waiting, it executes now\n" : "\n");
+  }
   if (got.started && got.reused_key)
     at.err << "troupe: an earlier run had the key " << key << ", and all tasks run again; set "
            << "`unique_keys: true` in the job to prevent this\n";

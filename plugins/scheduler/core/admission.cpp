@@ -55,7 +55,7 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
   case run_source::waiting_run:
     break;
   }
-  return may_overlap || load.executing == 0 ? admission::start : admission::hold;
+  return may_overlap || !load.is_executing() ? admission::start : admission::hold;
 }
 
 }  // namespace
@@ -66,7 +66,7 @@ admission admit(const overlap_rules& rules, const job_load& load,
                "a job's load counts a run twice");
   TROUPE_CHECK(!request.now || !is_droppable(request.source), "only an operator overrides overlap");
   const auto verdict = choose_admission(rules, load, request);
-  TROUPE_CHECK(verdict != admission::start || load.executing == 0 || request.now ||
+  TROUPE_CHECK(verdict != admission::start || !load.is_executing() || request.now ||
                    rules.policy == overlap_policy::allow || !load.can_wait,
                "a job would execute two runs at once");
   TROUPE_CHECK(is_droppable(request.source) ||

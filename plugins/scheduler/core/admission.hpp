@@ -29,8 +29,10 @@ struct job_load {
   std::size_t backfills = 0, max_backfills = 0;
   bool catching_up = false;  ///< A backfill has delayed the job's other runs.
   bool can_wait = true;      ///< False while a leader of release 0.4 could strand a waiting run.
+  bool is_stopping = false;  ///< Workers may still run the tasks of a deleted run.
 
-  [[nodiscard]] bool is_idle() const noexcept { return executing + waiting + queued == 0; }
+  [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
+  [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }
 };
 
 enum class admission : std::uint8_t {

@@ -61,6 +61,7 @@ struct trigger_record {
   instant last_success = 0;          ///< When a run last ended with success.
   bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
   backfill_options backfill = {};
+  instant stopping_until = 0;  ///< Workers may still run a deleted run's tasks; elapsed time.
   bool operator==(const trigger_record&) const = default;
 };
 

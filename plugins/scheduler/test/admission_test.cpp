@@ -106,6 +106,28 @@ TEST_CASE("a replacing run waits until the replaced task has stopped", "[admissi
   CHECK(f.executing() == run_names{f.fire_time(2)});
 }
 
+TEST_CASE("the next run waits while a worker stops a deleted run", "[admission]") {
+  turn_bench f{overlap_policy::forbid};
+  f.request("1");
+  f.request("2");
+  REQUIRE(f.executing() == run_names{"k-1"});
+  f.decide([](book& with) { delete_run(with, "j", "k-1"); });
+  CHECK(f.executing(29'000).empty());
+  CHECK(f.executing(1'100) == run_names{"k-2"});
+}
+
+TEST_CASE("a job that forbids overlaps follows every run of a backfill", "[admission]") {
+  turn_bench f{overlap_policy::allow};
+  auto follower = job("after", {task("a")});
+  follower.follows = {"j"};
+  follower.overlap.policy = overlap_policy::forbid;
+  f.define(follower);
+  f.decide([](book& with) { backfill(with, "j", 999'998 * minute, 1'000'000 * minute, 3); });
+  for (int step = 0; step < 6; ++step)
+    f.work();
+  CHECK(f.node_names("/tasks/eu/runs/after").size() == 3);
+}
+
 TEST_CASE("a backfill takes turns with the schedule, and costs it no fire time", "[admission]") {
   turn_bench f{GENERATE(overlap_policy::forbid, overlap_policy::replace, overlap_policy::queue)};
   f.decide([](book& with) { backfill(with, "j", 999'998 * minute, 1'000'000 * minute, 1); });

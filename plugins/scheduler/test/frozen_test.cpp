@@ -155,6 +155,7 @@ void for_each_record(F f) {
   trigger_record delayed;
   delayed.catching_up = true;
   delayed.backfill = {true, true, "ops"};
+  delayed.stopping_until = 7;
   f("trigger-3", delayed);
   f("dropped-2",
     dropped_record{{{1, 1, 3, drop_reason::missed, "", false, false, 0, true, "k-2"}}});

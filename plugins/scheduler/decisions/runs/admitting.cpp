@@ -43,7 +43,8 @@ job_line line_of_job(book& with, const std::string& job) {
   auto& load = line.load;
   load.queued = trigger.queued.size();
   load.max_backfills = trigger.backfill_active;
-  load.catching_up = trigger.catching_up;
+  load.is_stopping = trigger.stopping_until > with.elapsed();
+  load.catching_up = trigger.catching_up || load.is_stopping;
   load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);
@@ -310,6 +311,7 @@ std::string waiting_reason(book& with, const std::string& job, const std::string
   const auto line = line_of_job(with, job);
   if (line.load.executing > 0)
     return "run " + line.last_executing + " is active, and the job's runs must not overlap";
+  if (line.load.is_stopping) return "workers have until cancel_grace to stop a deleted run";
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
   return "the job's runs start one at a time, in the order of their requests";
 }

@@ -56,6 +56,11 @@ void let_go(book& with, const task_name& name, task_record& task) {
     task.state = task_state::cancelling;
   }
   if (task.state == task_state::cancelling) {
+    // The worker can no longer report that it has stopped, so the next run waits for its grace.
+    const auto& job = with.definition(name.job, with.run(name.job, name.run)->revision).job;
+    if (auto* trigger = with.trigger(name.job);
+        trigger != nullptr && job.overlap.policy != overlap_policy::allow)
+      trigger->stopping_until = with.elapsed() + job.cancel_grace;
     move(with, name, task, task_state::cancelled, reason::cancel_forced);
   } else if (!is_over(task.state)) {
     move(with, name, task, task_state::cancelled, reason::cancel_requested);

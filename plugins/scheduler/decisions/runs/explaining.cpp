@@ -31,6 +31,8 @@ std::string why_not_yet(book& with, const std::string& job, instant due) {
   if (all_are_paused(with)) {
     return "all jobs are paused; the fire time may count as missed when they are resumed";
   }
+  if (with.tree().is_quota_full(with.paths().job(job)))
+    return "a quota of the job is full; see `troupe quota`";
   return "it is due but has not started yet; jitter or the job's limits may delay it";
 }
 
@@ -69,7 +71,9 @@ std::string why_none(book& with, const std::string& job, instant due) {
 std::string line_of(const dropped_range& one) {
   const auto from = one.run.empty() ? run_of(one.first) : one.run, until = run_of(one.last);
   return "no run " + from + (one.first == one.last ? "" : " to " + until) + ": " +
-         why_dropped(one) + "\n";
+         why_dropped(one) +
+         (one.first == one.last || one.active.empty() ? "" : "; some in between may have run") +
+         "\n";
 }
 
 }  // namespace

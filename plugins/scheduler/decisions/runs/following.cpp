@@ -100,6 +100,9 @@ void tell_follower(book& with, const std::string& job, const std::string& follow
     return note_dropped(with, follower, std::move(dropped));
   }
   trigger.following.push_back(run);
+  if (ended != nullptr && ended->cause == run_cause::backfill &&
+      definition.overlap.policy != overlap_policy::allow)
+    trigger.catching_up = true;
   arm_trigger(with, follower);
 }
 

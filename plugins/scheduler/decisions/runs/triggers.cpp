@@ -246,6 +246,10 @@ void arm_trigger(book& with, const std::string& job) {
   } else {
     end_catching_up_if_idle(with, job);
   }
+  if (trigger.stopping_until > with.elapsed()) {
+    const auto stopped = trigger.stopping_until + with.clock_offset();
+    at = at == 0 ? stopped : std::min(at, stopped);
+  }
   if (at != 0 && is_full(with, job)) at = std::max(at, with.now() + look_again);
   if (at != 0 && all_are_paused(with)) at = std::max(at, with.now() + look_at_paused);
   arm(with, timer_of(job), at == 0 ? 0 : at - with.clock_offset(), trigger.timer);

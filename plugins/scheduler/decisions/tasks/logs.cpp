@@ -55,10 +55,10 @@ task_outcome find_logged_task(book& with, const task_name& name, const troupe::i
                         troupe::permission_read, caller);
     return {.name = name.task, .state = task->state, .attempts = task->attempts};
   }
-  refuse(troupe::error_code::no_node, "there is no task " + name.task + " in the run " + name.run +
-                                          " of job " + name.job +
-                                          "; `troupe tasks explain` lists the tasks (the history "
-                                          "omits some tasks of a large run)");
+  refuse(troupe::error_code::no_node,
+         "there is no task " + name.task + " in the run " + name.run + " of job " + name.job +
+             "; `troupe tasks explain` lists the tasks (the history "
+             "omits some tasks of a large run, and all of an evicted one)");
 }
 
 const attempt_record& find_logged_attempt(const task_outcome& task, std::uint32_t number) {

@@ -31,12 +31,18 @@ struct ended_run {
   std::string name;
   bool succeeded = false;
   bool is_announced = false;
+  bool is_backfill = false;
 };
 
 class job_model {
 public:
   job_model(const task_graph& graph, scheduler::overlap_rules rules)
       : graph_(&graph), rules_(rules) {}
+
+  void follow(const ended_run& run) {
+    follows.push_back(run.name);
+    catching_up_ = catching_up_ || run.is_backfill;
+  }
 
   /// `tasks run`. Returns false for a refusal.
   bool request(const std::string& name, bool now) {
@@ -139,7 +145,8 @@ private:
     run.state = run.graph.state();
     if (run.state == run_state::active) return;
     const bool failed = run.state == run_state::failed;
-    ended.push_back({name, run.state == run_state::succeeded, failed && run.graph.has_new_death});
+    ended.push_back({name, run.state == run_state::succeeded, failed && run.graph.has_new_death,
+                     run.is_backfill});
     run.graph.has_new_death = !failed;
     run.waiting = false;
     std::erase(active_, name);

@@ -378,7 +378,7 @@ private:
         auto& model = state.models.at(follower.name);
         if (model.runs.contains(run.name) || std::ranges::count(model.follows, run.name) > 0)
           continue;
-        model.follows.push_back(run.name);
+        model.follow(run);
         state.open_requests[follower.name][run.name] = origin::follows;
       }
     }
