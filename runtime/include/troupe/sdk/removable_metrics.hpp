@@ -8,11 +8,12 @@
 namespace troupe::sdk {
 
 /// A series whose labels name users' data has this as its last label. `/metrics` shows the series,
-/// without this label, only to the callers that the value names.
+/// without this label, only to the callers that the value names. Besides the two values below, it
+/// can be the path of a znode with an open ACL, for the callers with the grant `read` on it.
 inline constexpr const char* readers_label = "troupe_readers";
 /// Every caller that may use the tree, which with `require_authentication` takes a login.
 inline constexpr const char* client_readers = "clients";
-/// Administrators. This is the value for data that an ACL or access control restricts.
+/// Administrators. This is the value for data that an ACL restricts.
 inline constexpr const char* admin_readers = "admins";
 
 /// This prefix and the name of a recipe's finding make the status fact with the finding's detail.
