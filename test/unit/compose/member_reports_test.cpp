@@ -55,6 +55,24 @@ role::overview::report random_overview(prng& random) {
   return overview;
 }
 
+TEST_CASE("a difference of releases stands for that of their bundled plugins", "[members]") {
+  const auto member = [](const std::string& release, const char* plugin, const char* schema) {
+    auto report = usual_report();
+    report.version = release;
+    report.plugins = {{"lock", plugin}};
+    report.components[1].schema_hash = schema;
+    return compose::known_member{release, report};
+  };
+  const auto count_with = [&](const compose::known_member& second) {
+    return compose::compare_members(
+               {{server_id{1}, member("0.4.0", "0.4.0", "aa")}, {server_id{2}, second}})
+        .size();
+  };
+  CHECK(count_with(member("0.5.0", "0.5.0", "bb")) == 1);
+  CHECK(count_with(member("0.5.0", "0.5.1", "bb")) == 3);
+  CHECK(count_with(member("0.4.0", "0.4.0", "bb")) == 1);
+}
+
 TEST_CASE("the quorum is at risk if a voter is missing and no other may fail", "[members]") {
   const auto risk = [](const std::string& weights, const std::vector<server_id>& working) {
     member_report own{"0.3.0", {}, {{"broadcast", "broadcast.zab", "broadcast"}}};

@@ -8,6 +8,18 @@
 namespace troupe::compose {
 namespace {
 
+/// Returns the plugins that have the version of Troupe on every member that loads them.
+std::set<std::string> bundled_plugins(const std::map<server_id, known_member>& members) {
+  std::set<std::string> bundled, separate;
+  for (const auto& [id, member] : members) {
+    if (!member.report) continue;
+    for (const auto& [name, version] : member.report->plugins)
+      (version == member.report->version ? bundled : separate).insert(name);
+  }
+  std::erase_if(bundled, [&](const std::string& name) { return separate.contains(name); });
+  return bundled;
+}
+
 /// Collects the value that each member has for each subject.
 class value_table {
 public:
@@ -17,14 +29,17 @@ public:
     rows_[{kind, subject, type}][member].insert(value);
   }
 
-  void add_report(server_id member, const member_report& report) {
+  void add_report(server_id member, const member_report& report,
+                  const std::set<std::string>& bundled) {
     for (const auto& [name, version] : report.plugins)
-      add(difference_kind::plugin, name, {}, member, version);
+      if (!bundled.contains(name)) add(difference_kind::plugin, name, {}, member, version);
     for (const auto& component : report.components) {
       const auto& mount = component.mount;
       if (!mount.empty()) add(difference_kind::mount, mount, {}, member, component.type);
+      const auto release = bundled.contains(component.plugin) ? " " + report.version : "";
       if (!component.schema_hash.empty())
-        add(difference_kind::schema, mount, component.type, member, component.schema_hash);
+        add(difference_kind::schema, mount, component.type + release, member,
+            component.schema_hash);
       const auto owner = " of " + (mount.empty() ? component.type : mount);
       for (const auto& [name, value] : component.options)
         add(difference_kind::option, name + owner, component.type, member, value);
@@ -117,10 +132,11 @@ std::string member_difference::message() const {
 
 std::vector<member_difference> compare_members(const std::map<server_id, known_member>& members) {
   value_table table;
+  const auto bundled = bundled_plugins(members);
   for (const auto& [id, member] : members) {
     if (!member.version.empty())
       table.add(difference_kind::version, "Troupe", {}, id, member.version);
-    if (member.report) table.add_report(id, *member.report);
+    if (member.report) table.add_report(id, *member.report, bundled);
   }
   for (const auto& [id, member] : members) {
     if (member.report && !member.report->truncated) table.add_missing_mounts(id);

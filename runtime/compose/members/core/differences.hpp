@@ -55,7 +55,8 @@ inline constexpr std::string_view not_mounted = "not mounted";
 ///
 /// Every member must have every mount. A plugin, schema or option is compared only among the
 /// members that report it, so a member may have a gateway that others lack. Recipes are matched by
-/// mount and type, and other components by type; the names of components never count.
+/// mount and type, and other components by type; the names of components never count. A difference
+/// of releases stands for that of the versions and schemas of their bundled plugins.
 std::vector<member_difference> compare_members(const std::map<server_id, known_member>& members);
 
 }  // namespace troupe::compose
