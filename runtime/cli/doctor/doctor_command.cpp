@@ -1,5 +1,7 @@
 #include "runtime/cli/doctor/doctor_command.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <memory>
 
@@ -13,7 +15,10 @@ namespace troupe::cli::doctor {
 namespace {
 
 std::string diagnosis_text(const diagnosis& result) {
-  std::string text{name_of(result.level)};
+  // A monitoring check reads the level, but a person must not take failing jobs for "OK".
+  const bool needs_attention =
+      result.level == severity::ok && !result.findings.empty() && ::isatty(STDOUT_FILENO) != 0;
+  std::string text{needs_attention ? "attention" : name_of(result.level)};
   std::ranges::transform(text, text.begin(), ascii::to_upper);
   text += ": " + harmless(result.summary) + "\n";
   // Without findings, the summary has the level.
