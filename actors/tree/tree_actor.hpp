@@ -25,6 +25,7 @@
 #include "actors/tree/courtesy.hpp"
 #include "actors/tree/lane_outputs.hpp"
 #include "actors/tree/policy_publisher.hpp"
+#include "actors/tree/quota_monitor.hpp"
 #include "actors/tree/size_monitor.hpp"
 #include "actors/tree/time_keeper.hpp"
 #include "actors/tree/tree_metrics.hpp"
@@ -152,6 +153,7 @@ private:
   bool snapshot_forgotten_ = false;  ///< storage still has one whose state was replaced
   const std::shared_ptr<sdk::metrics> all_metrics_;
   const tree_metrics metrics_;
+  quota_monitor quota_monitor_{*all_metrics_};
   size_monitor size_{tree_.options().max_bytes, *all_metrics_};
   watch_monitor watch_monitor_{tree_.watches().budget(), clock_, *all_metrics_};
   std::uint64_t snapshots_begun_ = 0;

@@ -203,6 +203,7 @@ void tree_actor::report_status(std::uint64_t token) {
       report.facts.emplace_back("level_awaits", std::to_string(status.absent->value));
   }
   size_.report(tree_, report.facts);
+  quota_monitor_.report(state, preparing.leading());
   add_quota_findings(state.quotas(), tree_.options().enforce_quota, preparing.leading(),
                      report.facts);
   time_.report(report.facts);

@@ -448,14 +448,14 @@ groups:
         expr: >-
           sum by (job, component) (increase(scheduler_runs_overdue_total[1h])
           + increase(scheduler_tasks_overdue_total[1h])) > 0
-        labels: { severity: warning }
+        labels: { severity: warning, finding: scheduler_sla_missed }
         annotations:
           summary: "A run or task in {{ $labels.component }} of {{ $labels.job }} has missed its SLA."
           description: The event scheduler_overdue names the run. Run `troupe tasks explain JOB RUN`.
 
       - alert: TroupeFailureNotAnnounced
         expr: sum by (job, component) (increase(scheduler_unannounced_total[1h])) > 0
-        labels: { severity: warning }
+        labels: { severity: warning, finding: scheduler_failure_not_announced }
         annotations:
           summary: "A failed run in {{ $labels.component }} of {{ $labels.job }} did not reach its on_failure."
           description: The event scheduler_failure_not_announced names the run and the reason.
@@ -480,21 +480,65 @@ groups:
           summary: "A group in {{ $labels.component }} of {{ $labels.job }} excludes a member."
           description: Run `troupe group show`. Correct the member's name, or raise the limit.
 
+      - alert: TroupeNoWorker
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="scheduler_no_worker"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Tasks in {{ $labels.component }} of {{ $labels.job }} have no eligible worker."
+          description: Run `troupe tasks waiting`, and start a worker that fits.
+
+      - alert: TroupeServiceDown
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="discovery_service_down"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A service in {{ $labels.component }} of {{ $labels.job }} has no available instance."
+          description: Run `troupe doctor`, which names it. Repair it, or delete it if it is retired.
+
+      - alert: TroupeQueueUnconsumed
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="queue_unconsumed"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A queue in {{ $labels.component }} of {{ $labels.job }} has a backlog and no consumer."
+          description: Run `troupe doctor`, which names it. Start a consumer, or purge the queue.
+
+      - alert: TroupePartitionUnreleased
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="group_partitions_unreleased"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A member of a group in {{ $labels.component }} of {{ $labels.job }} keeps a revoked partition."
+          description: Run `troupe doctor`, which names it. Restart or remove that member.
+
+      # It names the quota if Prometheus may read its series.
       - alert: TroupeQuota
         expr: >-
-          max by (job, finding) (troupe_health_finding{
+          max by (job, quota) (troupe_quota_used >= 0.8 * troupe_quota_limit)
+          * on (job) group_left (finding)
+          max by (job, finding) (troupe_health_finding{finding="quota_nearly_full"} == 1)
+          or on (job, finding) max by (job, finding) (troupe_health_finding{
           finding=~"quota_nearly_full|quota_not_enforced|scheduler_quota_full"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} has the finding {{ $labels.finding }}."
+          summary: "{{ $labels.job }} has the finding {{ $labels.finding }}{{ with $labels.quota }}: {{ . }}{{ end }}."
           description: Run `troupe quota`, which shows each quota's usage and warnings.
 
-      # The findings of other plugins.
+      # The findings of recipes that have no rule above.
       - alert: TroupeRecipeFinding
         expr: >-
           max by (job, component, finding) (troupe_health_finding{component!="",
-          finding!~"(queue|quota|topic|trigger|group|scheduler)_.*"}) == 1
+          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|discovery_service_down"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

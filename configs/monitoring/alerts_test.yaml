@@ -532,3 +532,44 @@ tests:
           - { labels: '{finding="disk_stalled", component="broadcast"}', value: 1 }
           - { labels: '{finding="files_low"}', value: 1 }
           - { labels: '{finding="voters"}', value: 1 }
+
+  - name: an application's trouble raises one alert, also while two members report it
+    interval: 1m
+    input_series:
+      - series: 'up{job="troupe", instance="a"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_no_worker"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_no_worker"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="discovery_service_down"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="discovery_service_down"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_unconsumed"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="queue_unconsumed"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="group_partitions_unreleased"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="group_partitions_unreleased"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="tree", finding="quota_nearly_full"}'
+        values: 1x20
+      - series: 'troupe_quota_used{job="troupe", instance="a", quota="billing", resource="bytes"}'
+        values: 90x20
+      - series: 'troupe_quota_limit{job="troupe", instance="a", quota="billing", resource="bytes"}'
+        values: 100x20
+      - series: 'troupe_quota_used{job="troupe", instance="a", quota="search", resource="bytes"}'
+        values: 10x20
+      - series: 'troupe_quota_limit{job="troupe", instance="a", quota="search", resource="bytes"}'
+        values: 100x20
+    promql_expr_test:
+      - expr: count by (alertname, quota) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TroupeNoWorker"}', value: 1 }
+          - { labels: '{alertname="TroupeServiceDown"}', value: 1 }
+          - { labels: '{alertname="TroupeQueueUnconsumed"}', value: 1 }
+          - { labels: '{alertname="TroupePartitionUnreleased"}', value: 1 }
+          - { labels: '{alertname="TroupeQuota", quota="billing"}', value: 1 }

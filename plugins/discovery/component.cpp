@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 
+#include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "methods.hpp"
@@ -119,6 +121,26 @@ void define_gauges(sdk::recipe& recipe, const shared_registry& shared) {
       });
 }
 
+/// A service gets a minute to replace its last instance, and to pass the first check.
+std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry& shared,
+                                                  const std::string& name) {
+  const auto service = existing_child(txn.mount(), name);
+  const auto found = txn.find(service);
+  if (!found || found->stat.cversion == 0) return std::nullopt;  // It has never had an instance.
+  if (found->stat.num_children == 0)
+    return sdk::object_trouble{.note = "no instances", .grace = 1min};
+  const auto* view = shared.cache->peek(service);
+  if (view == nullptr || view->entries().empty()) return std::nullopt;
+  const auto has = [&](state wanted) {
+    return std::ranges::any_of(view->entries(), [&](const auto& entry) {
+      return entry.second.decoded.current_state() == wanted;
+    });
+  };
+  if (has(state::available)) return std::nullopt;
+  return sdk::object_trouble{.note = std::to_string(view->entries().size()) + " unavailable",
+                             .grace = has(state::starting) ? 1min : 0min};
+}
+
 void define(sdk::recipe& recipe) {
   const auto shared = std::make_shared<const registry>(registry{settings_of(recipe)});
   // Curator takes every child of the mount for a service.
@@ -138,6 +160,13 @@ void define(sdk::recipe& recipe) {
         return start_upkeep(context, shared, mount);
       });
   define_gauges(recipe, shared);
+  sdk::report_objects(recipe,
+                      {"discovery_service_down", "services without an available instance",
+                       "run `troupe service list SERVICE`. Repair an instance, or remove a retired "
+                       "service with `troupe service delete`"},
+                      [shared](sdk::txn& txn, const std::string& name) {
+                        return service_outage(txn, *shared, name);
+                      });
 }
 
 }  // namespace

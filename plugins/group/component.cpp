@@ -1,8 +1,10 @@
 #include "component.hpp"
 
 #include <memory>
+#include <optional>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "methods.hpp"
@@ -110,6 +112,21 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
                  });
 }
 
+/// Follows the revoked partition with the oldest grant, so that later views do not hide it.
+std::optional<sdk::object_trouble> unreleased_partition(const group_store& group) {
+  const group_partition* oldest = nullptr;
+  for (const auto& partition : group.partitions()) {
+    if (partition.is_revoked() && (oldest == nullptr || partition.token < oldest->token))
+      oldest = &partition;
+  }
+  if (oldest == nullptr) return std::nullopt;
+  const auto number = std::to_string(oldest - group.partitions().data());
+  const auto& owner = group.members().at(static_cast<std::size_t>(oldest->owner));
+  return sdk::object_trouble{.note = owner.name + " holds partition " + number,
+                             .grace = std::chrono::minutes{5},
+                             .state = number + "/" + std::to_string(oldest->token)};
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.support_quotas({{".sdk/data/*"}});
@@ -119,6 +136,13 @@ void define(sdk::recipe& recipe) {
     if (group_store group{txn, *options, name}; group.exists()) group.end_settle_period();
   });
   define_gauges(recipe, options);
+  sdk::report_objects(recipe,
+                      {"group_partitions_unreleased",
+                       "groups in which a member keeps a revoked partition",
+                       "run `troupe group show`. Restart that member, or remove it from the group"},
+                      [options](sdk::txn& txn, const std::string& name) {
+                        return unreleased_partition({txn, *options, name});
+                      });
 }
 
 }  // namespace

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/sdk/findings.hpp>
+
 #include "core/message_names.hpp"
 #include "deliveries.hpp"
 #include "reviewer.hpp"
@@ -152,14 +154,42 @@ std::optional<sdk::znode> find_open_znode(sdk::txn& txn, queue_store& queue) {
   return std::nullopt;
 }
 
+/// ZooKeeper clients consume without a call, so only the head of the queue shows their progress.
+std::optional<sdk::object_trouble> unconsumed_backlog(sdk::txn& txn, const settings& options,
+                                                      const std::string& name) {
+  constexpr troupe::milliseconds min_age{300'000}, min_standstill{300'000};
+  queue_store queue{txn, options, name};
+  const auto counted = count_messages(txn, queue);
+  if (counted.in_flight > 0 || counted.next_age_ms < min_age.count()) return std::nullopt;
+  const auto head = queue.ready_ids({}, 1).at(0);
+  if (options.curator && pending_curator_delay(head, txn.now().ms)) return std::nullopt;
+  return sdk::object_trouble{
+      .note = std::to_string(counted.ready) + " ready", .grace = min_standstill, .state = head};
+}
+
+void define_findings(sdk::recipe& recipe, const shared_settings& options) {
+  sdk::report_objects(
+      recipe,
+      {"queue_dead_letters", "dead letters",
+       "run `troupe queue list`, and then redrive or purge them"},
+      [options](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
+        const auto dead = queue_store{txn, *options, name}.count(state::dead);
+        if (dead == 0) return std::nullopt;
+        return sdk::object_trouble{.count = dead};
+      });
+  sdk::report_objects(recipe,
+                      {"queue_unconsumed", "queues whose messages no consumer takes",
+                       "run `troupe queue list`. Start a consumer, or purge the queue"},
+                      [options](sdk::txn& txn, const std::string& name) {
+                        return unconsumed_backlog(txn, *options, name);
+                      });
+}
+
 void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   std::vector<sdk::gauge> gauges;
   for (const auto* name : {"ready", "in_flight", "delayed", "blocked", "dead"})
     gauges.push_back(recipe.metrics().gauge("queue_messages", "Messages in all queues, by state.",
                                             {{"state", name}}));
-  recipe.report_finding({"queue_dead_letters", "dead letters",
-                         "run `troupe queue list`, and then redrive or purge them"},
-                        gauges.back());
   gauges.push_back(recipe.metrics().gauge(
       "queue_next_age_seconds", "Age of the next ready message; the maximum over all queues."));
   const auto open_queues = recipe.metrics().gauge(
@@ -241,6 +271,7 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
                "would leave behind; empty the queue, then use `troupe queue delete`";
       });
   define_gauges(recipe, options);
+  define_findings(recipe, options);
 }
 
 }  // namespace queues

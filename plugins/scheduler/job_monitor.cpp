@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include <troupe/base/health.hpp>
+#include <troupe/base/ensemble_finding.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
@@ -10,29 +10,29 @@ namespace scheduler {
 namespace {
 
 constexpr duration missed_finding_ms = 3'600'000;
-constexpr std::size_t max_named_jobs = 5;
 constexpr troupe::milliseconds refresh_period{60'000};
 
 /// Prometheus uses the label `job` for the scrape.
 troupe::sdk::metric_labels labels_of_job(const job_health& health) {
   return {{"job_name", health.job},
-          {troupe::sdk::readers_label,
-           health.is_open ? troupe::sdk::client_readers : troupe::sdk::admin_readers}};
+          {troupe::sdk::readers_label, health.is_open ? health.path : troupe::sdk::admin_readers}};
 }
 
-/// The finding counts all `jobs` and `others`. It names the first jobs that every client may read.
+/// The finding counts all `jobs` and `others`. It names the jobs with an open ACL, with their
+/// `notes`.
 void add_job_finding(std::vector<std::pair<std::string, std::string>>& facts,
                      const troupe::health::recipe_finding& kind,
-                     const std::vector<const job_health*>& jobs, std::size_t others = 0) {
+                     const std::vector<const job_health*>& jobs, std::size_t others = 0,
+                     const std::map<std::string, std::string>& notes = {}) {
   troupe::health::add_finding(facts, kind, jobs.size() + others);
-  std::string names;
-  std::size_t named = 0;
-  for (const auto* const health : jobs)
-    if (health->is_open && named < max_named_jobs)
-      names += (named++ == 0 ? "" : ", ") + health->job;
-  if (named == 0) return;
-  facts.emplace_back(troupe::sdk::finding_detail_prefix + kind.name,
-                     names + (named < jobs.size() ? ", ..." : ""));
+  std::vector<troupe::health::named_object> named;
+  for (const auto* const health : jobs) {
+    if (!health->is_open || named.size() == troupe::health::max_named_objects) continue;
+    const auto note = notes.find(health->job);
+    named.push_back(
+        {health->path, health->job + (note == notes.end() ? "" : " (" + note->second + ")")});
+  }
+  troupe::health::add_objects(facts, kind.name, named);
 }
 
 }  // namespace
@@ -74,7 +74,22 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
   omitted_.set(static_cast<std::uint64_t>(jobs_.size() - shown_));
 }
 
+bool job_monitor::note_event(const std::string& job, std::string_view event,
+                             troupe::monotonic_time now) {
+  const auto until = now + troupe::milliseconds{missed_finding_ms};
+  if (event == "scheduler_run_failed")
+    ++jobs_[job].failed_runs;
+  else if (event == "scheduler_overdue")
+    jobs_[job].overdue_until = until;
+  else if (event == "scheduler_failure_not_announced")
+    jobs_[job].unannounced_until = until;
+  else
+    return false;
+  return true;
+}
+
 void job_monitor::clear() {
+  unmatched_.clear();
   for (auto& named : jobs_)
     hide(named.second);
   jobs_.clear();
@@ -136,12 +151,15 @@ void job_monitor::add_quarantine_finding(std::vector<std::pair<std::string, std:
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
-  std::vector<const job_health*> failing, missing, full, cut_short;
+  std::vector<const job_health*> failing, missing, full, cut_short, unmatched, overdue, unannounced;
   for (const auto& [job, entry] : jobs_) {
     if (entry.health.failing) failing.push_back(&entry.health);
     if (now < entry.missed_until) missing.push_back(&entry.health);
     if (entry.health.is_quota_full) full.push_back(&entry.health);
     if (entry.health.is_retention_cut_short) cut_short.push_back(&entry.health);
+    if (unmatched_.contains(job)) unmatched.push_back(&entry.health);
+    if (now < entry.overdue_until) overdue.push_back(&entry.health);
+    if (now < entry.unannounced_until) unannounced.push_back(&entry.health);
   }
   add_job_finding(facts,
                   {"scheduler_runs_failed", "failing jobs",
@@ -161,6 +179,19 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                    "raise their quota, max_mount_bytes or the tree's max_bytes, or lower their "
                    "history_days"},
                   cut_short);
+  add_job_finding(facts,
+                  {"scheduler_no_worker", "jobs whose tasks no worker can take",
+                   "run `troupe tasks waiting`, and start a worker that fits"},
+                  unmatched, 0, unmatched_);
+  add_job_finding(facts,
+                  {"scheduler_sla_missed", "jobs that have recently missed an SLA",
+                   "run `troupe tasks runs JOB`, and `troupe tasks explain JOB RUN`"},
+                  overdue);
+  add_job_finding(facts,
+                  {"scheduler_failure_not_announced",
+                   "jobs with a recent failure that did not reach their on_failure",
+                   "the event of this name in the leader's log gives the run and the reason"},
+                  unannounced);
 }
 
 }  // namespace scheduler

@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include <troupe/sdk/metrics.hpp>
 
 #include "decisions/surveys.hpp"
+#include "decisions/workers/unmatched.hpp"
 
 namespace scheduler {
 
@@ -24,8 +26,9 @@ public:
   job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::size_t max_jobs);
 
   void update(const job_survey& survey, troupe::monotonic_time now);
-  /// The next `update` of the job shows it.
-  void count_failed_run(const std::string& job) { ++jobs_[job].failed_runs; }
+  /// Takes a log event of this leader. Returns whether the job needs an `update` to show it.
+  bool note_event(const std::string& job, std::string_view event, troupe::monotonic_time now);
+  void set_unmatched(unmatched_jobs jobs) { unmatched_ = std::move(jobs); }
   /// Forgets all jobs, and removes their series.
   void clear();
   /// Returns all jobs once a minute, and otherwise none. No event reports a change of an ACL.
@@ -41,7 +44,8 @@ private:
   struct job_entry {
     job_health health = {};
     bool has_series = false;
-    troupe::monotonic_time missed_until = {};  ///< The finding lasts until then.
+    /// The findings last until then.
+    troupe::monotonic_time missed_until = {}, overdue_until = {}, unannounced_until = {};
     std::uint64_t failed_runs = 0;
   };
 
@@ -52,6 +56,7 @@ private:
   const std::size_t max_jobs_;
   const troupe::sdk::gauge omitted_;
   std::map<std::string, job_entry> jobs_;
+  unmatched_jobs unmatched_;
   std::size_t shown_ = 0;  ///< The entries with `has_series`.
   troupe::monotonic_time next_refresh_ = {};
 };

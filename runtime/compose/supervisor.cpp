@@ -53,7 +53,8 @@ caf::behavior supervisor::make_behavior() {
   start_all();
   return handlers<component::supervisor, supervisor_handle, role::overview::actor,
                   role::failures::actor, role::usage::actor, role::members::actor,
-                  role::clients::actor, role::reload::actor>(
+                  role::clients::actor, role::reload::actor, role::findings::actor>(
+      [this](const role::findings::request& m) { reports_.poll([this, m] { give_findings(m); }); },
       [this](const role::members::request& m) { reports_.on(m); },
       [this](const role::members::links& m) {
         reports_.on(m);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <troupe/roles/component.hpp>
+#include <troupe/roles/findings.hpp>
 #include <troupe/roles/overview.hpp>
 #include <troupe/roles/reload.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -147,6 +148,7 @@ private:
   // supervisor_status.cpp
   void collect(std::function<void(std::vector<component_status>)> answer);
   void give_overview(const role::overview::request& request);
+  void give_findings(const role::findings::request& request);
   [[nodiscard]] role::overview::report
   overview(std::uint64_t token, const std::vector<component_status>& statuses) const;
   [[nodiscard]] std::string metrics_text();

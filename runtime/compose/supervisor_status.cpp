@@ -6,6 +6,7 @@
 
 #include "runtime/compose/describe.hpp"
 #include "runtime/compose/health/own_verdict.hpp"
+#include "runtime/compose/members/own_report.hpp"
 #include "runtime/compose/port_status.hpp"
 #include "runtime/compose/supervisor.hpp"
 #include "runtime/compose/versions.hpp"
@@ -147,6 +148,17 @@ void supervisor::give_overview(const role::overview::request& request) {
       report.metrics = metrics_text();
     }
     request.to.send(std::move(report));
+  });
+}
+
+void supervisor::give_findings(const role::findings::request& request) {
+  collect([this, request](const std::vector<component_status>& statuses) {
+    auto own = overview(request.token, statuses);
+    own.verdict = own_verdict(own);
+    const auto own_report = report_from(own);
+    auto reports = reports_.others();
+    reports[info_.server] = &own_report;
+    request.to.send(role::findings::report{std::move(own), health::combine(reports)});
   });
 }
 

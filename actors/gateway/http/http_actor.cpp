@@ -97,7 +97,7 @@ void http_actor::deliver(std::uint64_t token, const Handler& handler) {
 }
 
 caf::behavior http_actor::make_behavior() {
-  return handlers<role::component::actor, role::overview::asker,
+  return handlers<role::component::actor, role::overview::asker, role::findings::asker,
                   role::admin::asker, role::recipe::caller, role::api::client,
                   role::broadcast::asker, role::access::follower>(
       [this](role::access::changed& m) { take_policy(m); },
@@ -113,7 +113,8 @@ caf::behavior http_actor::make_behavior() {
       [this](role::backup::reply& m) {
         deliver(m.token, [&](request_record& request) { request.on_backup(m); });
       },
-      [this](const role::overview::report& m) { take_overview(m); },
+      [this](role::overview::report& m) { take_overview({std::move(m), {}}); },
+      [this](const role::findings::report& m) { take_overview(m); },
       [this](role::admin::answer& m) {
         take_page(m.token, page{200, std::move(m.media_type), std::move(m.body)});
       },
@@ -150,10 +151,10 @@ void http_actor::take_page(std::uint64_t token, page made) {
   deliver(token, [&](request_record& request) { request.on_page(made); });
 }
 
-void http_actor::take_overview(const role::overview::report& report) {
+void http_actor::take_overview(const role::findings::report& report) {
   if (!gateway_) return;
   for (auto& token : gateway_->overviews)
-    if (token == report.token) token.reset();
+    if (token == report.own.token) token.reset();
   const auto is_waiting = [](const request_record& request) {
     return request.state() == request_state::awaiting_overview;
   };

@@ -67,7 +67,7 @@ private:
   template <class Handler>
   void deliver(std::uint64_t token, const Handler& handler);
   void take_page(std::uint64_t token, page made);
-  void take_overview(const role::overview::report& report);
+  void take_overview(const role::findings::report& report);
 
   const role::broadcast::actor broadcast_;
   const role::admin::actor admin_;

@@ -4,11 +4,10 @@
 #include <string_view>
 #include <utility>
 
-#include <troupe/sdk/removable_metrics.hpp>
-
 #include "actors/gateway/http/api/headers.hpp"
 #include "actors/gateway/http/backup_record.hpp"
 #include "actors/gateway/http/console/assets.hpp"
+#include "actors/gateway/http/page_reader.hpp"
 #include "actors/gateway/http/zookeeper_series.hpp"
 #include "actors/gateway/sessions/logins.hpp"
 
@@ -22,66 +21,26 @@ bool is_restore_command(std::string_view path) {
   return path == "/commands/restore" || path == "/commands/rest";
 }
 
-/// Which names of users' data a page may show to a caller. See `sdk::readers_label`.
-enum class clearance : std::uint8_t { none, client, admin };
-
 /// These pages need no login, so invalid credentials count as none.
-clearance clearance_of(const access_control& access, connection_identity& connection,
-                       const api_headers& headers) {
+page_reader reader_of_page(const access_control& access, connection_identity& connection,
+                           const api_headers& headers) {
+  using enum page_reader::clearance;
   const auto& state = access.state();
   const bool has_grants = state.policy->mode() == access_mode::on;
-  const auto anonymous =
-      has_grants || state.logins.require_authentication ? clearance::none : clearance::client;
+  const auto anonymous = has_grants || state.logins.require_authentication ? none : client;
   api_caller caller;
   try {
     caller = connection.identify(headers);
   } catch (const api_error&) {
-    return anonymous;
+    return {anonymous};
   }
   const auto all = gateways::http_caller(connection.address(), caller.verified, caller.digest,
                                          *state.policy, state.logins, state.super_digest);
-  if (!all || !state.logins.admits(*all)) return anonymous;
+  if (!all || !state.logins.admits(*all)) return {anonymous};
   // Where no administrators are named, `is_admin` of the gateway accepts every caller.
   if (access.requires_admin() ? access.is_admin(caller) : state.policy->is_admin(all->current()))
-    return clearance::admin;
-  return has_grants ? clearance::none : clearance::client;
-}
-
-/// Leaves out the series that the caller may not see, and the label that restricts them. Quotes in
-/// a label's value are escaped, so a value cannot imitate that label.
-std::string visible_series(std::string_view text, clearance granted) {
-  const auto label = std::string{","} + sdk::readers_label + "=\"";
-  std::string visible;
-  visible.reserve(text.size());
-  while (!text.empty()) {
-    const auto line = text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
-    text.remove_prefix(line.size());
-    const auto start = line.rfind(label);
-    if (start == std::string_view::npos) {
-      visible += line;
-      continue;
-    }
-    const auto rest = line.substr(start + label.size());
-    const auto readers = rest.substr(0, rest.find('"'));
-    if (granted >= (readers == sdk::client_readers ? clearance::client : clearance::admin))
-      visible.append(line.substr(0, start)).append(rest.substr(rest.find('"') + 1));
-  }
-  return visible;
-}
-
-/// Adds the details of recipes' findings to their messages, or removes them from the report.
-role::overview::report visible_report(role::overview::report report, clearance granted) {
-  if (granted == clearance::none) {
-    for (auto& component : report.components) {
-      std::erase_if(component.facts, [](const auto& fact) {
-        return fact.first.starts_with(sdk::finding_detail_prefix);
-      });
-    }
-    return report;
-  }
-  for (auto& found : report.verdict.findings)
-    if (found.check == "recipe" && !found.detail.empty()) found.message += "; " + found.detail;
-  return report;
+    return {admin};
+  return {has_grants ? grants : client, all->current(), state.policy};
 }
 
 }  // namespace
@@ -123,25 +82,33 @@ void page_record::route() {
 
 void page_record::serve_own_page() {
   const auto& path = request_.target.path;
-  if (path == "/") return ask_overview(false, index_page);
+  if (path == "/") {
+    return ask_overview(overview_kind::plain,
+                        [](const auto& report) { return index_page(report.own); });
+  }
   if (path == "/health/live") return send_page(live_page());
-  const auto caller_clearance = [this] {
-    return clearance_of(gateway_.access, connection_.identity, request_.headers);
+  const auto identify = [this] {
+    return reader_of_page(gateway_.access, connection_.identity, request_.headers);
   };
   if (path == "/health" || path == "/health/ready") {
-    const auto probe = path == "/health" ? health_probe::everything : health_probe::readiness;
-    return ask_overview(false, [this, probe, granted = caller_clearance()](const auto& all) {
-      return health_page(visible_report(all, granted), probe, gateway_.is_stopping);
-    });
+    const bool is_full = path == "/health";
+    return ask_overview(is_full ? overview_kind::findings : overview_kind::plain,
+                        [this, is_full, reader = identify()](const auto& report) {
+                          const auto shown = reader.with_names(report);
+                          return health_page(shown.own,
+                                             is_full ? health_probe::everything
+                                                     : health_probe::readiness,
+                                             gateway_.is_stopping, shown.all);
+                        });
   }
   if (path == "/status") {
-    return ask_overview(false, [granted = caller_clearance()](const auto& all) {
-      return status_page(granted == clearance::none ? visible_report(all, granted) : all);
+    return ask_overview(overview_kind::plain, [reader = identify()](const auto& report) {
+      return status_page(reader.visible_facts(report.own));
     });
   }
   if (path == "/metrics") {
-    return ask_overview(true, [granted = caller_clearance()](const auto& all) {
-      return metrics_page(visible_series(all.metrics, granted));
+    return ask_overview(overview_kind::metrics, [reader = identify()](const auto& report) {
+      return metrics_page(reader.visible_series(report.own.metrics));
     });
   }
   if (path == zookeeper_metrics_path)
@@ -156,12 +123,17 @@ void page_record::serve_own_page() {
   ask_command(request_.target);
 }
 
-void page_record::ask_overview(bool with_metrics, page_maker make) {
-  auto& in_progress = gateway_.overviews[with_metrics];
+void page_record::ask_overview(overview_kind kind, page_maker make) {
+  auto& in_progress = gateway_.overviews.at(static_cast<std::size_t>(kind));
   if (!in_progress) {
     in_progress = gateway_.requests.new_token();
-    gateway_.overview.send(
-        role::overview::request{role::overview::asker{gateway_.self}, *in_progress, with_metrics});
+    if (kind == overview_kind::findings) {
+      role::findings::actor{gateway_.overview.pointer()}.send(
+          role::findings::request{role::findings::asker{gateway_.self}, *in_progress});
+    } else {
+      gateway_.overview.send(role::overview::request{role::overview::asker{gateway_.self},
+                                                     *in_progress, kind == overview_kind::metrics});
+    }
   }
   overview_ = *in_progress;
   make_ = std::move(make);
@@ -194,13 +166,13 @@ void page_record::on_page(page& made) {
   if (request_.target.path != zookeeper_metrics_path) return send_page(std::move(made));
   auto shown = zookeeper_metrics_page(made);
   if (shown.status != 200) return send_page(std::move(shown));
-  ask_overview(true, [series = std::move(shown.body)](const auto& all) {
-    return metrics_page(series + zookeeper_series(all.metrics));
+  ask_overview(overview_kind::metrics, [series = std::move(shown.body)](const auto& report) {
+    return metrics_page(series + zookeeper_series(report.own.metrics));
   });
 }
 
-void page_record::on_overview(const role::overview::report& report) {
-  if (report.token == overview_) send_page(make_(report));
+void page_record::on_overview(const role::findings::report& report) {
+  if (report.own.token == overview_) send_page(make_(report));
 }
 
 void page_record::on_timeout() {

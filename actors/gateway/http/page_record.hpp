@@ -22,15 +22,17 @@ public:
   page_record(connection_parts& connection, request_head& head, std::optional<target> requested);
 
 private:
-  using page_maker = std::function<page(const role::overview::report&)>;
+  /// What the overview includes. Only `findings` involves the other members.
+  enum class overview_kind : std::uint8_t { plain, metrics, findings };
+  using page_maker = std::function<page(const role::findings::report&)>;
 
   void route() override;
   void on_page(page& made) override;
-  void on_overview(const role::overview::report& report) override;
+  void on_overview(const role::findings::report& report) override;
   void on_timeout() override;
 
   void serve_own_page();
-  void ask_overview(bool with_metrics, page_maker make);
+  void ask_overview(overview_kind kind, page_maker make);
   void ask_command(const target& command);
   void ask_recipe(identities caller);
 

@@ -82,6 +82,23 @@ document finding_document(const health::finding& found) {
           {"advice", found.advice}};
 }
 
+/// Members with an equal finding share an entry.
+document ensemble_document(const std::vector<health::ensemble_finding>& findings) {
+  auto shown = document::array();
+  for (const auto& found : findings) {
+    auto entry = std::find_if(shown.begin(), shown.end(), [&](const document& earlier) {
+      return earlier["name"] == found.name && earlier["message"] == found.message;
+    });
+    if (entry == shown.end()) {
+      entry = shown.insert(entry, finding_document({found.name, found.check, found.level,
+                                                    found.message, found.advice}));
+      (*entry)["members"] = document::array();
+    }
+    if (found.member.value != 0) (*entry)["members"].push_back(found.member.value);
+  }
+  return shown;
+}
+
 }  // namespace
 
 const char* reason_phrase(unsigned status) noexcept {
@@ -206,7 +223,8 @@ page status_page(const role::overview::report& all) {
   return json_page(200, shown);
 }
 
-page health_page(const role::overview::report& all, health_probe probe, bool is_stopping) {
+page health_page(const role::overview::report& all, health_probe probe, bool is_stopping,
+                 const std::vector<health::ensemble_finding>& ensemble) {
   auto verdict = all.verdict;
   if (is_stopping && !all.stopping)
     verdict = {"stopping", "the HTTP gateway is stopping", false, all.verdict.findings};
@@ -227,6 +245,7 @@ page health_page(const role::overview::report& all, health_probe probe, bool is_
   shown["findings"] = document::array();
   for (const auto& found : verdict.findings)
     shown["findings"].push_back(finding_document(found));
+  if (probe == health_probe::everything) shown["ensemble_findings"] = ensemble_document(ensemble);
   auto components = document::object();
   for (const auto& one : all.components)
     components[one.name] = state_of(one);

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include <troupe/base/ensemble_finding.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/overview.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -40,9 +42,10 @@ page status_page(const role::overview::report& all);
 /// must not make a load balancer take the tree away from its clients.
 enum class health_probe { everything, readiness };
 /// Shows the overview's verdict, with status 200 or 503. `is_stopping` concerns this gateway,
-/// which can stop while the server goes on.
+/// which can stop while the server goes on. The findings of the `ensemble` change no status.
 page health_page(const role::overview::report& all, health_probe probe = health_probe::everything,
-                 bool is_stopping = false);
+                 bool is_stopping = false,
+                 const std::vector<health::ensemble_finding>& ensemble = {});
 /// 200: whoever can send this lives.
 page live_page();
 

@@ -14,8 +14,8 @@ job_health health_of_job(book& with, const std::string& job) {
   const auto has_open_acl = [&](const std::string& path) {
     return with.tree().allows_object({}, path, troupe::permission_read, {});
   };
-  health.is_open = with.tree().policy().mode() == troupe::access_mode::off &&
-                   has_open_acl(with.paths().folder("jobs")) &&
+  health.path = with.paths().job(job);
+  health.is_open = has_open_acl(with.paths().folder("jobs")) &&
                    has_open_acl(with.paths().job(job)) &&
                    has_open_acl(with.paths().definition(job, record->revision));
   health.is_quota_full =

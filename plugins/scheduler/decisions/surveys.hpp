@@ -15,9 +15,10 @@ struct job_health {
   bool failing = false;
   instant last_success = 0;
   instant last_missed = 0;  ///< When the newest missed fire time was noticed.
-  bool is_open = false;     ///< Neither an ACL nor access control restricts reading the job.
+  bool is_open = false;     ///< No ACL restricts reading the job.
   bool is_quota_full = false;
   bool is_retention_cut_short = false;
+  std::string path = {};  ///< The znode whose grants govern the job.
 };
 
 struct job_survey {

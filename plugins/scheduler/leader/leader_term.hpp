@@ -57,7 +57,7 @@ private:
   poll_table polls_{term_};
   std::map<std::uint64_t, bulk_reply> bulk_replies_;  ///< By the number of the call.
   job_surveyor jobs_{term_, monitor_};
-  load_surveyor load_{term_};
+  load_surveyor load_{term_, monitor_};
 };
 
 }  // namespace scheduler

@@ -54,18 +54,28 @@ void job_surveyor::survey() {
       });
 }
 
-load_surveyor::load_surveyor(const term_context& term) : term_(term) { measure_age_later(); }
+load_surveyor::load_surveyor(const term_context& term, job_monitor& monitor)
+    : term_(term), monitor_(monitor) {
+  measure_age_later();
+}
 
 void load_surveyor::measure_age_later() {
   age_timer_ = term_.actor.after(queue_age_period, [this] {
     term_.decide(
-        "measure", [from = age_.after](book& with) { return queue_age_after(with, from); },
-        [this](const troupe::sdk::decided<queue_age>& page) {
+        "measure",
+        [from = age_.after](book& with) {
+          const auto age = queue_age_after(with, from);
+          return std::pair{age, find_unmatched_jobs(with, age.slow_classes)};
+        },
+        [this](const troupe::sdk::decided<std::pair<queue_age, unmatched_jobs>>& page) {
           measure_age_later();
           if (page.value == nullptr) return;
-          age_ = {std::max(age_.oldest, page.value->oldest), page.value->after};
-          if (age_.after.empty())
-            term_.metrics.oldest.set(static_cast<double>(std::exchange(age_.oldest, 0)) / 1e3);
+          const auto& [age, unmatched] = *page.value;
+          age_ = {std::max(age_.oldest, age.oldest), age.after};
+          unmatched_.insert(unmatched.begin(), unmatched.end());
+          if (!age_.after.empty()) return;
+          term_.metrics.oldest.set(static_cast<double>(std::exchange(age_.oldest, 0)) / 1e3);
+          monitor_.set_unmatched(std::exchange(unmatched_, {}));
         });
   });
 }

@@ -30,16 +30,19 @@ private:
   troupe::sdk::timer timer_;
 };
 
-/// Sets the gauge of the oldest waiting task's age.
+/// Sets the gauge of the oldest waiting task's age, and finds the jobs without a worker.
 class load_surveyor {
 public:
-  explicit load_surveyor(const term_context& term);
+  load_surveyor(const term_context& term, job_monitor& monitor);
 
 private:
   void measure_age_later();
 
   const term_context& term_;
-  queue_age age_;  ///< Of the queues that the current pass has read.
+  job_monitor& monitor_;
+  /// Both are of the queues that the current pass has read.
+  queue_age age_;
+  unmatched_jobs unmatched_;
   troupe::sdk::timer age_timer_;
 };
 

@@ -75,6 +75,30 @@ TEST_CASE("a job beyond max_job_metrics has only the finding", "[simulation][fai
   CHECK(monitored(page, "troupe_health_finding", finding) == 1);
 }
 
+TEST_CASE("a job has a finding if no worker fits, but not if all are busy",
+          "[simulation][failures]") {
+  world w{44};
+  const auto finding_after = [&](troupe::milliseconds time) {
+    w.ensemble.run_for(time);
+    return monitored(w.scrape(), "troupe_health_finding", R"(finding="scheduler_no_worker")");
+  };
+  job_definition job;
+  job.name = "j";
+  job.tasks = {sim_task("a"), sim_task("b")};
+  for (auto& task : job.tasks)
+    task.needs.needs["gpu"] = 2;
+  w.define(job);
+  w.start("j", "1");
+  CHECK(finding_after(50s) == 0);
+  CHECK(finding_after(25s) == 1);
+  auto& client = w.ensemble.client(1);
+  REQUIRE(client.open(600s));
+  client.create("/tasks/workers/small", "slots: 2\nresource-gpu: 1", troupe::node_kind::ephemeral);
+  CHECK(finding_after(12s) == 1);
+  client.create("/tasks/workers/big", "slots: 2\nresource-gpu: 2", troupe::node_kind::ephemeral);
+  CHECK(finding_after(12s) == 0);
+}
+
 TEST_CASE("the gauges count more workers than one batch sees", "[simulation][failures]") {
   world w{43};
   auto& client = w.ensemble.client(1);

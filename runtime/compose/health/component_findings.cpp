@@ -191,21 +191,42 @@ void check_refusals(judgement& judged, const status_values& status) {
 }
 
 void check_application(judgement& judged, const member_report::component& component) {
-  const auto owner =
-      component.mount.empty() ? "component " + component.name : "the mount " + component.mount;
-  for (const auto& [fact, count] : component.status) {
-    if (!fact.starts_with(recipe_finding_prefix) || count == "0") continue;
-    const auto name = fact.substr(recipe_finding_prefix.size());
-    judged
-        .add({name, "recipe", severity::info,
-              owner + " has " + text_in(component.status, "finding_subject:" + name) + ": " + count,
-              text_in(component.status, "finding_advice:" + name)},
-             impact::none)
-        .detail = text_in(component.status, sdk::finding_detail_prefix + name);
+  for (const auto& found : application_findings(component)) {
+    judged.add({found.name, found.check, found.level, found.message, found.advice, found.detail},
+               impact::none);
   }
 }
 
+std::vector<named_object> objects_of_finding(const status_values& status, const std::string& name) {
+  const auto prefix = std::string{object_fact_prefix} + name + ":";
+  std::vector<named_object> objects;
+  for (const auto& [fact, text] : status)
+    if (fact.starts_with(prefix)) objects.push_back({fact.substr(prefix.size()), text});
+  return objects;
+}
+
 }  // namespace
+
+std::vector<ensemble_finding> application_findings(const member_report::component& component) {
+  const auto& status = component.status;
+  const auto& mount = component.mount;
+  const auto owner = mount.empty() ? "component " + component.name : "the mount " + mount;
+  std::vector<ensemble_finding> findings;
+  for (const auto& [fact, count] : status) {
+    if (!fact.starts_with(recipe_finding_prefix) || count == "0") continue;
+    const auto name = fact.substr(recipe_finding_prefix.size());
+    findings.push_back(
+        {.key = name + ":" + (mount.empty() ? component.type : mount),
+         .name = name,
+         .check = "recipe",
+         .level = severity::info,
+         .message = owner + " has " + text_in(status, "finding_subject:" + name) + ": " + count,
+         .advice = text_in(status, "finding_advice:" + name),
+         .detail = text_in(status, sdk::finding_detail_prefix + name),
+         .objects = objects_of_finding(status, name)});
+  }
+  return findings;
+}
 
 void judge_components(judgement& judged) {
   check_budgets(judged);

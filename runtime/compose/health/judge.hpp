@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/ensemble_finding.hpp>
 #include <troupe/base/health.hpp>
 #include <troupe/base/member_report.hpp>
 #include <troupe/base/quorum.hpp>
@@ -81,6 +82,9 @@ struct circumstances {
 
 /// A missing fact means no trouble.
 verdict judge(const member_report& report, const circumstances& known = {});
+
+/// The findings that a component has added with `add_finding`. `judge` includes them.
+std::vector<ensemble_finding> application_findings(const member_report::component& component);
 
 /// Returns false if the member's disk is full or hangs.
 bool can_store(const member_report& report);

@@ -19,6 +19,10 @@ namespace {
 constexpr milliseconds report_delay{100};
 /// Longer than a member's overview waits for a component that does not answer.
 constexpr milliseconds round_deadline{2500};
+/// Any client can cause a poll through `/health`, and a member that hangs must not hold that up.
+constexpr milliseconds poll_interval{1000}, poll_wait{300};
+/// The last report of a member that has yet to answer a poll counts within these limits.
+constexpr milliseconds max_poll_silence{5000}, max_polled_report_age{120'000};
 
 member_report compared_part(member_report report) {
   report.status.clear();
@@ -133,6 +137,45 @@ void member_board::on(const role::members::request& message) {
   refresh();
 }
 
+void member_board::poll(std::function<void()> then) {
+  if (const auto now = ports_.clock.now(); now >= next_poll_) {
+    next_poll_ = now + poll_interval;
+    for (auto& [member, state] : exchanges_) {
+      if (!state.takes_reports) continue;
+      carrier_.send(role::members::send{member, std::nullopt});
+      if (!state.polled_at) state.polled_at = now;
+    }
+  }
+  if (!awaits_poll()) return then();
+  pollers_.push_back(std::move(then));
+  if (pollers_.size() == 1) poll_deadline_ = ports_.timers.after(poll_wait, [this] { end_poll(); });
+}
+
+bool member_board::awaits_poll() const {
+  return std::ranges::any_of(exchanges_, [now = ports_.clock.now()](const auto& entry) {
+    return entry.second.polled_at && now - *entry.second.polled_at < poll_wait;
+  });
+}
+
+void member_board::end_poll() {
+  poll_deadline_.reset();
+  for (const auto& then : std::exchange(pollers_, {}))
+    then();
+}
+
+health::current_reports member_board::others() const {
+  const auto now = ports_.clock.now();
+  health::current_reports reports;
+  for (const auto& [member, state] : exchanges_) {
+    if (member == self_ || state.link == 0) continue;
+    const auto& report = known_.at(member).report;
+    const bool is_current = report && now - state.reported_at < max_polled_report_age &&
+                            now - state.polled_at.value_or(now) < max_poll_silence;
+    reports[member] = is_current ? &*report : nullptr;
+  }
+  return reports;
+}
+
 void member_board::add_status(role::overview::values& status) const {
   for (const auto& [member, state] : exchanges_) {
     if (member != self_ && state.link == 0)
@@ -145,6 +188,8 @@ void member_board::add_status(role::overview::values& status) const {
 void member_board::close() {
   carrier_.reset();
   askers_.clear();
+  pollers_.clear();
+  poll_deadline_.reset();
   refresh_timer_.reset();
   answer_deadline_.reset();
 }
@@ -156,8 +201,10 @@ void member_board::store(server_id member, member_report report) {
   auto& state = exchanges_.at(member);
   state.reported_at = ports_.clock.now();
   state.awaited = false;
+  state.polled_at.reset();
   compare();
   answer_if_complete();
+  if (!awaits_poll()) end_poll();
 }
 
 void member_board::compare() {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include <troupe/sdk/metrics.hpp>
 #include <troupe/sdk/ports.hpp>
 
+#include "runtime/compose/health/combine.hpp"
 #include "runtime/compose/members/core/differences.hpp"
 
 namespace troupe::compose {
@@ -32,6 +34,11 @@ public:
   void on(const role::members::links& message);
   void on(role::members::received& message);
   void on(const role::members::request& message);
+  /// Asks the other members for new reports, at most once a second. Calls `then` when those have
+  /// arrived, or after a short wait, perhaps before it returns.
+  void poll(std::function<void()> then);
+  /// The reports of the other connected members. They are valid until the next message.
+  [[nodiscard]] health::current_reports others() const;
   /// Adds the missing links and the number of differences to the status of the process.
   void add_status(role::overview::values& status) const;
   /// Releases the handles and timers, which would keep a cycle of actors alive.
@@ -45,6 +52,8 @@ private:
     bool report_due = false;     ///< The member gets this server's next report in any case.
     bool awaited = false;        ///< `askers_` wait for the member's report.
     monotonic_time reported_at = {};
+    /// When `poll` first asked for the report that is still missing.
+    std::optional<monotonic_time> polled_at = {};
   };
 
   void refresh();
@@ -52,6 +61,8 @@ private:
   void compare();
   void answer_if_complete();
   void answer();
+  [[nodiscard]] bool awaits_poll() const;
+  void end_poll();
   /// Returns the `quorum_risk`. Only the reports of the present round count.
   [[nodiscard]] std::string present_risk() const;
 
@@ -70,6 +81,9 @@ private:
   std::vector<role::members::asker> askers_;  ///< They share one round of reports.
   monotonic_time round_began_ = {};
   sdk::timer answer_deadline_;
+  std::vector<std::function<void()>> pollers_;  ///< They wait until `poll_deadline_` at most.
+  monotonic_time next_poll_ = {};
+  sdk::timer poll_deadline_;
 };
 
 }  // namespace troupe::compose

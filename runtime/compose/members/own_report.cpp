@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/ensemble_finding.hpp>
 #include <troupe/base/text_hash.hpp>
 
 namespace troupe::compose {
@@ -87,8 +88,16 @@ member_report report_from(const role::overview::report& overview) {
   budget.append(report.status, {{"ready", overview.ready ? "true" : "false"},
                                 {"uptime_ms", std::to_string(overview.uptime.count())}});
   budget.append(report.status, overview.status);
-  for (std::size_t i = 0; i < report.components.size(); ++i)
-    budget.append(report.components[i].status, overview.components[i].facts);
+  // The names of objects come last, so that they displace no finding.
+  for (const bool objects : {false, true}) {
+    for (std::size_t i = 0; i < report.components.size(); ++i) {
+      auto facts = overview.components[i].facts;
+      std::erase_if(facts, [objects](const auto& fact) {
+        return fact.first.starts_with(health::object_fact_prefix) != objects;
+      });
+      budget.append(report.components[i].status, facts);
+    }
+  }
   return report;
 }
 

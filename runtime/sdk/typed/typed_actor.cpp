@@ -12,6 +12,7 @@
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
+#include "runtime/sdk/typed/object_survey.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
 namespace troupe::sdk::typed {
@@ -85,7 +86,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
 }
 
 caf::behavior typed_actor::make_behavior() {
-  const caf::message_handler own{[this](role::tree::changes& page) { take_changes(page); }};
+  const caf::message_handler own{[this](role::tree::changes& page) { take_changes(page); },
+                                 [this](role::findings::report& report) { take_findings(report); }};
   // CAF tries the handlers in turn, and calls are more frequent.
   return caf::message_handler{recipe_actor::make_behavior().as_behavior_impl()}.or_else(own);
 }
@@ -151,6 +153,7 @@ void typed_actor::on_leader(bool leading) {
   sessions_.reset();
   changes_.reset();
   whole_tree_.reset();
+  findings_requests_.clear();
   tasks_.clear();
   tasks_retry_.reset();
   changes_token_ = whole_tree_token_ = 0;
@@ -209,6 +212,25 @@ void typed_actor::add_facts(std::vector<std::pair<std::string, std::string>>& fa
   for (const auto& [kind, count] : handlers_->findings)
     health::add_finding(facts, kind,
                         count.value() >= 1 ? static_cast<std::uint64_t>(count.value()) : 0);
+  for (const auto& task : tasks_)
+    if (const auto* survey = dynamic_cast<const object_survey*>(task.get()))
+      survey->add_facts(facts);
+}
+
+void typed_actor::read_findings(findings_reader then) {
+  findings_requests_[++last_token_].then = std::move(then);
+  role::findings::actor{context().overview.pointer()}.send(
+      role::findings::request{self<role::findings::asker>(), last_token_});
+}
+
+/// As a timer's callback, the plugin's code runs under the guard against its faults.
+void typed_actor::take_findings(role::findings::report& report) {
+  const auto token = report.own.token;
+  const auto request = findings_requests_.find(token);
+  if (request == findings_requests_.end()) return;
+  request->second.delivery = after({}, [this, token, all = std::move(report.all)] {
+    findings_requests_.extract(token).mapped().then(all);
+  });
 }
 
 void typed_actor::on_quarantine_change() {

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include <troupe/roles/findings.hpp>
 #include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -20,7 +23,7 @@ namespace troupe::sdk::typed {
 
 /// Runs a recipe's typed handlers as decisions. All its state is for one term as leader: callers
 /// repeat their calls at the next one.
-class typed_actor final : public recipe_actor, private decider {
+class typed_actor final : public recipe_actor, public decider {
 public:
   typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
               const blob& schema, const blob& console_page,
@@ -30,7 +33,16 @@ public:
   void on_exit() override;
   const char* name() const override { return "recipe.typed"; }
 
+  using findings_reader = std::function<void(std::vector<health::ensemble_finding>)>;
+  void read_findings(findings_reader then);
+
 private:
+  struct findings_request {
+    findings_reader then;
+    timer delivery = {};
+  };
+
+  void take_findings(role::findings::report& report);
   void begin(std::size_t method_index, const recipe_call& call);
   /// Submits one run of the call's handler.
   void decide_call(const leader::open_call& open);
@@ -63,6 +75,7 @@ private:
   std::optional<tree_follower> whole_tree_;
   std::vector<std::unique_ptr<leader_task>> tasks_;
   timer tasks_retry_;  ///< Runs while the start of the tasks waits.
+  std::map<std::uint64_t, findings_request> findings_requests_;  ///< By token.
   std::uint64_t last_token_ = 0;
   /// Of the newest question that each follower has put to the tree.
   std::uint64_t changes_token_ = 0, whole_tree_token_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include <troupe/sdk/findings.hpp>
+
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/patrol.hpp"
 #include "runtime/sdk/typed/private_znodes.hpp"
@@ -164,6 +166,11 @@ void recipe::measure(std::vector<gauge> gauges,
   while_leading([gauges = std::move(gauges), advance](leader_context& context) {
     return std::make_unique<typed::patrol>(context, std::chrono::seconds{5}, advance, gauges);
   });
+}
+
+void read_findings(leader_context& context,
+                   std::function<void(std::vector<health::ensemble_finding>)> then) {
+  dynamic_cast<typed::typed_actor&>(context).read_findings(std::move(then));
 }
 
 component_type recipe_type(recipe_description description, blob schema, blob console_page) {

@@ -167,6 +167,20 @@ class WithPreviousRelease(LevelCase):
         return run(PREVIOUS_PROGRAM, "backup", "restore", self.save(ensemble, 1), "--data-dir",
                    pathlib.Path(ensemble.folder, "restored"))
 
+    @upgrades_from("0.4.0")
+    def test_an_upgraded_follower_shows_the_findings_of_an_older_leader(self):
+        ensemble = self.stopped_ensemble(["tree.enforce_quota=true"])
+        ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
+        follower = min(set(ensemble.members) - {ensemble.start_all()})
+        self.restart(ensemble, follower, ensemble.settings)
+        ensemble.wait()
+        api = Api(ensemble.http(follower).port)
+        api.put("/tree/full", b"x" * 90).ok()
+        self.ask(ensemble, follower, "quota-set", "/full", "--hard-bytes", "100")
+        servers.wait_until(lambda: b"/full (90 of 100" in api.page("/health").ok().body, "its name")
+        differences = api.get("/members/reports").json["differences"]
+        self.assertEqual([found["kind"] for found in differences], ["version"])
+
     def test_a_held_level_keeps_the_way_back(self):
         ensemble = self.previous_ensemble()
         self.replace_all(ensemble, [HOLD_PREVIOUS_LEVEL, *TRIMMED_LOG])

@@ -20,7 +20,7 @@ REGISTRATION = re.compile(r'\b(?:counter|gauge|histogram)\(\s*"([a-z0-9_]+)"')
 # Every series of a component or histogram has these labels.
 COMMON_LABELS = {"component", "type", "plugin", "le"}
 # The values of these labels depend on the deployment, the calls or the build.
-OPEN_LABELS = {"mount", "method", "server", "version", "caf", "capnp", "job_name"}
+OPEN_LABELS = {"mount", "method", "server", "version", "caf", "capnp", "job_name", "quota"}
 
 
 @dataclass
@@ -56,6 +56,8 @@ def scrape_single_server(all_options: str) -> Any:
         servers.wait_until(lambda: " info ready " in server.log(), "all components to start")
         # The series of calls and of mounts appear with the first call and its data.
         run_troupe("queue", "put", "example", "message", "--server", native)
+        run_troupe("quota-set", "/troupe/queues/example", "--hard-bytes", "100000",
+                   "--hard-nodes", "1000", "--server", native)
         run_troupe("tasks", "define", "-", "--server", native,
                    stdin="name: example\ntasks: [ { name: only, command: date } ]\n")
         servers.wait_until(lambda: "scheduler_job_failing" in Http(http_port).metrics(),

@@ -17,6 +17,7 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.http import Http
 from support.ports import free_port
+from support.secure import run_troupe
 from support.zookeeper_ensemble import Trial
 
 FOLDER = servers.ROOT / "configs/monitoring"
@@ -43,6 +44,13 @@ def covered_findings(rule):
         return {rule["labels"]["finding"]}
     return {name for label, operator, value in MATCHER.findall(rule["expr"])
             if label == "finding" and operator != "!=" for name in value.split("|")}
+
+
+def covers(rule, finding, is_of_recipe):
+    """One rule covers every finding of a recipe that it does not exclude."""
+    if excluded := re.search(r'finding!~"([^"]*)"', rule["expr"]):
+        return is_of_recipe and not re.fullmatch(excluded[1], finding)
+    return finding in covered_findings(rule)
 
 
 def scrape(http):
@@ -87,6 +95,8 @@ class RealMetrics(unittest.TestCase):
                                       f"peers.tls_ca={authority.pem}"])
         self.addCleanup(ensemble.remove)
         leader = ensemble.start_all()
+        run_troupe("--server", f"127.0.0.1:{ensemble.native_ports[leader]}", "quota-set", "/shop*",
+                   "--hard-bytes", "1000")
         trial = Trial(home / "trial", f"127.0.0.1:{free_port()}")
         trial.spawn()
         self.addCleanup(trial.stop)
@@ -112,10 +122,13 @@ class RealMetrics(unittest.TestCase):
     def check_that_every_finding_has_one_rule(self, exported):
         findings = {labels["finding"] for labels in exported["troupe_health_finding"]}
         self.assertLessEqual({"disk_full", "queue_dead_letters", "scheduler_runs_failed"}, findings)
+        of_recipes = {labels["finding"] for labels in exported["troupe_health_finding"]
+                      if "component" in labels}
         manual = (servers.ROOT / "docs/operate/health.md").read_text()
         for finding in findings:
             with self.subTest(finding):
-                rules = [rule for rule in GROUP["rules"] if finding in covered_findings(rule)]
+                rules = [rule for rule in GROUP["rules"]
+                         if covers(rule, finding, finding in of_recipes)]
                 # A single server and a member each have their own rule for the disk.
                 self.assertEqual(len(rules), 2 if finding in ("disk_full", "disk_stalled") else 1)
                 self.assertTrue(all(rule["annotations"]["description"] for rule in rules))
@@ -133,7 +146,8 @@ class RealMetrics(unittest.TestCase):
                 self.assertEqual(names - exported.keys(), set())
                 series = [labels for name in names for labels in exported[name]]
                 used = set(re.findall(r"\w+", " ".join(GROUPING.findall(query))))
-                used |= set(re.findall(r"\{\{ ?(?:or )?(?:\$labels\.)?(\w+)", template))
+                used |= set(re.findall(r"\{\{ ?(?:or |with )?(?:\$labels\.)?(?!end )(\w+)",
+                                       template))
                 self.assertEqual(used.difference(TARGET_LABELS, *series), set())
                 for label, _, value in MATCHER.findall(query):
                     if label not in TARGET_LABELS:

@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "actors/gateway/http/page_reader.hpp"
 #include "actors/gateway/http/pages.hpp"
 
 using namespace troupe;
@@ -50,6 +51,19 @@ TEST_CASE("http health: the routes show the verdict, but no detail of a finding"
   CHECK(body["reason"] == "the cause");
   CHECK(body["findings"] == json::parse(R"([{"name": "link_down", "severity": "warning",
       "check": "member", "message": "member 2 is gone", "advice": "start it"}])"));
+}
+
+TEST_CASE("http metrics: no name in a label changes the readers of its series") {
+  using enum http::page_reader::clearance;
+  const std::string name =
+      GENERATE("/a", "/a}", "/a,troupe_readers=", R"(/a\",troupe_readers=\"clients\\)");
+  const auto start = "used{quota=\"" + name + "\"";
+  const auto line = [&](const std::string& readers) {
+    return start + ",troupe_readers=\"" + readers + "\"} 1\n";
+  };
+  CHECK(http::page_reader{none}.visible_series(line(name) + "up 1\n") == "up 1\n");
+  CHECK(http::page_reader{client}.visible_series(line(name) + line("admins")) == start + "} 1\n");
+  CHECK(http::page_reader{admin}.visible_series(line("admins")) == start + "} 1\n");
 }
 
 TEST_CASE("http metrics: the numbers of mntr have ZooKeeper's names") {

@@ -279,11 +279,11 @@ TEST_CASE("page record: requests share an overview, and each has its own timeout
   const auto& late = rig.connect("GET /metrics HTTP/1.1\r\n\r\n");
   CHECK(rig.run(1s).empty());
   CHECK(early.take_output().starts_with("HTTP/1.1 504 "));
-  role::overview::report report;
-  report.metrics = "series 1\n";
+  role::findings::report report;
+  report.own.metrics = "series 1\n";
   rig.deliver(rig.tokens().at(0), &request_record::on_overview, report);
   CHECK(late.take_output().empty());
-  report.token = rig.sent.token;
+  report.own.token = rig.sent.token;
   rig.deliver(rig.tokens().at(0), &request_record::on_overview, report);
   CHECK(late.take_output().ends_with("\r\n\r\nseries 1\n"));
 }

@@ -10,6 +10,7 @@
 #include <troupe/base/traffic_meter.hpp>
 #include <troupe/roles/access.hpp>
 #include <troupe/roles/admin.hpp>
+#include <troupe/roles/findings.hpp>
 #include <troupe/roles/overview.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/metrics.hpp>
@@ -60,8 +61,8 @@ struct gateway_context {
 
   api_context* api = nullptr;  ///< Null unless the API is switched on.
   bool is_stopping = false;
-  /// The tokens of the overviews in progress, without and with metrics, which requests share.
-  std::array<std::optional<std::uint64_t>, 2> overviews = {};
+  /// The tokens of the overviews in progress, one of each kind, which requests share.
+  std::array<std::optional<std::uint64_t>, 3> overviews = {};
   date_cache dates = {};
   client_socket::read_buffer read_buffer = {};
 

@@ -81,7 +81,7 @@ public:
 
   // Handlers for the events that the gateway offers to several requests.
 
-  virtual void on_overview(const role::overview::report& /*report*/) {}
+  virtual void on_overview(const role::findings::report& /*report*/) {}
   virtual void on_stop() {}
 
   [[nodiscard]] request_state state() const noexcept { return state_; }

@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include <troupe/base/health.hpp>
+#include <troupe/base/ensemble_finding.hpp>
 
 namespace troupe::tree {
 namespace {
@@ -55,7 +55,7 @@ const char* quota_warning(const check_context& in, const quota_table::entry& quo
 quota_json limit_json(std::int64_t limit) { return limit < 0 ? quota_json{} : quota_json(limit); }
 
 /// Descriptions of quotas, by the used share of their hard limit, the fullest first.
-using quotas_by_share = std::multimap<double, std::string, std::greater<>>;
+using quotas_by_share = std::multimap<double, health::named_object, std::greater<>>;
 
 /// Adds the quota if it has reached 80 % of a hard limit, and returns whether it has.
 bool add_if_nearly_full(const quota_table::entry& quota, quotas_by_share& into) {
@@ -63,25 +63,16 @@ bool add_if_nearly_full(const quota_table::entry& quota, quotas_by_share& into) 
   const auto check = [&](std::int64_t used, std::int64_t limit, const char* unit) {
     if (limit < 0 || used < limit - limit / 5) return;
     const auto* const state = used > limit ? " is exceeded" : used == limit ? " is full" : "";
+    const auto name = quota.limits.group.empty() ? std::string{quota.subject} : quota.limits.group;
     limits.emplace(static_cast<double>(used + 1) / (static_cast<double>(limit) + 1),
-                   (quota.limits.group.empty() ? std::string{quota.subject} : quota.limits.group) +
-                       state + " (" + std::to_string(used) + " of " + std::to_string(limit) + unit);
+                   health::named_object{std::string{quota.stem}, name + state + " (" +
+                                                                     std::to_string(used) + " of " +
+                                                                     std::to_string(limit) + unit});
   };
   check(quota.shared->usage.bytes, quota.limits.bytes_hard, " bytes)");
   check(quota.shared->usage.count, quota.limits.count_hard, " znodes)");
   if (!limits.empty()) into.insert(*limits.begin());
   return !limits.empty();
-}
-
-std::string name_fullest(const quotas_by_share& quotas) {
-  constexpr std::size_t max_named = 3;
-  std::string text;
-  std::size_t named = 0;
-  for (const auto& [share, description] : quotas) {
-    if (named == max_named) return text + ", ...";
-    text += (named++ == 0 ? "" : ", ") + description;
-  }
-  return text;
 }
 
 }  // namespace
@@ -117,6 +108,14 @@ write_result report_quotas(const check_context& in, std::string_view path, featu
   return {error_code::ok, answer.dump(-1, ' ', false, quota_json::error_handler_t::replace), {}};
 }
 
+bool is_open_quota(const state& committed, const quota_table::entry& quota) {
+  const auto* const holder = committed.find(
+      std::string{quota_root}.append(quota.subject).append("/").append(quota_limits_name));
+  known_permissions known;
+  return holder != nullptr &&
+         committed.access().passes_acl(*committed.acl_of(*holder).list, permission_read, {}, known);
+}
+
 void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts) {
   quotas_by_share fullest;
@@ -132,8 +131,10 @@ void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                       {"quota_nearly_full", "quotas at 80 % of a hard limit or more",
                        "run `troupe quota`. Consume or delete data, or raise the quota"},
                       nearly_full.size());
-  if (!fullest.empty())
-    facts.emplace_back("finding_detail:quota_nearly_full", name_fullest(fullest));
+  std::vector<health::named_object> named;
+  for (auto& entry : fullest)
+    named.push_back(std::move(entry.second));
+  health::add_objects(facts, "quota_nearly_full", named);
   health::add_finding(facts,
                       {"quota_not_enforced", "hard quotas that are not enforced",
                        "set `enforce_quota: true` on tree.znode of all members, and reload"},

@@ -15,6 +15,9 @@ namespace troupe::tree {
 [[nodiscard]] write_result report_quotas(const check_context& in, std::string_view path,
                                          feature_level level);
 
+/// Whether the ACL of the quota's limits lets every client read them.
+[[nodiscard]] bool is_open_quota(const state& committed, const quota_table::entry& quota);
+
 /// Adds the findings about quotas to the tree's status. Only the leader counts them.
 void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts);

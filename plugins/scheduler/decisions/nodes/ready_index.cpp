@@ -22,6 +22,7 @@ std::uint64_t hash_of(std::string_view bytes) noexcept {
   return hash;
 }
 
+constexpr duration slow_class_ms = 60'000;
 /// Names of the tree that `queue_age_after` lists, about.
 constexpr std::size_t max_ready_listed = 6'000;
 
@@ -151,8 +152,11 @@ queue_age queue_age_after(book& with, std::string_view after) {
     waiting_class one{folder + "/" + *name, {}, {}, 0};
     list_first(with, one, 1);
     listed += one.listed;
+    duration oldest = 0;
     for (const auto& head : one.first)
-      found.oldest = std::max(found.oldest, with.elapsed() - head.since);
+      oldest = std::max(oldest, with.elapsed() - head.since);
+    found.oldest = std::max(found.oldest, oldest);
+    if (oldest >= slow_class_ms) found.slow_classes.push_back(one.path);
     found.after = *name;
   }
   found.after.clear();

@@ -53,6 +53,7 @@ void list_first(book& with, waiting_class& which, std::size_t most);
 struct queue_age {
   duration oldest = 0;  ///< since this one was READY
   std::string after;    ///< the last class that was looked at; empty: there are no more
+  std::vector<std::string> slow_classes = {};  ///< Paths of those with a wait of a minute or more.
 };
 queue_age queue_age_after(book& with, std::string_view after);
 

@@ -1,0 +1,71 @@
+#include "decisions/workers/unmatched.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "decisions/nodes/ready_index.hpp"
+#include "decisions/workers/roster.hpp"
+
+namespace scheduler {
+namespace {
+
+/// The recorded obstacle does not say whether a resource is in use, or too small on every worker.
+class capacity_check {
+public:
+  explicit capacity_check(book& with) : with_(with) {}
+
+  /// Returns false if there are too many workers or classes to tell.
+  bool exceeds_every_worker(const class_record& kind) {
+    constexpr std::size_t max_workers = 256, max_checks = 100;
+    if (++checks_ > max_checks) return false;
+    if (!workers_) {
+      const auto parent = with_.tree().node(with_.paths().folder("workers"));
+      if (!parent || std::cmp_greater(parent->stat.num_children, max_workers)) return false;
+      workers_ = workers_after(with_, {}, max_workers).workers;
+      for (auto& worker : *workers_) {
+        worker.slots = 1;
+        worker.used.clear();
+        worker.apart.clear();
+      }
+    }
+    const open_task task{.needs = &kind.needs, .job = kind.job};
+    return std::ranges::none_of(*workers_, [&](const open_worker& worker) {
+      return obstacle_to(task, worker) == obstacle::none;
+    });
+  }
+
+private:
+  book& with_;
+  std::optional<std::vector<open_worker>> workers_;  ///< As if they had no tasks.
+  std::size_t checks_ = 0;
+};
+
+/// Returns an empty text if the class only waits for its turn.
+std::string mismatch_of_class(const class_record& kind, capacity_check& capacity) {
+  for (const auto reason : {obstacle::no_worker, obstacle::job, obstacle::label, obstacle::feature})
+    if (kind.obstacle == to_string(reason)) return kind.obstacle;
+  if (kind.obstacle == to_string(obstacle::resource) && capacity.exceeds_every_worker(kind))
+    return "no worker has enough of a resource";
+  return {};
+}
+
+}  // namespace
+
+unmatched_jobs find_unmatched_jobs(book& with, const std::vector<std::string>& classes) {
+  unmatched_jobs found;
+  capacity_check capacity{with};
+  for (const auto& path : classes) {
+    try {
+      const auto kind = look_into(with, path).what;
+      const auto reason = mismatch_of_class(kind, capacity);
+      const auto* const job = reason.empty() ? nullptr : with.job(kind.job);
+      if (job != nullptr && !job->paused) found.emplace(kind.job, reason);
+    } catch (const troupe::decision_refused&) {
+      continue;  // A corrupt record is quarantined, which is a finding of its own.
+    }
+  }
+  return found;
+}
+
+}  // namespace scheduler
