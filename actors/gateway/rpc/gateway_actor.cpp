@@ -382,7 +382,7 @@ void gateway_actor::report_status(std::uint64_t token) {
   usage_.publish(&recipes_.traffic());
   const auto& desk = desk_.totals();
   const auto& counters = links_.counters();
-  metrics_.publish(counters, desk, desk_.sessions(), desk_.following());
+  metrics_.publish(counters, desk, desk_.sessions(), desk_.following(), recipes_.calls_begun());
   auto facts = listener_.with_tls_status(
       {{"listen", accepts_connections_ ? sdk::to_string(address_) : "none"},
        {"port", std::to_string(listener_.bound().port)},

@@ -13,6 +13,8 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
   };
   reads_ = operations("read");
   writes_ = operations("write");
+  recipe_calls_ = all_->counter("troupe_rpc_recipe_calls_total",
+                                "Recipe calls of this server's native and HTTP clients.");
   events_ = all_->counter("troupe_rpc_events_total", "Watch events for native clients.");
   listed_names_ = all_->counter("troupe_rpc_listed_names_total",
                                 "Child names read from the tree for paginated listings.");
@@ -47,7 +49,9 @@ gateway_metrics::gateway_metrics(std::shared_ptr<sdk::metrics> all) : all_(std::
 }
 
 void gateway_metrics::publish(const connection_counters& connections, const desk_counters& desk,
-                              std::size_t sessions, const streams& following) {
+                              std::size_t sessions, const streams& following,
+                              std::uint64_t recipe_calls) {
+  recipe_calls_.advance_to(recipe_calls);
   batches_.advance_to(desk.batches);
   reads_.advance_to(desk.reads);
   writes_.advance_to(desk.writes);

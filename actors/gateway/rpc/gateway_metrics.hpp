@@ -26,11 +26,11 @@ public:
   explicit gateway_metrics(std::shared_ptr<sdk::metrics> all);
 
   void publish(const connection_counters& connections, const desk_counters& desk,
-               std::size_t sessions, const streams& following);
+               std::size_t sessions, const streams& following, std::uint64_t recipe_calls);
 
 private:
   const std::shared_ptr<sdk::metrics> all_;
-  sdk::counter batches_, reads_, writes_, events_, opened_, resumed_;
+  sdk::counter batches_, reads_, writes_, events_, opened_, resumed_, recipe_calls_;
   sdk::counter listed_names_, changes_, bytes_received_, refused_, accepts_failed_, ended_;
   sdk::gauge connections_, sessions_, streams_, outstanding_, held_bytes_;
 };

@@ -30,12 +30,12 @@ const TONES: Record<string, Tone> = {
 };
 
 function health({ instances, unavailable }: Service): [string, Tone] {
-  if (instances === 0) return ["empty", "neutral"];
+  if (instances === 0) return ["empty", "warn"];
   if (unavailable === 0) return ["healthy", "good"];
   return unavailable < instances ? ["degraded", "warn"] : ["down", "bad"];
 }
 
-function listView(context: Context, after: string): Child {
+function listView(context: Context): Child {
   const { ui } = context;
   const available = (one: Service) => one.instances - one.unavailable;
   const columns: Column<Service>[] = [
@@ -44,15 +44,19 @@ function listView(context: Context, after: string): Child {
     ["Capacity", one => ui.meter(available(one), one.instances || 1, health(one)[1])],
     ["Available", one => `${available(one)} of ${one.instances}`, "right"],
   ];
-  const load = () => context.call<{ services: Service[]; next: string }>("services", { after });
+  const load = async (after: string) => {
+    const { services, next } =
+      await context.call<{ services: Service[]; next: string }>("services", { after });
+    return { rows: services, next };
+  };
   return [
     ui.header("Services", { subtitle: context.recipe.mount }),
-    context.live(load, ({ services, next }) => [
-      ui.card(null, ui.table(columns, services, ui.empty(
-        after ? "No more services" : "No services yet", "The first instance creates a service.",
-        REGISTER))),
-      ui.pages(after && context.href(), next && context.href("after", next)),
-    ]),
+    ui.list(context, {
+      load, columns,
+      name: ({ service }) => service,
+      trouble: service => ["healthy", "degraded", "empty", "down"].indexOf(health(service)[0]),
+      empty: ui.empty("No services yet", "The first instance creates a service.", REGISTER),
+    }),
   ];
 }
 
@@ -167,7 +171,7 @@ const page: Page = {
   icon: "M3 4h18v7H3zM3 13h18v7H3zM7 7.5h.01M7 16.5h.01",
   render(context) {
     const { ui, route: [view, name = "", , after = ""] } = context;
-    if (view === undefined || view === "after") return listView(context, name);
+    if (view === undefined || view === "after") return listView(context);
     if (view === "service" && name) return serviceView(context, name, after);
     return [ui.header("Services"),
       ui.empty("No such page", ui.link(context.href(), "Show all services"))];

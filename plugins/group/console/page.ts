@@ -56,7 +56,7 @@ function ranges(grants: Grant[]): string {
     .join(", ") || "–";
 }
 
-function listView(context: Context, after: string): Child {
+function listView(context: Context): Child {
   const { ui } = context;
   const columns: Column<Summary>[] = [
     ["Group", ({ group }) => ui.link(context.href("group", group), group)],
@@ -65,14 +65,19 @@ function listView(context: Context, after: string): Child {
     ["Partitions", group => group.partitions, "right"],
     ["View", group => group.view, "right"],
   ];
-  const load = () => context.call<{ groups: Summary[]; next: string }>("list", { after });
+  const load = async (after: string) => {
+    const { groups, next } =
+      await context.call<{ groups: Summary[]; next: string }>("list", { after });
+    return { rows: groups, next };
+  };
   return [
     ui.header("Groups", { subtitle: context.recipe.mount }),
-    context.live(load, ({ groups, next }) => [
-      ui.card(null, ui.table(columns, groups, ui.empty(after ? "No more groups" : "No groups yet",
-        "The first member creates a group.", JOIN))),
-      ui.pages(after && context.href(), next && context.href("after", next)),
-    ]),
+    ui.list(context, {
+      load, columns,
+      name: ({ group }) => group,
+      trouble: group => Number(group.size > 0 && group.revoked + group.unowned > 0),
+      empty: ui.empty("No groups yet", "The first member creates a group.", JOIN),
+    }),
   ];
 }
 
@@ -151,7 +156,7 @@ const page: Page = {
     "M16 4.2a4 4 0 0 1 0 7.6M19 15.4a5 5 0 0 1 3 4.6v1",
   render(context) {
     const { ui, route: [view, name = ""] } = context;
-    if (view === undefined || view === "after") return listView(context, name);
+    if (view === undefined || view === "after") return listView(context);
     if (view === "group" && name) return groupView(context, name);
     return [ui.header("Groups"),
       ui.empty("No such page", ui.link(context.href(), "Show all groups"))];

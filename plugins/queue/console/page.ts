@@ -15,12 +15,17 @@ interface Stats {
 }
 
 const MESSAGES_PER_PAGE = 25;
+const IDLE_AGE_MS = 600_000;
+
+function isIdle({ in_flight, next_age_ms }: Stats): boolean {
+  return in_flight === 0 && next_age_ms >= IDLE_AGE_MS;
+}
 
 function age({ ui }: Context, stats: Stats): string {
   return stats.ready > 0 ? ui.format.duration(stats.next_age_ms) : "–";
 }
 
-function listView(context: Context, after: string): Child {
+function listView(context: Context): Child {
   const { ui } = context;
   const count = (heading: string, field: "ready" | "in_flight" | "delayed" | "blocked") =>
     [heading, (stats: Stats) => ui.format.count(stats[field]), "right"] as const;
@@ -30,17 +35,24 @@ function listView(context: Context, after: string): Child {
     ["Dead letters", ({ queue, dead }) => dead === 0 ? 0
       : ui.link(context.href("queue", queue, "dead"), ui.badge(ui.format.count(dead), "bad")),
     "right"],
-    ["Age of next", stats => age(context, stats), "right"],
+    ["Age of next", stats =>
+      isIdle(stats) ? ui.badge(age(context, stats), "warn") : age(context, stats), "right"],
     count("In flight", "in_flight"), count("Delayed", "delayed"), count("Blocked", "blocked"),
   ];
-  const load = () => context.call<{ queues: Stats[]; next: string }>("list", { after });
+  const load = async (after: string) => {
+    const { queues, next } =
+      await context.call<{ queues: Stats[]; next: string }>("list", { after });
+    return { rows: queues, next };
+  };
   return [
     ui.header("Queues", { subtitle: context.recipe.mount }),
-    context.live(load, ({ queues, next }) => [
-      ui.card(null, ui.table(columns, queues, ui.empty(after ? "No more queues" : "No queues yet",
-        "The first message creates a queue.", "troupe queue put mail 'hello'"))),
-      ui.pages(after && context.href(), next && context.href("after", next)),
-    ]),
+    ui.list(context, {
+      load, columns,
+      name: ({ queue }) => queue,
+      trouble: stats => Number(stats.dead > 0) + Number(isIdle(stats)),
+      empty: ui.empty("No queues yet", "The first message creates a queue.",
+        "troupe queue put mail 'hello'"),
+    }),
   ];
 }
 
@@ -160,7 +172,7 @@ const page: Page = {
   icon: "M3 7h4v10H3zM10 7h4v10h-4zM17 12h5M19.5 9.5 22 12l-2.5 2.5",
   render(context) {
     const { ui, route: [view, name = "", tab = "ready", after = ""] } = context;
-    if (view === undefined || view === "after") return listView(context, name);
+    if (view === undefined || view === "after") return listView(context);
     if (view === "queue" && name) return queueView(context, name, tab, after);
     return [ui.header("Queues"),
       ui.empty("No such page", ui.link(context.href(), "Show all queues"))];

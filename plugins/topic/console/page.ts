@@ -30,31 +30,24 @@ interface Message {
   time_ms: number;
 }
 
-const TOPICS_PER_PAGE = 25;
 const MESSAGES_PER_PAGE = 20;
 const PREVIEW_LENGTH = 70;
 
 const maxLag = (topic: Topic): number => Math.max(0, ...topic.groups.map(group => group.lag));
 
 /** The list lacks the groups, so each topic of the page costs one more call. */
-async function loadTopics(context: Context, after: string) {
-  const { topics } = await context.call<{ topics: Stats[] }>("list", { after });
-  const withGroups = (stats: Stats) =>
-    context.call<Topic>("stats", { topic: stats.topic }).catch((error: unknown): Topic => {
-      if (context.ui.isError(error, "no_node")) return { ...stats, groups: [] };
-      throw error;
-    });
-  return {
-    topics: await Promise.all(topics.slice(0, TOPICS_PER_PAGE).map(withGroups)),
-    more: topics.length > TOPICS_PER_PAGE,
-  };
+function withGroups(context: Context, listed: Topic): Promise<Topic> {
+  return context.call<Topic>("stats", { topic: listed.topic }).catch((error: unknown): Topic => {
+    if (context.ui.isError(error, "no_node")) return listed;
+    throw error;
+  });
 }
 
 function lagBadge({ ui }: Context, lag: number, missed: boolean): Child {
   return ui.badge(ui.format.count(lag), missed ? "bad" : lag > 0 ? "warn" : "good");
 }
 
-function listView(context: Context, after: string): Child {
+function listView(context: Context): Child {
   const { ui } = context;
   const columns: Column<Topic>[] = [
     ["Topic", ({ topic }) => ui.link(context.href("topic", topic), topic)],
@@ -65,14 +58,21 @@ function listView(context: Context, after: string): Child {
     ["Next offset", topic => ui.format.count(topic.next_offset), "right"],
     ["Groups", topic => topic.groups.length, "right"],
   ];
+  const load = async (after: string) => {
+    const { topics, next } =
+      await context.call<{ topics: Stats[]; next: string }>("list", { after });
+    return { rows: topics.map((stats): Topic => ({ ...stats, groups: [] })), next };
+  };
   return [
     ui.header("Topics", { subtitle: context.recipe.mount }),
-    context.live(() => loadTopics(context, after), ({ topics, more }) => [
-      ui.card(null, ui.table(columns, topics, ui.empty(after ? "No more topics" : "No topics yet",
-        "The first message creates a topic.", "troupe topic publish orders 'hello'"))),
-      ui.pages(after && context.href(),
-        more ? context.href("after", topics[topics.length - 1].topic) : ""),
-    ]),
+    ui.list(context, {
+      load, columns,
+      name: ({ topic }) => topic,
+      complete: topic => withGroups(context, topic),
+      trouble: ({ groups }) => Number(groups.some(group => group.missed > 0)),
+      empty: ui.empty("No topics yet", "The first message creates a topic.",
+        "troupe topic publish orders 'hello'"),
+    }),
   ];
 }
 
@@ -172,7 +172,7 @@ const page: Page = {
   icon: "M4 11a9 9 0 0 1 9 9M4 4a16 16 0 0 1 16 16M5 18.5a.5.5 0 1 0 0 1 .5.5 0 0 0 0-1",
   render(context) {
     const { ui, route: [view, name = "", , before = ""] } = context;
-    if (view === undefined || view === "after") return listView(context, name);
+    if (view === undefined || view === "after") return listView(context);
     if (view === "topic" && name) {
       return topicView(context, name, /^\d+$/.test(before) ? Number(before) : Infinity);
     }

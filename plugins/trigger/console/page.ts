@@ -31,10 +31,15 @@ function listView(context: Context): Child {
   return [
     ui.header("Triggers", { subtitle: context.recipe.mount,
                             actions: ui.button("New rule", () => createRule(context), "primary") }),
-    context.live(() => allRules(context), rules =>
-      ui.card(null, ui.table(columns, rules, ui.empty("No rules yet",
+    ui.list(context, {
+      columns,
+      load: async () => ({ rows: await allRules(context), next: "" }),
+      name: ({ name }) => name,
+      trouble: rule => Number(troubleOf(rule) !== "" || rule.dead > 0),
+      empty: ui.empty("No rules yet",
         "A rule turns changes of znodes into messages, runs of a job, or calls of a webhook.",
-        "troupe trigger define reload '/config/*' --queue reloads")))),
+        "troupe trigger define reload '/config/*' --queue reloads"),
+    }),
   ];
 }
 

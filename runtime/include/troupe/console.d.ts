@@ -127,6 +127,19 @@ declare module "troupe/console" {
     tone?: Tone;
   }
 
+  export interface List<Row> {
+    /** Reads the page that follows the name `after`. `next` is empty on the last page. */
+    load(after: string): Promise<{ rows: Row[]; next: string }>;
+    name(row: Row): string;
+    /** Rows with a higher number come first. */
+    trouble(row: Row): number;
+    /** Adds to each visible row what `load` lacks. Such a list shows fewer rows at once. */
+    complete?(row: Row): Promise<Row>;
+    columns: readonly Column<Row>[];
+    /** Shown if there are no objects at all. */
+    empty: Child;
+  }
+
   export interface Toolkit {
     /** Builds an element. Useful classes: `mono`, `muted`, `row`, `stack`, `columns`. */
     h<Tag extends keyof HTMLElementTagNameMap>(tag: Tag, attributes?: Attributes | null,
@@ -140,6 +153,11 @@ declare module "troupe/console" {
     card(title: string | null, body: Child, actions?: Child): HTMLElement;
     /** Shows `empty` in place of a table without rows. */
     table<Row>(columns: readonly Column<Row>[], rows: readonly Row[], empty?: Child): HTMLElement;
+    /**
+     * A live table with a search by name. It covers 2,000 objects, and links to the following ones
+     * with the route `after/NAME`, for which the page must show the same list.
+     */
+    list<Row>(context: Context, list: List<Row>): Child;
     /** A list of names and values. */
     properties(entries: readonly (readonly [string, Child])[]): HTMLElement;
     /** A row of large figures. */

@@ -60,6 +60,7 @@ std::uint64_t call_router::start(call_origin origin, std::string mount, recipe_c
   call.request.capability = target.number;
   call.caller = std::move(call.request.who);
   call.request.who = with_certificates(call.caller, certificate_ids);
+  ++calls_begun_;
   traffic_.add(now, {1, call.request.params.size(), 0}, call.mount);
   const auto number = call.number();
   route(call, now);

@@ -99,6 +99,7 @@ public:
   [[nodiscard]] bool reaches_leader() const { return peers_.leads() || peers_.to_leader(); }
   /// The calls of this member's clients, by mount.
   [[nodiscard]] traffic_meter& traffic() noexcept { return traffic_; }
+  [[nodiscard]] std::uint64_t calls_begun() const noexcept { return calls_begun_; }
 
 private:
   void route(call_record& call, monotonic_time now);
@@ -131,6 +132,7 @@ private:
   peer_routes peers_;
   call_table calls_;
   traffic_meter traffic_;
+  std::uint64_t calls_begun_ = 0;
   zxid applied_;
   bool awaits_retry_ = false;  ///< `retry_later` has been called, and `retry` has not.
 };

@@ -9,6 +9,8 @@ export interface Finding {
   severity: string;
   message: string;
   advice: string;
+  /** Empty if the finding concerns the whole ensemble. */
+  members?: number[];
 }
 
 /** The evidence of a server that follows a ZooKeeper ensemble. */
@@ -28,6 +30,8 @@ export interface Health {
   mode?: string;
   trial?: Trial;
   findings: Finding[];
+  /** Behind a proxy, a member of release 0.4.0 may answer without it. */
+  ensemble_findings?: Finding[];
 }
 
 export const banner = h("div", { class: "banner", "aria-live": "assertive" });

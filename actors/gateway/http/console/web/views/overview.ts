@@ -1,4 +1,4 @@
-// The members of the ensemble, and the health and load of this server.
+// The members and findings of the ensemble, and the health and load of this server.
 import type { Child, Tone } from "troupe/console";
 import { json } from "../api";
 import { Finding, Health, Trial, loadHealth } from "../health";
@@ -36,9 +36,15 @@ function current(name: string): number | undefined {
   return samples[samples.length - 1].values.get(name);
 }
 
-function findingNotice({ name, severity, message, advice }: Finding): Child {
-  const tone = severity === "critical" ? "bad" : severity === "warning" ? "warn" : "info";
-  return ui.notice(tone, h("strong", null, `${name}:`), ` ${message}. `,
+function toneOf({ severity }: Finding): Tone {
+  return severity === "critical" ? "bad" : "warn";
+}
+
+function findingNotice(finding: Finding, isAlone: boolean): Child {
+  const { name, message, advice, members = [] } = finding;
+  const subject = isAlone || members.length === 0 ? ""
+    : ` ${members.length > 1 ? "members" : "member"} ${members.join(", ")}:`;
+  return ui.notice(toneOf(finding), h("strong", null, `${name}:`), `${subject} ${message}. `,
     name === "members_differ" ? ui.link(href("ensemble"), "Compare the members")
       : muted(`To do: ${advice}.`));
 }
@@ -60,8 +66,9 @@ function summary(health: Health): Child {
   const serving = health.status === "serving";
   const starting = health.trial ? "no copy" : "no quorum";
   const started = 1000 * (current("process_start_time_seconds") ?? 0);
+  const findings = health.ensemble_findings ?? health.findings;
   return [
-    health.findings.map(findingNotice),
+    findings.map(finding => findingNotice(finding, health.mode === "standalone")),
     ui.stats([
       ["Health", health.status === "starting" ? starting : health.status.replace("_", "-"),
         serving ? "good" : "bad"],
@@ -106,7 +113,8 @@ function charts(): Child {
   const { rate } = format;
   return h("div", { class: "columns pairs" },
     chart("Requests", [["ZooKeeper", perSecond("troupe_zookeeper_requests_total")],
-      ["Native and HTTP", perSecond("troupe_rpc_operations_total")]], rate),
+      ["Native and HTTP", perSecond("troupe_rpc_operations_total")],
+      ["Recipe calls", perSecond("troupe_rpc_recipe_calls_total")]], rate),
     chart("Latency", [["ZooKeeper request", meanMs("troupe_zookeeper_request_seconds")],
       ["Disk sync", meanMs("troupe_storage_sync_seconds")]], format.duration),
     chart("Disk syncs", [["Syncs", perSecond("troupe_storage_sync_seconds_count")],
