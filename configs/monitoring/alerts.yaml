@@ -112,10 +112,10 @@ groups:
           description: Check the load of its machine, and its network.
 
       - alert: TroupeFrequentElections
-        expr: changes(troupe_broadcast_epoch[15m]) > 5
+        expr: max by (job) (changes(troupe_broadcast_epoch[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has seen more than five elections in 15 minutes."
+          summary: "{{ $labels.job }} has seen more than five elections in 15 minutes."
           description: Look for a slow disk, a slow network or a paused process.
 
       - alert: TroupeMemberLagging
@@ -194,11 +194,11 @@ groups:
           description: Check that the clocks are right now. Schedules follow the new time.
 
       - alert: TroupeTreeNearlyFull
-        expr: troupe_tree_nearly_full == 1
+        expr: max by (job) (troupe_tree_nearly_full) == 1
         for: 5m
         labels: { severity: warning, finding: tree_nearly_full }
         annotations:
-          summary: "The tree of {{ $labels.instance }} has reached 80 % of its limit."
+          summary: "The tree of {{ $labels.job }} has reached 80 % of its limit."
           description: Run `troupe doctor` to find the largest subtree, or raise tree.max_bytes.
 
       - alert: TroupeComponentDown
@@ -285,19 +285,19 @@ groups:
           description: Run `troupe top` against this member to identify the client.
 
       - alert: TroupeMountNearlyFull
-        expr: troupe_mount_bytes / (troupe_mount_max_bytes > 0) > 0.8
+        expr: max by (job, mount) (troupe_mount_bytes / (troupe_mount_max_bytes > 0)) > 0.8
         for: 5m
         labels: { severity: warning, finding: mount_nearly_full }
         annotations:
-          summary: "{{ $labels.mount }} on {{ $labels.instance }} approaches max_mount_bytes."
+          summary: "{{ $labels.mount }} of {{ $labels.job }} approaches max_mount_bytes."
           description: Consume or delete its data, or raise the limit.
 
       - alert: TroupeBulkDataNearlyFull
-        expr: troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0) > 0.8
+        expr: max by (job) (troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0)) > 0.8
         for: 5m
         labels: { severity: warning, finding: bulk_nearly_full }
         annotations:
-          summary: "{{ $labels.instance }} is running out of room for messages and events."
+          summary: "{{ $labels.job }} is running out of room for messages and events."
           description: Run `troupe top` to find the largest mount, and consume or delete its data.
 
       - alert: TroupeFileDescriptorsLow

@@ -107,6 +107,8 @@ tests:
         values: 1x20
       - series: 'troupe_storage_free_bytes{job="troupe", instance="old"}'
         values: 5e8x20
+      - series: 'troupe_tree_nearly_full{job="troupe", instance="b"}'
+        values: 1x20
       - series: 'troupe_tree_nearly_full{job="troupe", instance="a"}'
         values: 1x20
       - series: 'troupe_build_info{job="troupe", instance="a"}'
@@ -194,17 +196,17 @@ tests:
         values: 1000x20
       - series: 'troupe_busiest_client_bytes_per_second{job="troupe", instance="c"}'
         values: 90000000x20
-      - series: 'troupe_mount_bytes{job="troupe", instance="a"}'
+      - series: 'troupe_mount_bytes{job="troupe", instance="a", mount="/a"}'
         values: 90x20
-      - series: 'troupe_mount_max_bytes{job="troupe", instance="a"}'
+      - series: 'troupe_mount_max_bytes{job="troupe", instance="a", mount="/a"}'
         values: 100x20
-      - series: 'troupe_mount_bytes{job="troupe", instance="b"}'
+      - series: 'troupe_mount_bytes{job="troupe", instance="a", mount="/b"}'
         values: 90x20
-      - series: 'troupe_mount_max_bytes{job="troupe", instance="b"}'
+      - series: 'troupe_mount_max_bytes{job="troupe", instance="a", mount="/b"}'
         values: 0x20
-      - series: 'troupe_mount_bytes{job="troupe", instance="c"}'
+      - series: 'troupe_mount_bytes{job="troupe", instance="a", mount="/c"}'
         values: 90x20
-      - series: 'troupe_mount_max_bytes{job="troupe", instance="c"}'
+      - series: 'troupe_mount_max_bytes{job="troupe", instance="a", mount="/c"}'
         values: 1000x20
       - series: 'troupe_tree_bulk_bytes{job="troupe", instance="a"}'
         values: 90x20
@@ -216,8 +218,8 @@ tests:
         exp_samples:
           - { labels: '{alertname="TroupeBusyClient", instance="a"}', value: 1 }
           - { labels: '{alertname="TroupeBusyClient", instance="c"}', value: 1 }
-          - { labels: '{alertname="TroupeMountNearlyFull", instance="a"}', value: 1 }
-          - { labels: '{alertname="TroupeBulkDataNearlyFull", instance="a"}', value: 1 }
+          - { labels: '{alertname="TroupeMountNearlyFull"}', value: 1 }
+          - { labels: '{alertname="TroupeBulkDataNearlyFull"}', value: 1 }
 
   - name: one member that is down is not critical
     interval: 1m
