@@ -76,8 +76,9 @@ class Pages(SingleServerCase):
         def charts_show_load():
             client.create("/load-", sequence=True, ephemeral=True)
             self.api.get("/tree/").ok()
+            self.api.call("queues", "list").ok()
             values = self.browser.texts(".legend strong")
-            return len(values) == 6 and not {"–", "0/s"} & set(values)
+            return len(values) == 7 and not {"–", "0/s"} & set(values)
         self.browser.wait(charts_show_load, "values in all charts")
 
     def test_keyboard_narrow_window_and_theme(self):

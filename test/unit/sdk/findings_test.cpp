@@ -64,8 +64,8 @@ TEST_CASE("trouble counts after its grace, and a new leader keeps reporting it",
   };
   CHECK(text_after(1s).empty());
   world.session(1);
-  for (const auto* const path : {"/shop/corrupt", "/shop/order"})
-    ensemble.client(1).create(path, "");
+  for (const auto* const path : {"/shop", "/shop/corrupt", "/shop/order"})
+    REQUIRE(ensemble.client(1).create(path) == error_code::ok);
   CHECK(text_after(15s).empty());
   state = "second";
   CHECK(text_after(15s).empty());
