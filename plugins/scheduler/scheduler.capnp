@@ -254,6 +254,8 @@ struct TaskDetails {
   result @10 :Data;
   error @11 :Text;              # The error message of the last attempt.
   workerGraceMs @12 :Int64;     # How long a worker keeps the task after the loss of its session.
+  masking @13 :Text $Recipe.addedIn(5);
+  # How far the masking of secrets may change the result: any, words or none. Empty below level 5.
 }
 
 struct EvictionRecord {
@@ -332,6 +334,7 @@ struct Report {
   retry @7 :Bool = true;        # False makes a failure permanent.
   items @8 :List(Data);         # On success, the items for a task that fans out over this one.
   log @9 :Text;                 # Where the worker keeps its log.
+  note @10 :Text $Recipe.addedIn(5);  # A remark on the attempt, for `troupe tasks explain`.
 }
 
 enum ReportState {
@@ -400,6 +403,9 @@ struct Task {
   result @24 :ResultMode;
   env @25 :List(Variable);      # Environment variables, which override the job's.
   secrets @26 :List(Text);      # Names of files in the worker's secrets directory.
+  waitForChildren @27 :Bool $Recipe.addedIn(5);  # The attempt includes background processes.
+  cronEnvironment @28 :Bool $Recipe.addedIn(5);  # The command starts in $HOME, as under cron.
+  strictSecrets @29 :Bool $Recipe.addedIn(5);    # A masked result fails a task with dependants.
 }
 
 enum ResultMode {
@@ -440,6 +446,7 @@ struct Job {
   onFailure @23 :FailureAction;
   jobSet @24 :Text;             # The set of files that `troupe tasks apply` took the job from.
   uniqueKeys @25 :Bool $Recipe.addedIn(5);  # A key starts no second run for `history_days`.
+  strictSecrets @26 :Bool $Recipe.addedIn(5);  # Sets `strict_secrets` for all tasks.
 }
 
 struct FailureAction {
@@ -449,6 +456,7 @@ struct FailureAction {
   queue @1 :Text;
   topic @2 :Text;
   job @3 :Text;
+  receiver @4 :Text $Recipe.addedIn(5);  # A receiver of the trigger recipe.
 }
 
 struct JobRecord {
@@ -546,6 +554,7 @@ struct Attempt {
   error @7 :Text;
   explanation @8 :Text;
   log @9 :Text;                 # where the worker keeps it
+  note @10 :Text;
 }
 
 struct TaskRecord {

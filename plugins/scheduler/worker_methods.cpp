@@ -34,6 +34,7 @@ troupe::result<report_text> report_param(wire::Report::Reader from) {
   for (const auto item : from.getItems())
     report.items.push_back(string_of(item));
   report.log = string_of(from.getLog());
+  report.note = string_of(from.getNote());
   report.retry = from.getRetry();
   return report;
 }

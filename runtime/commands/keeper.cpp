@@ -93,7 +93,7 @@ public:
         if (draining_)
           kill_in(grace_ms_);
         else
-          was_disturbed() ? end_all() : linger();
+          tree_ && !WIFSIGNALED(*status_) ? linger() : end_all();
       }
       if (kill_at_ && patience_ms() == 0) kill_all();
       wait();

@@ -52,6 +52,7 @@ lint_packages=(
 package_packages=(dpkg-dev file patchelf "${pip_packages[@]}")
 long_test_packages=(
   "${integration_packages[@]}" "${lint_packages[@]}" "${package_packages[@]}" lintian patch systemd
+  cron
 )
 # Debian 12's default clang, 14, lacks parts of C++20 that Troupe uses.
 fuzz_packages=(clang-19 libclang-rt-19-dev)
@@ -60,7 +61,7 @@ fuzz_packages=(clang-19 libclang-rt-19-dev)
 declare -A package_services=(
   [haproxy]=haproxy [nginx]=nginx [prometheus]=prometheus [unbound]=unbound [krb5-kdc]=krb5-kdc
   [krb5-admin-server]=krb5-admin-server [etcd-server]=etcd [redis-server]=redis-server
-  [nats-server]=nats-server
+  [nats-server]=nats-server [cron]=cron
 )
 
 as_root() {

@@ -108,7 +108,7 @@ class Apply(CommandCase):
         self.assertIn("ok, crontab with 1 job", self.troupe("check", "-", stdin="@daily a").stdout)
         self.assertRegex(self.apply("--crontab", "-", "--dry-run",
                                     stdin="@daily postgres vacuumdb").stderr,
-                         "(?s)pass --user-column.*the worker's directory")
+                         "(?s)pass --user-column.*worker --slots")
         self.write_job(".", "a", "schedule: 0 0 24,25 12 * UTC\nskip_dates: [ 12-25 ]")
         self.assertEqual({time[5:10] for time in self.json("check", "a.yaml")["next_fire_times"]},
                          {"12-24"})

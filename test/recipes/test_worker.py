@@ -14,6 +14,8 @@ from support.servers import wait_until
 
 # Writes its process id, and then blocks until the test writes to the pipe `gate`.
 GATED = "echo $$ > pid.$TROUPE_ATTEMPT; cat gate"
+# In a background process, this waits until the command itself has exited.
+AFTER_EXIT = "tail --pid $$ -s 0.05 -f /dev/null"
 
 
 def is_alive(pid):
@@ -99,20 +101,74 @@ class OneServer(WorkerCase):
         # The last task's result would be cut inside the secret, if that were masked afterwards.
         self.job({"name": "a", "env": {"STAGE": "test"}, "command":
                   'echo "$STAGE ${#TOKEN} $TOKEN $TROUPE_DATE $TROUPE_FIRE_TIME"; '
-                  'echo "<$TOKEN>" > "$TROUPE_ITEMS_FILE"'},
+                  'echo item > "$TROUPE_ITEMS_FILE"'},
                  {"name": "b", "depends_on": "a", "for_each": "a", "max_attempts": 1,
                   "command": 'echo "$TROUPE_ITEM $TOKEN" >&2; exit 1'},
                  {"name": "c", "command":
                   'printf "%65533s$TOKEN" "" > "$TROUPE_RESULT_FILE"'},
                  env={"STAGE": "prod"}, secrets=["TOKEN"])
         self.worker("--shell", "--secrets-dir", "secrets", "--log-dir", "logs")
-        self.assertIn("<***> ***", self.start("--wait", code=1).stderr)
+        self.assertIn("item ***", self.start("--wait", code=1).stderr)
         self.assertRegex(self.result("a"), r"^test 7 \*\*\* (\d{4}-\d\d-\d\d) \1T")
         self.assertEqual(self.result("c"), " " * 65533 + "***")
         self.assertIn("7 ***", self.troupe("tasks", "logs", self.label, "1", "a").stdout)
         self.assertIn("7 ***", (self.home / "logs" / self.label / "k-1/a.1.log").read_text())
-        self.logged("b~0: <***> ***")
+        self.logged("b~0: item ***")
         self.assertNotIn("hunter", (self.home / "worker.log").read_text())
+
+    def test_masking_changes_no_data_in_silence(self):
+        (self.home / "DB_USER").write_text("app")
+        path, words = "echo spool/app.tmp", "echo as app"
+        self.job({"name": "read", "command": path}, {"name": "words", "command": words},
+                 {"name": "none", "command": path, "result": "none"},
+                 {"name": "reader", "depends_on": ["read", "words", "none"],
+                  "command": "ls $TROUPE_UPSTREAM_DIR"},
+                 {"name": "unread", "command": path},
+                 {"name": "file", "command": f"{path} > $TROUPE_RESULT_FILE"},
+                 {"name": "items", "command": f"{words} > $TROUPE_ITEMS_FILE"},
+                 {"name": "strict", "command": words, "strict_secrets": True},
+                 {"name": "next", "depends_on": ["unread", "file", "items", "strict"],
+                  "for_each": "items", "command": "true"}, secrets=["DB_USER"])
+        self.worker("--shell", "--secrets-dir", ".")
+        self.start("--wait", code=1)
+        tasks = {task["name"]: task["attempts"]
+                 for task in self.json("tasks", "explain", self.label, "1")["tasks"]}
+        for name in ("read", "file", "items", "strict"):
+            self.assertEqual([attempt["reason"] for attempt in tasks[name]], ["non_retryable"])
+            self.assertIn("the value of a secret", tasks[name][0]["error"])
+        note = "masked a secret in the result"
+        self.assertEqual([(tasks[name][0]["reason"], tasks[name][0].get("note"))
+                          for name in ("words", "unread", "none")],
+                         [("completed", note), ("completed", note), ("completed", None)])
+        self.assertIn(note, self.troupe("tasks", "logs", self.label, "1", "unread").stdout)
+
+    def test_descendants_finish_or_are_named(self):
+        # The timeout shortens their 5 seconds, and must not fail the task.
+        self.job({"name": "a", "timeout": "3s", "command":
+                  f"cat gate & echo $! > pid; ({AFTER_EXIT}; echo finished) &"})
+        self.worker()
+        self.start("--wait")
+        self.assertEqual(self.result("a"), "finished\n")
+        self.assertFalse(is_alive(self.pid_in("pid")))
+        for text in (self.attempts()[-1]["note"],
+                     self.troupe("tasks", "logs", self.label, "1", "a").stdout):
+            self.assertIn(f"outlived the command: cat ({self.pid_in('pid')});", text)
+
+    def test_a_task_waits_for_its_children_without_a_slot(self):
+        self.job({"name": "a", "priority": 9, "wait_for_children": True, "command": "cat gate &"},
+                 {"name": "b", "command": "echo opened > gate"})
+        self.worker("--shell", "--slots", "1")
+        self.start("--wait")
+        self.assertEqual(self.result("a"), "opened\n")
+
+    def test_a_cancellation_ends_the_wait_for_children(self):
+        self.job({"name": "a", "wait_for_children": True,
+                  "command": f"cat gate & ({AFTER_EXIT}; echo $! > pid) &"})
+        self.worker()
+        self.start()
+        child = self.pid_in("pid")
+        self.troupe("tasks", "cancel", self.label, "1")
+        self.wait_for_end_of(child)
 
     def test_a_fixed_program_gets_only_allowed_variables(self):
         def once(name, error_class, **keys):

@@ -50,6 +50,7 @@ void put_v4_keys(const job_definition& job, wire::Job::Builder to) {
     if (!action.queue.empty()) stored.setQueue(text_of(action.queue));
     if (!action.topic.empty()) stored.setTopic(text_of(action.topic));
     if (!action.job.empty()) stored.setJob(text_of(action.job));
+    if (!action.receiver.empty()) stored.setReceiver(text_of(action.receiver));
   }
   if (!job.job_set.empty()) to.setJobSet(text_of(job.job_set));
 }
@@ -61,7 +62,8 @@ void read_v4_keys(wire::Job::Reader from, job_definition& to) {
     to.skip_dates.push_back(string_of(date));
   const auto action = from.getOnFailure();
   to.on_failure = {string_of(action.getWebhook()), string_of(action.getQueue()),
-                   string_of(action.getTopic()), string_of(action.getJob())};
+                   string_of(action.getTopic()), string_of(action.getJob()),
+                   string_of(action.getReceiver())};
   to.job_set = string_of(from.getJobSet());
 }
 
@@ -133,6 +135,10 @@ void put(const task_definition& task, wire::Task::Builder to) {
   to.setPromiseMs(task.promise);
   if (!task.command.empty()) to.setCommand(text_of(task.command));
   to.setResult(task.discards_result ? wire::ResultMode::NONE : wire::ResultMode::KEEP);
+  // These are spare bits of version 3.
+  to.setWaitForChildren(task.wait_for_children);
+  to.setCronEnvironment(task.cron_environment);
+  to.setStrictSecrets(task.strict_secrets);
   put_environment(task.env, task.secrets, to);
 }
 
@@ -169,6 +175,9 @@ bool read(wire::Task::Reader from, task_definition& to) {
   to.promise = from.getPromiseMs();
   to.command = string_of(from.getCommand());
   to.discards_result = from.getResult() == wire::ResultMode::NONE;
+  to.wait_for_children = from.getWaitForChildren();
+  to.cron_environment = from.getCronEnvironment();
+  to.strict_secrets = from.getStrictSecrets();
   read_environment(from, to.env, to.secrets);
   return read_enum(from.getRule(), 4, to.rule) && from.getResult() <= wire::ResultMode::NONE;
 }
@@ -195,7 +204,9 @@ void put(const job_definition& job, wire::Job::Builder root) {
   put_texts(root.initFollows(static_cast<unsigned>(job.follows.size())), job.follows);
   root.setFollowRule(static_cast<std::uint8_t>(job.follow_rule));
   root.setPromiseMs(job.promise);
-  root.setUniqueKeys(job.unique_keys);  // A spare bit of version 3.
+  // These are spare bits of version 3.
+  root.setUniqueKeys(job.unique_keys);
+  root.setStrictSecrets(job.strict_secrets);
   put_v4_keys(job, root);
 }
 
@@ -220,6 +231,7 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
     job.follows.push_back(string_of(one));
   job.promise = root.getPromiseMs();
   job.unique_keys = root.getUniqueKeys();
+  job.strict_secrets = root.getStrictSecrets();
   read_v4_keys(root, job);
   if (!read_enum(root.getMisfire(), 3, job.misfire.policy) ||
       !read_enum(root.getOverlap(), 4, job.overlap.policy) ||

@@ -349,6 +349,19 @@ void put(const attempt_record& one, wire::Attempt::Builder to) {
   to.setError(text_of(one.error));
   to.setExplanation(text_of(one.explanation));
   to.setLog(text_of(one.log));
+  if (!one.note.empty()) to.setNote(text_of(one.note));
+}
+
+/// Attempts without notes keep the size that they have in release 0.4.0; see `init_record`.
+void put_attempts(const std::vector<attempt_record>& attempts, wire::TaskRecord::Builder root) {
+  constexpr std::uint16_t attempts_pointer = 5, data_words = 5, pointers_without_note = 4;
+  const bool has_note =
+      std::ranges::any_of(attempts, [](const auto& attempt) { return !attempt.note.empty(); });
+  auto pointer = capnp::AnyStruct::Builder{kj::mv(root)}.getPointerSection()[attempts_pointer];
+  auto list = pointer.initAsListOfAnyStruct(data_words, pointers_without_note + (has_note ? 1 : 0),
+                                            static_cast<unsigned>(attempts.size()));
+  for (unsigned i = 0; i < list.size(); ++i)
+    put(attempts[i], list[i].as<wire::Attempt>());
 }
 
 bool read(wire::Attempt::Reader from, attempt_record& to) {
@@ -361,6 +374,7 @@ bool read(wire::Attempt::Reader from, attempt_record& to) {
   to.error = string_of(from.getError());
   to.explanation = string_of(from.getExplanation());
   to.log = string_of(from.getLog());
+  to.note = string_of(from.getNote());
   return read_enum(from.getWhy(), reasons, to.why);
 }
 
@@ -394,9 +408,7 @@ troupe::blob encode(const task_record& record) {
     root.setResult(data_of(record.result));
     root.setPlace(text_of(record.place));
     root.setTimer(text_of(record.timer));
-    auto attempts = root.initAttempts(static_cast<unsigned>(record.attempts.size()));
-    for (unsigned i = 0; i < attempts.size(); ++i)
-      put(record.attempts[i], attempts[i]);
+    put_attempts(record.attempts, root);
     root.setOverdue(record.overdue);
   });
 }

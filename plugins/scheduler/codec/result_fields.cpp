@@ -96,6 +96,7 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   const auto& upstream = task.definition.upstream;
   put_texts(to.initDependsOn(list_size(upstream)), upstream);
   to.setWorkerGraceMs(task.worker_grace);
+  if (task.allowed) to.setMasking(masking_name(*task.allowed));
   to.setItems(record.items);
   to.setProgress(data_of(record.progress));
   to.setResult(data_of(record.result));

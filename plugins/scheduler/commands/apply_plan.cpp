@@ -119,14 +119,15 @@ std::string foreign_job_errors(foreign_jobs sets) {
         "the job " + source.job.name +
         (count == 1 ? " belongs" : " and " + std::to_string(count - 1) + " more belong") +
         " to the set " + root + ", not to " + source.job.job_set + "; rename the job" +
-        (count == 1 ? "" : "s") + ", or pass --job-set with that set if these are its files");
+        (count == 1 ? "" : "s") + (source.tree.is_null() ? " with --prefix NAME" : "") +
+        ", or pass --job-set with that set if these are its files");
   }
   return errors;
 }
 
 /// Release 0.4.0 imported crontabs without `repeat_dst`, which alone is no reason for an update.
 bool is_up_to_date(scheduler::job_definition stored, const sourced_job& source) {
-  if (source.yaml.empty() && source.job.repeat_dst) stored.repeat_dst = true;
+  if (source.tree.is_null() && source.job.repeat_dst) stored.repeat_dst = true;
   return stored == source.job;
 }
 

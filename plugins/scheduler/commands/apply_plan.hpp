@@ -11,10 +11,11 @@
 namespace troupe::cli {
 
 struct job_change {
-  enum class kind : std::uint8_t { create, update, remove };
+  /// `unschedule` replaces `remove` for a crontab's job while its command runs.
+  enum class kind : std::uint8_t { create, update, remove, unschedule };
   kind action = kind::create;
   std::string job;
-  const sourced_job* source = nullptr;  ///< Null for `remove`.
+  const sourced_job* source = nullptr;  ///< Only for `create` and `update`.
   /// For `update`: lines such as `- tasks.pack.timeout: 5m` and `+ tasks.pack.timeout: 10m`.
   std::vector<std::string> differences = {};
 };

@@ -3,11 +3,13 @@
 #include <filesystem>
 #include <ostream>
 #include <set>
+#include <span>
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "commands/apply_plan.hpp"
 #include "commands/codec/job_file.hpp"
+#include "commands/crontab_import.hpp"
 #include "commands/job_check.hpp"
 #include "commands/job_set.hpp"
 #include "commands/json_output.hpp"
@@ -36,6 +38,7 @@ public:
     }
   }
 
+  /// Must come after all paths.
   void add_crontab(const std::string& path) {
     const auto text = text_of_file(path);
     if (!text) return;
@@ -48,6 +51,7 @@ public:
     load_crontab(name, *text, wish_.user_column, loaded);
     sets.push_back(wish_.job_set.empty() ? job_set_of_crontab(path) : wish_.job_set);
     assign_set(first, sets.back());
+    crontab_jobs = std::span{loaded.jobs}.subspan(first);
     if (loaded.jobs.size() == first && loaded.errors.empty())
       loaded.errors += harmless(name) + ": error: the crontab has no scheduled command; to delete "
                                         "the last job, use `troupe tasks delete`\n";
@@ -55,6 +59,7 @@ public:
 
   loaded_jobs loaded;
   std::vector<std::string> sets;
+  std::span<sourced_job> crontab_jobs;
 
 private:
   std::string add_set_of(const std::filesystem::path& directory) {
@@ -141,7 +146,12 @@ std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_
     auto pending = referenced_jobs(change.source->job);
     std::erase_if(pending, [&](const std::string& name) { return !defined.contains(name); });
     try {
-      if (!door.check(wish.mount, job_bytes(change.source->job), pending))
+      const std::string key{scheduler::first_key_of_level_5(change.source->job)};
+      const bool is_supported = door.check(wish.mount, job_bytes(change.source->job), pending);
+      if (!is_supported && !key.empty())
+        errors += change.source->error(
+            key + " needs release 0.5.0 and feature level 5 on the servers; upgrade them first");
+      else if (!is_supported)
         return "troupe: `tasks apply` needs release 0.4.0 on the servers; upgrade them, or use "
                "`troupe tasks define`\n";
     } catch (const call_refused& refusal) {
@@ -175,6 +185,7 @@ std::string hidden_follower_errors(const apply_plan& plan,
 
 const char* action_word(job_change::kind action) {
   if (action == job_change::kind::create) return "create";
+  if (action == job_change::kind::unschedule) return "unschedule";
   return action == job_change::kind::update ? "update" : "delete";
 }
 
@@ -183,6 +194,8 @@ std::string plan_text(const apply_plan& plan) {
   for (const auto& change : plan.changes) {
     text += action_word(change.action) + (" " + change.job);
     if (change.source != nullptr) text += " from " + harmless(change.source->place());
+    if (change.action == job_change::kind::unschedule)
+      text += ": its running command finishes, and the next --prune deletes the job";
     text += '\n';
     for (const auto& line : change.differences)
       text += "  " + harmless(line) + '\n';
@@ -194,9 +207,12 @@ std::string plan_summary(const apply_plan& plan, bool dry_run) {
   const auto count = [&](job_change::kind action) {
     return std::to_string(std::ranges::count(plan.changes, action, &job_change::action));
   };
+  const auto unscheduled = count(job_change::kind::unschedule);
   return count(job_change::kind::create) + (dry_run ? " to create, " : " created, ") +
          count(job_change::kind::update) + (dry_run ? " to update, " : " updated, ") +
          count(job_change::kind::remove) + (dry_run ? " to delete, " : " deleted, ") +
+         (unscheduled == "0" ? ""
+                             : unscheduled + (dry_run ? " to unschedule, " : " unscheduled, ")) +
          std::to_string(plan.unchanged.size()) + " unchanged" +
          (dry_run ? "; this dry run changed nothing\n" : "\n");
 }
@@ -234,12 +250,26 @@ std::string as_job_files(const std::vector<sourced_job>& jobs, const std::string
   return text;
 }
 
-void execute_plan(const apply_plan& plan, const task_wish& wish, task_door& door, workplace& at) {
+/// As under cron, a command finishes although its line is gone.
+void spare_running_commands(apply_plan& plan, const std::string& crontab_set,
+                            const std::map<std::string, scheduler::job_definition>& stored,
+                            const task_wish& wish, task_door& door) {
+  for (auto& change : plan.changes)
+    if (change.action == job_change::kind::remove && stored.at(change.job).job_set == crontab_set &&
+        is_job_executing(change.job, wish.mount, door))
+      change.action = job_change::kind::unschedule;
+}
+
+void execute_plan(const apply_plan& plan,
+                  const std::map<std::string, scheduler::job_definition>& stored,
+                  const task_wish& wish, task_door& door, workplace& at) {
   for (std::size_t done = 0; done < plan.changes.size(); ++done) {
     const auto& change = plan.changes[done];
     try {
       if (change.source != nullptr)
         door.define(wish.mount, job_bytes(change.source->job));
+      else if (change.action == job_change::kind::unschedule)
+        unschedule_job(stored.at(change.job), wish.mount, door);
       else
         door.call(tasks::control{
             .action = tasks::action::delete_job, .job = change.job, .mount = wish.mount});
@@ -247,6 +277,17 @@ void execute_plan(const apply_plan& plan, const task_wish& wish, task_door& door
       at.err << "troupe: stopped at the job " << change.job << ", after " << done << " of "
              << plan.changes.size() << " changes; run the command again to make the rest\n";
       throw;
+    }
+  }
+  // A definition renews the login with which `on_failure` acts, and makes no new revision.
+  for (const auto* const source : plan.unchanged) {
+    if (source->job.on_failure == scheduler::failure_action{}) continue;
+    try {
+      door.define(wish.mount, job_bytes(stored.at(source->job.name)));
+    } catch (const call_refused& refusal) {
+      at.err << harmless(source->place() +
+                         ": warning: `on_failure` keeps its earlier login: " + refusal.what())
+             << '\n';
     }
   }
 }
@@ -284,10 +325,13 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   }
   const auto& jobs = files.loaded.jobs;
   at.err << files.loaded.warnings;
+  const auto lines = files.crontab_jobs;
+  if (!lines.empty() && files.loaded.errors.empty()) name_imported_jobs(lines, wish, door, at);
   if (const auto errors = files.loaded.errors + duplicate_job_errors(jobs); !errors.empty())
     return refuse_apply(errors, exit_usage, at);
 
   const auto stored = affected_jobs(files, wish, door, at);
+  if (!lines.empty()) keep_earlier_imports(lines, stored, wish, door, at);
   auto plan = plan_apply(jobs, stored, files.sets, wish.prune);
   plan.errors += hidden_follower_errors(plan, stored, wish, at);
   if (!plan.errors.empty()) return refuse_apply(plan.errors, exit_usage, at);
@@ -300,6 +344,7 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
       }))
     plan.orphans.clear();
   warn_of_plan(plan, at);
+  if (!lines.empty()) spare_running_commands(plan, files.sets.back(), stored, wish, door);
 
   const auto json = json_line(plan_json(plan, wish.dry_run));
   const auto summary = plan_summary(plan, wish.dry_run);
@@ -311,7 +356,7 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
                                   ? ""
                                   : "applying this plan; a summary follows when it is complete:\n";
   at.show.record("", heading + plan_text(plan));
-  if (!wish.dry_run) execute_plan(plan, wish, door, at);
+  if (!wish.dry_run) execute_plan(plan, stored, wish, door, at);
   at.show.record(json, summary);
   return exit_ok;
 }

@@ -73,6 +73,14 @@ bool may_be_service_account(std::string_view word) {
   return accounts.contains(word);
 }
 
+bool is_shell_word(std::string_view word) {
+  static const std::set<std::string_view> words{
+      "case", "cd",   "command", "eval",  "exec",  "exit",   "export",
+      "for",  "hash", "if",      "read",  "set",   "source", "time",
+      "trap", "type", "ulimit",  "umask", "unset", "until",  "while"};
+  return words.contains(word);
+}
+
 bool is_identifier_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
 }
@@ -90,11 +98,15 @@ std::string_view without_matching_quotes(std::string_view text) {
 }
 
 /// The first `%` ends the command. The rest is its input, in which each `%` is a line break. `\%`
-/// is a percent sign.
-void split_at_percent(std::string_view text, scheduler::task_definition& task) {
+/// is a percent sign. Debian's cron also reads `\\` as one backslash in the command, and as two
+/// unrelated ones in the input; release 0.4.0 kept both as a pair.
+void split_at_percent(std::string_view text, bool is_like_cron, scheduler::task_definition& task) {
   auto* into = &task.command;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\\' && i + 1 < text.size()) {
+    if (is_like_cron && text.substr(i, 2) == R"(\\)") {
+      *into += '\\';
+      if (into == &task.command) ++i;
+    } else if (text[i] == '\\' && i + 1 < text.size()) {
       if (text[++i] != '%') *into += '\\';
       *into += text[i];
     } else if (text[i] != '%') {
@@ -143,16 +155,27 @@ std::string crontab_job_name(std::string_view command) {
   return name;
 }
 
+/// Returns the shortest time between two fire times, or 0 if there is only one. It does not depend
+/// on today's date, so that an unchanged line stays an unchanged job.
+scheduler::duration shortest_fire_interval(const scheduler::schedule& schedule) {
+  constexpr scheduler::instant start_of_2024 = 1'704'067'200'000;
+  constexpr int samples = 64;
+  scheduler::duration shortest = 0;
+  auto previous = scheduler::next_after(schedule, start_of_2024);
+  for (int i = 0; previous && i < samples; ++i) {
+    const auto next = scheduler::next_after(schedule, *previous);
+    if (next && (shortest == 0 || *next - *previous < shortest)) shortest = *next - *previous;
+    previous = next;
+  }
+  return std::min(shortest, scheduler::max_duration);
+}
+
 /// Reads lines in order, because a variable applies to the lines below it.
 class crontab_reader {
 public:
-  explicit crontab_reader(bool has_user_column) : has_user_column_(has_user_column) {
-    // Like cron, a job neither repeats a failed command nor makes up for a missed time.
-    pattern_.misfire.policy = scheduler::misfire_policy::skip;
-    auto& task = pattern_.tasks.emplace_back();
-    task.name = "main";
-    task.retry.most_attempts = 1;
-    task.discards_result = true;
+  crontab_reader(bool has_user_column, bool (*is_program)(const std::string&))
+      : has_user_column_(has_user_column), is_program_(is_program) {
+    pattern_.misfire.policy = scheduler::misfire_policy::skip;  // Like cron.
   }
 
   void read_line(std::string_view line) {
@@ -197,9 +220,13 @@ private:
       pattern_.spread = scheduler::duration{minutes} * 60'000;
     } else if (name == "MAILTO") {
       if (!value.empty())
-        warn_once("MAILTO is ignored: `troupe tasks logs` shows the output, and `on_failure` in "
-                  "a job file announces failures");
+        warn_once("MAILTO is ignored: `troupe tasks logs` shows the output, and a line "
+                  "TROUPE_RECEIVER=NAME sends failures to that receiver");
+    } else if (name == "TROUPE_RECEIVER") {
+      pattern_.on_failure.receiver = value;
     } else if (name != "MAILFROM") {
+      if (value.ends_with(' ') || value.ends_with('\t'))
+        warn(name + " keeps its trailing blanks, which Debian's cron drops even inside quotes");
       pattern_.env[name] = value;
     }
   }
@@ -209,8 +236,8 @@ private:
     if (scheduler::equal_ignoring_case(schedule, "@reboot"))
       return warn("@reboot is left out, because a job belongs to no machine; keep this line in "
                   "cron, or write a systemd unit");
-    if (const auto parsed = scheduler::parse_schedule(schedule, {}, false); !parsed)
-      return fail(parsed.error().message);
+    const auto parsed = scheduler::parse_schedule(schedule, {}, false);
+    if (!parsed) return fail(parsed.error().message);
     auto rest = line;
     const std::string first_word{take_crontab_word(rest)};
     if (!first_word.empty() && scheduler::cron::parse("* * * * " + first_word))
@@ -222,39 +249,63 @@ private:
                     "write a user such as root after the schedule");
       warn_once("the user " + first_word + " is ignored: a command runs as its worker's user");
       line = rest;
-    } else if (may_be_service_account(first_word) && !rest.empty() && !rest.starts_with('-')) {
+    } else if (may_be_user(first_word) && !rest.empty() && !rest.starts_with('-')) {
       warn_once(first_word + " is run as the command; if it is a user, pass --user-column");
     }
-    add_job(schedule, line);
+    add_job(schedule, shortest_fire_interval(*parsed), line);
   }
 
-  void add_job(const std::string& schedule, std::string_view command) {
-    auto job = pattern_;
-    job.schedule = schedule;
-    job.repeat_dst = !job.zone.empty() && is_wildcard_schedule(schedule);
-    auto& task = job.tasks.front();
-    split_at_percent(command, task);
-    if (task.command.empty() || task.command.starts_with('#'))
-      return fail("the line has no command; write one after the schedule");
-    if (!task.payload.empty())
+  [[nodiscard]] bool may_be_user(const std::string& word) const {
+    return may_be_service_account(word) || (is_program_ != nullptr && is_account_name(word) &&
+                                            !is_shell_word(word) && !is_program_(word));
+  }
+
+  [[nodiscard]] scheduler::task_definition task_for(std::string_view command,
+                                                    bool is_like_cron) const {
+    scheduler::task_definition task;
+    task.name = "main";
+    task.retry.most_attempts = 1;
+    task.discards_result = true;
+    task.wait_for_children = task.cron_environment = is_like_cron;
+    split_at_percent(command, is_like_cron, task);
+    if (const auto shell = pattern_.env.find("SHELL");
+        shell != pattern_.env.end() && !shell->second.empty() && shell->second != "/bin/sh")
+      task.command = "exec " + single_quoted_for_sh(shell->second) + " -c " +
+                     single_quoted_for_sh(task.command);
+    return task;
+  }
+
+  void warn_of_differences(const scheduler::job_definition& job) {
+    if (!job.tasks.front().payload.empty())
       warn("as in cron, % ends the command and starts its input; write \\% for a percent sign");
-    if (!task.command.starts_with("cd "))
-      warn_once("commands run in the worker's directory, not in $HOME; if one uses relative paths, "
-                "start it with `cd DIRECTORY &&`");
+    warn_once("a command runs on any worker, with that worker's user, umask and limits, and "
+              "without /etc/environment; it runs again if its worker dies");
+    warn_once("a command needs a free slot, and is skipped as a failed run if it gets none before "
+              "it is due again; set `troupe worker --slots` to the number that can run at once");
     if (job.zone.empty())
       warn_once("the times are in UTC; for local time, write a line such as "
                 "CRON_TZ=Europe/Berlin above");
-    if (const auto shell = job.env.find("SHELL");
-        shell != job.env.end() && !shell->second.empty() && shell->second != "/bin/sh")
-      task.command = "exec " + single_quoted_for_sh(shell->second) + " -c " +
-                     single_quoted_for_sh(task.command);
+  }
+
+  void add_job(const std::string& schedule, scheduler::duration interval,
+               std::string_view command) {
+    if (command.empty() || command.starts_with('%') || command.starts_with('#'))
+      return fail("the line has no command; write one after the schedule");
+    auto job = pattern_;
+    job.schedule = schedule;
+    job.repeat_dst = !job.zone.empty() && is_wildcard_schedule(schedule);
+    job.tasks = {task_for(command, true)};
+    // Cron never starts a burst of stale runs.
+    job.tasks.front().limits.schedule_to_start = interval;
+    warn_of_differences(job);
     job.name = crontab_job_name(command);
     if (const auto count = ++uses_of_name_[job.name]; count > 1)
       job.name += "-" + std::to_string(count);
-    table_.entries.push_back({line_, std::move(job)});
+    table_.entries.push_back({line_, std::move(job), task_for(command, false)});
   }
 
   const bool has_user_column_;
+  bool (*const is_program_)(const std::string&);
   std::uint32_t line_ = 0;
   scheduler::job_definition pattern_;  ///< What the variables so far give to each job.
   std::map<std::string, std::size_t> uses_of_name_;
@@ -264,11 +315,13 @@ private:
 
 }  // namespace
 
-crontab parse_crontab(std::string_view text, bool has_user_column) {
+crontab parse_crontab(std::string_view text, bool has_user_column,
+                      bool (*is_program)(const std::string& name)) {
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
     return {{}, {{1, "the file is UTF-16; save it as UTF-8"}}, {}};
   const auto lines = crontab_lines(text);
-  crontab_reader reader{has_user_column || std::ranges::any_of(lines, runs_as_system_account)};
+  crontab_reader reader{has_user_column || std::ranges::any_of(lines, runs_as_system_account),
+                        is_program};
   for (const auto line : lines)
     reader.read_line(line);
   return reader.take();

@@ -14,6 +14,8 @@ struct crontab {
   struct entry {
     std::uint32_t line = 0;
     scheduler::job_definition job;
+    /// The task that release 0.4.0 made of the line. Its jobs keep it until `--cron-defaults`.
+    scheduler::task_definition task_of_0_4;
   };
   struct message {
     std::uint32_t line = 0;
@@ -27,7 +29,9 @@ struct crontab {
 /// Each line with a schedule becomes a job. Its name depends only on its command, so it survives a
 /// change of the schedule or of other lines.
 /// @param has_user_column is also assumed if a line runs as root, www-data or nobody.
-crontab parse_crontab(std::string_view text, bool has_user_column = false);
+/// @param is_program tells a program from a user, for a warning. May be null.
+crontab parse_crontab(std::string_view text, bool has_user_column = false,
+                      bool (*is_program)(const std::string& name) = nullptr);
 
 /// Whether the minute or the hour starts with `*`. When the clocks go back, Debian's cron runs
 /// only such jobs in the repeated hour.

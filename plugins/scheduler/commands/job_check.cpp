@@ -6,6 +6,7 @@
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
+#include "commands/apply_plan.hpp"
 #include "commands/crontab.hpp"
 #include "commands/json_output.hpp"
 #include "core/portable_schedule.hpp"
@@ -148,17 +149,20 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
   if (!looks_like_job_file(text)) return std::nullopt;
   loaded_jobs loaded;
   load_job_file(name, text, loaded);
-  if (loaded.jobs.empty()) {
+  loaded.errors += duplicate_job_errors(loaded.jobs);
+  if (!loaded.errors.empty()) {
     at.err << loaded.errors;
     return exit_usage;
   }
-  const auto& job = loaded.jobs.front().job;
-  auto preview = *preview_schedule(job);
-  if (preview.pauses_for_dst)
-    preview.warnings.push_back(
-        "when the clocks go back in " + preview.zone +
-        ", the job does not fire in the repeated hour; set `repeat_dst: true` to keep it firing");
-  print_job(name, job, preview, at.show);
+  for (const auto& source : loaded.jobs) {
+    const auto& job = source.job;
+    auto preview = *preview_schedule(job);
+    if (preview.pauses_for_dst)
+      preview.warnings.push_back(
+          "when the clocks go back in " + preview.zone +
+          ", the job does not fire in the repeated hour; set `repeat_dst: true` to keep it firing");
+    print_job(name, job, preview, at.show);
+  }
   return exit_ok;
 }
 

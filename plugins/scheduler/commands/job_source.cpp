@@ -1,7 +1,10 @@
 #include "commands/job_source.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -22,9 +25,12 @@
 namespace troupe::cli {
 namespace {
 
-std::optional<config::located_value> job_file_tree(const std::string& text) {
-  config::report ignored;
-  return config::read_yaml(ignored.add_source({"", text}), ignored, job_file_limits);
+bool is_installed_program(const std::string& name) {
+  const char* const own = std::getenv("PATH");
+  const auto path = std::string{"/usr/bin:/bin:/usr/sbin:/sbin:"} + (own != nullptr ? own : "");
+  return std::ranges::any_of(split(path, ":"), [&](std::string_view directory) {
+    return ::access((std::filesystem::path{directory} / name).c_str(), X_OK) == 0;
+  });
 }
 
 /// Falls back on the words that start lines when the text is not valid YAML.
@@ -33,7 +39,7 @@ std::set<std::string> top_level_keys(const std::string& text) {
   config::report ignored;
   if (const auto tree =
           config::read_yaml(ignored.add_source({"", text}), ignored, job_file_limits)) {
-    for (const auto& entry : tree->entries)
+    for (const auto& entry : (tree->items.empty() ? *tree : tree->items.front()).entries)
       keys.insert(entry.key.text);
     return keys;
   }
@@ -106,8 +112,8 @@ std::string crontab_messages(const std::string& name, const std::string& severit
 }  // namespace
 
 std::string sourced_job::place(const std::string& problem) const {
-  const auto tree = problem.empty() || yaml.empty() ? std::nullopt : job_file_tree(yaml);
-  return file + ":" + std::to_string(tree ? line_of_problem(*tree, problem) : line);
+  const bool has_key = !problem.empty() && tree.is_mapping();
+  return file + ":" + std::to_string(has_key ? line_of_problem(tree, problem) : line);
 }
 
 std::string sourced_job::error(const std::string& problem) const {
@@ -134,24 +140,25 @@ result<std::string> read_job_input(const std::string& path) {
 bool looks_like_job_file(const std::string& text) {
   const auto keys = top_level_keys(text);
   return !keys.contains("troupe") && !keys.contains("components") &&
-         (keys.contains("tasks") || keys.contains("schedule") || keys.contains("name"));
+         (keys.contains("tasks") || keys.contains("schedule") || keys.contains("name") ||
+          keys.contains("jobs"));
 }
 
 bool looks_like_crontab(const std::string& text) {
   if (!has_crontab_line(text)) return false;
   const auto keys = top_level_keys(text);
-  return std::ranges::none_of(
-      std::initializer_list<const char*>{"troupe", "components", "tasks", "schedule", "name"},
-      [&](const char* key) { return keys.contains(key); });
+  return std::ranges::none_of(std::initializer_list<const char*>{"troupe", "components", "tasks",
+                                                                 "schedule", "name", "jobs"},
+                              [&](const char* key) { return keys.contains(key); });
 }
 
 void load_job_file(const std::string& name, const std::string& text, loaded_jobs& into) {
   const auto file = read_job_file(name, text);
-  auto job = scheduler::decode_job(file.job);
-  const auto tree = job_file_tree(text);
-  if (job && tree)
-    add_checked_job({std::move(*job), name, line_of_problem(*tree, {}), text}, into);
-  else if (looks_like_crontab(text))
+  for (const auto& [bytes, tree] : file.jobs)
+    add_checked_job({scheduler::decode_job(bytes).value_or(scheduler::job_definition{}), name,
+                     line_of_problem(tree, {}), tree},
+                    into);
+  if (file.jobs.empty() && looks_like_crontab(text))
     into.errors += harmless(name) + ": error: this is a crontab; pass it with --crontab\n";
   else
     into.errors += file.errors;
@@ -166,12 +173,14 @@ void load_crontab(const std::string& name, const std::string& text, bool has_use
   }
   std::error_code no_directory;
   const auto path = std::filesystem::absolute(name, no_directory).lexically_normal();
-  auto table = parse_crontab(text, has_user_column || path == "/etc/crontab" ||
-                                       path.parent_path().filename() == "cron.d");
+  auto table = parse_crontab(
+      text, has_user_column || path == "/etc/crontab" || path.parent_path().filename() == "cron.d",
+      is_installed_program);
   into.errors += crontab_messages(name, "error", table.errors);
   into.warnings += crontab_messages(name, "warning", table.warnings);
   for (auto& entry : table.entries)
-    add_checked_job({std::move(entry.job), name, entry.line}, into);
+    add_checked_job({std::move(entry.job), name, entry.line, {}, std::move(entry.task_of_0_4)},
+                    into);
 }
 
 }  // namespace troupe::cli

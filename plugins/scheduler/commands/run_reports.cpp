@@ -86,14 +86,16 @@ std::string tasks_report(const std::string& run, json_value::array_t all) {
     const auto ready = reported_ms(task, "ready");
     return std::tuple{!is_failing_task(task), task.at("attempts").empty(), ready == 0, ready};
   });
-  std::string text;
+  std::string text, notes;
   auto rows = json_value::array();
   for (const auto& task : all) {
+    for (const auto& attempt : task.at("attempts"))
+      notes += report_line(task.value("name", ""), attempt.value("note", ""));
     if (is_failing_task(task) && rows.size() < max_failures_detailed)
       text += failure_report(run, task);
     rows.push_back(task_report_row(task));
   }
-  return text + '\n' +
+  return text + (notes.empty() ? "" : "\nnotes of workers:\n" + notes) + '\n' +
          table_text(rows, {"task", "state", "attempts", "worker", "duration", "reason"});
 }
 

@@ -27,6 +27,26 @@ int wrong(workplace& at, const std::string& words) {
   return exit_usage;
 }
 
+void define_encoded_job(std::string bytes, const task_wish& wish, task_door& door, workplace& at) {
+  auto job = scheduler::decode_job(bytes).value_or(scheduler::job_definition{});
+  // A copy from `tasks show` names its original's set, whose next `--prune` would delete it.
+  if (!job.job_set.empty()) {
+    job.job_set.clear();
+    bytes = std::string{scheduler::encode(job).view()};
+  }
+  // An older leader would store the job without the key.
+  const std::string newest_key{scheduler::first_key_of_level_5(job)};
+  const std::string key{newest_key.empty() ? scheduler::first_key_of_level_4(job) : newest_key};
+  if (!key.empty() && !door.check(wish.mount, bytes, {}))
+    throw call_refused(key + " needs release " +
+                       (newest_key.empty() ? "0.4.0" : "0.5.0 and feature level 5") +
+                       " on the servers; upgrade them, or remove it");
+  const auto revision = door.define(wish.mount, bytes);
+  at.show.number("revision", revision);
+  tell_terminal(at, "job " + job.name + " is defined as revision " + std::to_string(revision));
+  at.err << describe_schedule(bytes);
+}
+
 int define(const task_wish& wish, task_door& door, workplace& at) {
   const bool from_stdin = wish.file == "-";
   if (from_stdin && at.in_shell)
@@ -35,28 +55,13 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   const auto text = read_job_input(wish.file);
   if (!text) return wrong(at, text.error().message);
   if (text->empty()) return wrong(at, name + " is empty; a job needs `name` and `tasks`");
-  auto made = read_job_file(name, *text);
-  auto job = scheduler::decode_job(made.job);
-  if (!job && looks_like_crontab(*text))
+  const auto file = read_job_file(name, *text);
+  if (file.jobs.empty() && looks_like_crontab(*text))
     return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
-  if (!job) {
-    at.err << made.errors;
-    return exit_usage;
-  }
-  // A copy from `tasks show` names its original's set, whose next `--prune` would delete it.
-  if (!job->job_set.empty()) {
-    job->job_set.clear();
-    made.job = std::string{scheduler::encode(*job).view()};
-  }
-  // An older leader would store the job without the key.
-  if (const std::string key{scheduler::first_key_of_level_4(*job)};
-      !key.empty() && !door.check(wish.mount, made.job, {}))
-    throw call_refused(key + " needs release 0.4.0 on the servers; upgrade them, or remove it");
-  const auto revision = door.define(wish.mount, made.job);
-  at.show.number("revision", revision);
-  tell_terminal(at, "job " + job->name + " is defined as revision " + std::to_string(revision));
-  at.err << describe_schedule(made.job);
-  return exit_ok;
+  at.err << file.errors;
+  for (const auto& entry : file.jobs)
+    define_encoded_job(entry.job, wish, door, at);
+  return file.jobs.empty() ? exit_usage : exit_ok;
 }
 
 /// A key that nobody else makes.
@@ -174,6 +179,11 @@ std::string not_empty_word(const std::string& word) {
   return word.empty() ? "it is empty; check for an unset shell variable" : "";
 }
 
+std::string problem_of_prefix(const std::string& word) {
+  const bool is_valid = scheduler::is_name(word) && word.size() <= 40;
+  return is_valid ? "" : "write 1 to 40 of the characters a-z A-Z 0-9 _ -";
+}
+
 std::string problem_of_time(const std::string& word) {
   const auto time = read_time(word);
   return time ? "" : time.error().message(word);
@@ -278,6 +288,15 @@ void add_apply(declarer& to) {
   apply
       .add_flag("--user-column", to.wish().user_column,
                 "The crontab names a user before each command, as /etc/crontab does")
+      ->needs(table);
+  apply
+      .add_option("--prefix", to.wish().prefix, "Begin the names of the crontab's jobs with NAME-")
+      ->type_name("NAME")
+      ->check(problem_of_prefix)
+      ->needs(table);
+  apply
+      .add_flag("--cron-defaults", to.wish().cron_defaults,
+                "Give cron's behaviour also to the jobs that release 0.4.0 imported")
       ->needs(table);
   apply.add_flag("--dry-run", to.wish().dry_run,
                  "Only check and print the changes; print a crontab as job files");

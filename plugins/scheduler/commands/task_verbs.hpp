@@ -34,8 +34,8 @@ struct task_wish {
   double max_wait_s = -1;  ///< Negative if the wait has no limit.
   bool latest = false, now = false, force = false;
   std::vector<std::string> paths;
-  std::string crontab, job_set;
-  bool dry_run = false, prune = false, user_column = false;
+  std::string crontab, job_set, prefix;
+  bool dry_run = false, prune = false, user_column = false, cron_defaults = false;
 };
 
 /// Declares `tasks` and its subcommands.

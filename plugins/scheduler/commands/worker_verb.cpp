@@ -77,6 +77,7 @@ scheduler::worker_record record_of(const worker_options& options) {
   scheduler::worker_record record;
   record.slots = options.slots;
   record.features = workers::worker_features(options.secrets_directory);
+  record.features.emplace_back(scheduler::processes_feature);
   for (const auto& list : options.labels)
     for (const auto& label : split_at(',', list)) {
       require_name("--label", label);
@@ -125,8 +126,9 @@ void require_executable(const std::string& program) {
 }
 
 /// A worker that cannot start processes would fail its tasks faster than others can take them.
-void require_resources(std::uint32_t slots) {
-  constexpr rlim_t files_per_slot = 5, other_files = 64;
+/// Returns the number of attempts that it can keep in the background, beyond its slots.
+std::size_t require_resources(std::uint32_t slots) {
+  constexpr rlim_t files_per_slot = 5, other_files = 64, max_background = 100, max_slots = 10'000;
   const auto needed = files_per_slot * slots + other_files;
   rlimit limit{};
   or_throw(::getrlimit(RLIMIT_NOFILE, &limit), "getrlimit");
@@ -136,7 +138,9 @@ void require_resources(std::uint32_t slots) {
                                      std::to_string(needed) + " open files, and the limit is " +
                                      std::to_string(limit.rlim_max) +
                                      "; lower --slots, or raise the hard limit (`ulimit -Hn`)");
-  limit.rlim_cur = std::max(limit.rlim_cur, needed);
+  const auto background =
+      std::min({max_background, max_slots - slots, (limit.rlim_max - needed) / files_per_slot});
+  limit.rlim_cur = std::max(limit.rlim_cur, needed + files_per_slot * background);
   or_throw(::setrlimit(RLIMIT_NOFILE, &limit), "setrlimit");
   try {
     workers::task_inputs inputs;
@@ -146,6 +150,7 @@ void require_resources(std::uint32_t slots) {
     throw usage_error(std::string{error.what()} +
                       "; set TMPDIR to a writable directory with free space");
   }
+  return background;
 }
 
 /// Creates the directory, and returns its absolute path. Returns "" without `--log-dir`.
@@ -220,7 +225,7 @@ kj::Promise<void> handle_signals(shutdown_signals& signals, kj::UnixEventPort::F
 
 int run_worker(const worker_options& options, workers::worker_settings settings,
                standalone_workplace& at) {
-  require_resources(options.slots);
+  settings.max_background = require_resources(options.slots);
   const auto allowed_env = allowed_env_of(options);
   const auto secrets_directory = checked_secrets_directory(options.secrets_directory);
   const auto log_directory = prepare_log_directory(options.log_directory);

@@ -56,7 +56,7 @@ export interface JobDefinition extends Environment {
   parameters?: string;
   parameters_base64?: string;
   skip_dates: string[];
-  on_failure?: { webhook: string; queue: string; topic: string; job: string };
+  on_failure?: { receiver?: string; webhook: string; queue: string; topic: string; job: string };
   job_set: string;
 }
 

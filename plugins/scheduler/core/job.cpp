@@ -158,6 +158,16 @@ std::string_view first_key_of_level_4(const job_definition& job) noexcept {
   return job.job_set.empty() ? "" : "job_set";
 }
 
+std::string_view first_key_of_level_5(const job_definition& job) noexcept {
+  for (const auto& task : job.tasks) {
+    if (task.wait_for_children) return "wait_for_children";
+    if (task.cron_environment) return "cron_environment";
+    if (task.strict_secrets || job.strict_secrets) return "strict_secrets";
+  }
+  if (!job.on_failure.receiver.empty()) return "on_failure.receiver";
+  return job.unique_keys ? "unique_keys" : "";
+}
+
 troupe::result<bool> check_job(const job_definition& job) {
   const auto name = "job " + quote(job.name) + ": ";
   if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};

@@ -67,6 +67,7 @@ struct failure_action {
   std::string queue;
   std::string topic;
   std::string job;
+  std::string receiver = {};
   bool operator==(const failure_action&) const = default;
 };
 
@@ -93,6 +94,9 @@ struct task_definition {
   bool discards_result = false;  ///< The job file says `result: none`.
   variables env = {};            ///< These override the job's.
   std::vector<std::string> secrets = {};  ///< Only names; the worker has the values.
+  bool wait_for_children = false;  ///< The attempt lasts until the command's descendants end.
+  bool cron_environment = false;   ///< The command gets cron's directory and variables.
+  bool strict_secrets = false;     ///< Any masking of a result with dependants fails the attempt.
   bool operator==(const task_definition&) const = default;
 };
 
@@ -119,6 +123,7 @@ struct job_definition {
   failure_action on_failure = {};
   std::string job_set = {};  ///< The set of files that `troupe tasks apply` took the job from.
   bool unique_keys = false;  ///< A run occupies its key as long as the history has it. Level 5.
+  bool strict_secrets = false;  ///< For all tasks.
   bool operator==(const job_definition&) const = default;
 };
 
@@ -139,6 +144,8 @@ bool is_name(std::string_view text) noexcept;
 
 /// Returns a key of the job that releases before 0.4.0 would drop; empty if it has none.
 std::string_view first_key_of_level_4(const job_definition& job) noexcept;
+/// Likewise for releases before 0.5.0.
+std::string_view first_key_of_level_5(const job_definition& job) noexcept;
 
 /// Everything that can be wrong with a definition but its schedule: names, bounds, dependencies
 /// and cycles. The message says which task.

@@ -79,7 +79,8 @@ std::string problem_of_skip_dates(const job_definition& job) {
 std::string problem_of_failure_shape(const job_definition& job) {
   const auto& action = job.on_failure;
   int targets = 0;
-  for (const auto* target : {&action.webhook, &action.queue, &action.topic, &action.job}) {
+  for (const auto* target :
+       {&action.webhook, &action.queue, &action.topic, &action.job, &action.receiver}) {
     targets += target->empty() ? 0 : 1;
     if (target->size() > max_failure_target_bytes)
       return over_input_limit(target->size(), "bytes in on_failure", max_failure_target_bytes);
@@ -87,7 +88,7 @@ std::string problem_of_failure_shape(const job_definition& job) {
       return "has a control character in on_failure; remove it";
   }
   if (targets > 1)
-    return "has several actions in on_failure; keep one of webhook, queue, topic and job";
+    return "has several actions in on_failure; keep one of receiver, webhook, queue, topic and job";
   if (!action.job.empty() && !is_name(action.job)) {
     return "has the invalid job name " + quoted_input(action.job) +
            " in on_failure; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
@@ -125,12 +126,27 @@ std::vector<std::string> secrets_of(const job_definition& job, const task_defini
   return {names.begin(), names.end()};
 }
 
+masking allowed_masking(const job_definition& job, const task_definition& task, bool is_stdout) {
+  if (task.discards_result || (job.secrets.empty() && task.secrets.empty())) return masking::any;
+  for (const auto& other : job.tasks) {
+    if (std::ranges::count(other.upstream, task.name) == 0) continue;
+    if (job.strict_secrets || task.strict_secrets) return masking::none;
+    if (!is_stdout || other.command.find("TROUPE_UPSTREAM_DIR") != std::string::npos)
+      return masking::words;
+  }
+  return masking::any;
+}
+
 demand demand_with_features(const job_definition& job, const task_definition& task) {
   auto needs = task.needs;
-  if (!job.env.empty() || !task.env.empty())
-    needs.labels.push_back(std::string{feature_label_prefix}.append(env_feature));
-  if (!job.secrets.empty() || !task.secrets.empty())
-    needs.labels.push_back(std::string{feature_label_prefix}.append(secrets_feature));
+  const auto require = [&](std::string_view feature) {
+    needs.labels.push_back(std::string{feature_label_prefix}.append(feature));
+  };
+  const bool has_secrets = !job.secrets.empty() || !task.secrets.empty();
+  if (!job.env.empty() || !task.env.empty()) require(env_feature);
+  if (has_secrets) require(secrets_feature);
+  if (has_secrets && (job.strict_secrets || task.strict_secrets)) require(masking_feature);
+  if (task.wait_for_children || task.cron_environment) require(processes_feature);
   return needs;
 }
 

@@ -35,7 +35,7 @@ std::string_view to_string(obstacle what) noexcept {
   case obstacle::label:
     return "a label is missing";
   case obstacle::feature:
-    return "the worker has no --secrets-dir, or is too old for env and secrets";
+    return "the worker has no --secrets-dir, or is too old for the task's keys";
   case obstacle::slots:
     return "no slot is free";
   case obstacle::resource:

@@ -136,6 +136,7 @@ struct attempt_record {
   std::string error;
   std::string explanation;  ///< why this worker: the alternatives with their scores
   std::string log = {};     ///< where the worker keeps what it wrote meanwhile, in its own words
+  std::string note = {};    ///< The worker's remark, such as that it has masked the result.
   bool operator==(const attempt_record&) const = default;
 };
 /// Older ones are forgotten.
@@ -175,6 +176,7 @@ struct task_record {
 };
 inline constexpr std::size_t most_result = 64 * 1024;  ///< bytes
 inline constexpr std::size_t most_item = 4 * 1024;     ///< bytes
+inline constexpr std::size_t max_note_bytes = 256;
 inline constexpr std::size_t most_words = 1024;        ///< bytes of an error or of progress
 
 /// workers/<id>, ephemeral and written by the worker: text that a plain client can write.

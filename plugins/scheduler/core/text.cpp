@@ -190,7 +190,8 @@ std::string write_report(const report_text& what) {
          field("attempt", what.attempt) + field("fence", what.fence) +
          field("error-class", in_one_line(what.error_class)) + field("items", items) +
          (what.log.empty() ? "" : field("log", in_one_line(what.log))) +
-         (what.retry ? "" : field("retry", "no")) + "\n" + bodies + what.body;
+         optional_field("note", in_one_line(what.note)) + (what.retry ? "" : field("retry", "no")) +
+         "\n" + bodies + what.body;
 }
 
 troupe::result<report_text> read_report(std::string_view text) {
@@ -212,6 +213,7 @@ troupe::result<report_text> read_report(std::string_view text) {
   }
   what.error_class = fields->text("error-class");
   what.log = fields->text("log");
+  what.note = fields->text("note");
   if (!fields->boolean("retry", what.retry)) return invalid_field(*fields, "retry", "yes or no");
   auto body = fields->body();
   for (const auto length : split_list(fields->text("items"))) {

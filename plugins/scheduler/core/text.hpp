@@ -45,6 +45,7 @@ struct report_text {
   std::vector<std::string> items;  ///< of succeeded, for the task that is one for each
   std::string log = {};  ///< where the worker keeps its log of this attempt, if it says so
   bool retry = true;     ///< False for a failure that another attempt would repeat.
+  std::string note = {};  ///< What the worker has changed or ended, for `explain`.
   bool operator==(const report_text&) const = default;
 };
 std::string write_report(const report_text& what);
@@ -52,6 +53,7 @@ troupe::result<report_text> read_report(std::string_view text);
 
 /// The values of `worker_record::features`.
 inline constexpr std::string_view env_feature = "env", secrets_feature = "secrets";
+inline constexpr std::string_view masking_feature = "masking", processes_feature = "processes";
 
 /// Whether `text` is a job's name, or the start of one followed by `*`.
 bool is_job_pattern(std::string_view text) noexcept;

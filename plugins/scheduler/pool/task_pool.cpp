@@ -49,12 +49,12 @@ std::string shortened(std::string_view text) {
 result<work_result> without_secrets(const result<work_result>& answer,
                                     const ::scheduler::variables& secrets) {
   if (!answer)
-    return failure{attempts::masked(answer.error().message, with_escaped_forms(secrets))};
-  work_result clean{.output = attempts::masked(answer->output, secrets),
-                    .error_class = attempts::masked(answer->error_class, secrets),
+    return failure{attempts::masked(answer.error().message, with_escaped_forms(secrets)).text};
+  work_result clean{.output = attempts::masked(answer->output, secrets).text,
+                    .error_class = attempts::masked(answer->error_class, secrets).text,
                     .retry = answer->retry};
   for (const auto& item : answer->items)
-    clean.items.push_back(attempts::masked(item, secrets));
+    clean.items.push_back(attempts::masked(item, secrets).text);
   return clean;
 }
 
@@ -89,6 +89,8 @@ report_text report_of(const result<work_result>& answer) {
 
 report_info to_request(const attempts::outgoing_report& outgoing) {
   const auto& text = outgoing.report;
+  // A 0.4.0 leader ignores a note in the text form, but may refuse the field.
+  if (!text.note.empty()) return {.name = outgoing.name, .text = ::scheduler::write_report(text)};
   return {.name = outgoing.name,
           .state = static_cast<report_state>(text.state),
           .attempt = text.attempt,
@@ -270,7 +272,8 @@ private:
                                   .grace = details->worker_grace.count(),
                                   .state = is_lost ? ::scheduler::task_state::lost
                                                    : ::scheduler::task_state::assigned,
-                                  .was_started = is_lost || details->state == "running"});
+                                  .was_started = is_lost || details->state == "running",
+                                  .result_masking = ::scheduler::masking_named(details->masking)});
            } else if (details.error().is(client::fault::no_auth) ||
                       details.error().is(client::fault::no_node)) {
              table_.unreadable(id, details.error().message);
@@ -298,11 +301,18 @@ private:
       logs->locked([&](auto& outbox) { outbox.printed(id, masker->add(text), now_ms()); });
     };
     const auto ended = [this, id, masker, values = *secrets](const result<work_result>& answer) {
+      auto outcome = report_of(without_secrets(answer, values));
+      std::string remark;
+      if (answer)
+        remark = attempts::account_for_masking(
+            outcome, attempts::masked(answer->output, values).extent,
+            table_.inputs(id).result_masking, outcome.items != answer->items);
       logs_->locked([&](auto& outbox) {
-        if (const auto rest = masker->finish(); !rest.empty()) outbox.printed(id, rest, now_ms());
+        if (const auto rest = masker->finish() + remark; !rest.empty())
+          outbox.printed(id, rest, now_ms());
         outbox.ended(id);
       });
-      table_.ended(id, report_of(without_secrets(answer, values)));
+      table_.ended(id, std::move(outcome));
       advance();
     };
     start_job<work_result>(id,

@@ -6,6 +6,7 @@
 #include <catch2/catch.hpp>
 #include <kj/common.h>
 
+#include <troupe/base/prng.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
@@ -13,6 +14,7 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/date_range.hpp"
 #include "commands/job_set.hpp"
+#include "fuzz/targets.hpp"
 #include "zone_files.hpp"
 
 namespace {
@@ -128,7 +130,7 @@ TEST_CASE("apply: a job file has inputs, skipped dates and a failure action", "[
   CHECK(job.skip_dates == std::vector<std::string>{"2027-03-26", "12-25"});
   CHECK((job.parameters == "r=eu" && job.on_failure.queue == "q"));
   const auto shown = yaml_of(show_job(scheduler::encode(job).view(), key_style::standard));
-  CHECK(scheduler::decode_job(read_job_file("again", shown).job) == job);
+  CHECK(scheduler::decode_job(read_job_file("again", shown).jobs.at(0).job) == job);
 }
 
 TEST_CASE("apply: a set has one name in all checkouts of a repository", "[apply]") {
@@ -174,4 +176,31 @@ TEST_CASE("apply: an earlier import gains repeat_dst only with another change", 
   CHECK_THAT(applied_changes(loaded.jobs, {earlier}), Catch::Contains("+ repeat_dst: true"));
   CHECK(applied_changes({applied_job("a", "repeat_dst: true")}, {applied_job("a")}) ==
         "~a (+ repeat_dst: true) ");
+}
+
+TEST_CASE("apply: a file has any number of jobs, each with its own line", "[apply]") {
+  const std::string job = "{ name: a, overlap: FORBID, misfire: FireAll, tasks: [ { name: t } ] }";
+  const auto expected = applied_job("a", "overlap: forbid\nmisfire: fire_all", "").job;
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    troupe::prng random{seed};
+    const auto pick = [&](const std::vector<std::string>& choices) {
+      return choices[random.below(choices.size())];
+    };
+    auto text = pick({"", "\xEF\xBB\xBF", "# jobs\n", "%YAML 1.2\n"});
+    std::vector<std::int64_t> lines;
+    for (auto count = 1 + random.below(3); count > 0; --count) {
+      text += pick({"---\n", "--- ", "--- # next\r\n", "---\n---\n- ", "---\njobs:\n  - "});
+      lines.push_back(1 + std::ranges::count(text, '\n'));
+      text += job + pick({"\n", "\r\n", "\n...\n", "\n---\n# the end\n"});
+    }
+    troupe::cli::loaded_jobs loaded;
+    troupe::cli::load_job_file("f", text, loaded);
+    INFO(text << loaded.errors);
+    REQUIRE(loaded.jobs.size() == lines.size());
+    for (std::size_t i = 0; i < lines.size(); ++i)
+      CHECK((loaded.jobs[i].line == lines[i] && loaded.jobs[i].job == expected));
+    scheduler_tests::fuzz_yaml_documents(text.substr(random.below(text.size())));
+  }
+  CHECK(job_file_errors(job + "\r---\r" + job).empty());
+  CHECK_THAT(job_file_errors(job + "\n---\nnmae: b"), Catch::StartsWith("f:3:1"));
 }

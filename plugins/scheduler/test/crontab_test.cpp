@@ -52,6 +52,11 @@ TEST_CASE("crontab: a percent sign starts the input unless it is escaped", "[cro
   const auto task = crontab_task(R"(@daily mail ops%Hello,%%5\% done)");
   CHECK(task.command == "mail ops");
   CHECK(task.payload == "Hello,\n\n5% done\n");
+  const auto entry = troupe::cli::parse_crontab(R"(@daily a\\b%c\\d\\%e)").entries.at(0);
+  CHECK(entry.job.tasks.at(0).command == R"(a\b)");
+  CHECK(entry.job.tasks.at(0).payload == "c\\\\d\\%e\n");
+  CHECK(entry.task_of_0_4.command == R"(a\\b)");
+  CHECK(entry.task_of_0_4.payload == "c\\\\d\\\\\ne\n");
 }
 
 TEST_CASE("crontab: a system crontab has a user before each command", "[crontab]") {
@@ -143,4 +148,22 @@ TEST_CASE("crontab: only wildcard lines fire in a repeated hour, as in cron", "[
   for (const auto* const schedule : {"30 2 * * *", "0 0-23 * * *", "@daily", "@every 1h"})
     CHECK_FALSE(repeats(schedule));
   CHECK_FALSE(crontab_jobs("@hourly true").at(0).repeat_dst);
+}
+
+TEST_CASE("crontab: a run is stale when its line is due again", "[crontab]") {
+  const auto minutes = [](const std::string& schedule) {
+    return crontab_task(schedule + " true").limits.schedule_to_start / 60'000;
+  };
+  CHECK(minutes("* * * * *") == 1);
+  CHECK(minutes("0 3,5 * * *") == 120);
+  CHECK(minutes("30 2 * * MON-FRI") == 24 * 60);
+}
+
+TEST_CASE("crontab: a first word that is no program may be a user", "[crontab]") {
+  const auto warns = [](const std::string& command) {
+    return loaded_crontab("@daily " + command).warnings.find("--user-column") != std::string::npos;
+  };
+  CHECK(warns("librenms /opt/librenms/daily.sh"));
+  for (const auto* const command : {"cd /opt && a", "sh /opt/a", "./a b", "A=1 b", "absent"})
+    CHECK_FALSE(warns(command));
 }

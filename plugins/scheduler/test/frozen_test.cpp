@@ -133,6 +133,15 @@ job_definition job_with_unique_keys() {
   return job;
 }
 
+job_definition job_with_worker_keys() {
+  auto job = job_with_inputs();
+  auto& task = job.tasks.front();
+  job.strict_secrets = task.strict_secrets = task.wait_for_children = task.cron_environment = true;
+  job.on_failure = {};
+  job.on_failure.receiver = "ops";
+  return job;
+}
+
 /// Records that have got fields since: they are read, but written with those.
 const std::set<std::string> outgrown = {"run-1", "task-1", "holding-1", "holding-2"};
 
@@ -162,6 +171,9 @@ void for_each_record(F f) {
   auto stale = fuller_task();
   stale.stale = true;
   f("task-3", stale);
+  auto noted = fuller_task();
+  noted.attempts.back().note = "masked a secret in the result";
+  f("task-4", noted);
   f("bulk-1", bulk_record{bulk_phase::release, reason::run_replaced, 3, 700});
   f("task-1", sample_task());
   f("task-2", fuller_task());
@@ -200,6 +212,7 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   CHECK(decode_job(without_result) == job_without_result());
   CHECK(encode(job_without_result()).view() == without_result);
   CHECK(decode_job(file("definition-7")) == job_with_unique_keys());
+  CHECK(decode_job(file("definition-8")) == job_with_worker_keys());
   CHECK(decode_job(file("definition-6")) == job_with_inputs());
   CHECK(decode_job(encode(job_with_inputs()).view()) == job_with_inputs());
   trigger_record stepped;
@@ -231,6 +244,7 @@ TEST_CASE("freeze what is not frozen yet", "[.freeze]") {
   write("definition-4", encode(job_with_command()));
   write("definition-5", encode(job_without_result()));
   write("definition-7", encode(job_with_unique_keys()));
+  write("definition-8", encode(job_with_worker_keys()));
   write("class-2", encode(fuller_class));
   write("asked-1", encode(sample_answers));
 }

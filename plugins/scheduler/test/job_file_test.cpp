@@ -36,15 +36,15 @@ std::string errors_of(const std::string& text) { return read_job_file("job", tex
 TEST_CASE("job file: what is shown is what was written", "[cli]") {
   const auto made = read_job_file("job", everything);
   REQUIRE(made.errors.empty());
-  const auto shown = show_job(made.job);
+  const auto shown = show_job(made.jobs.at(0).job);
   REQUIRE(shown["tasks"][0]["payload"] == "first line\nsecond");
   REQUIRE(shown["tasks"][0]["demand"].dump() ==
           R"({"needs":{"cpu":2,"memory":8},"labels":["eu"],"costs":{"near":0}})");
   REQUIRE(shown["tasks"][1]["rule"] == "all_done");
   REQUIRE(shown["misfire"] == "fire_all");
   REQUIRE_FALSE(shown.contains("mostActive"));  // a default
-  REQUIRE(show_job(read_job_file("again", yaml_of(shown)).job) == shown);
-  REQUIRE(show_job(read_job_file("again", shown.dump()).job) == shown);
+  REQUIRE(show_job(read_job_file("again", yaml_of(shown)).jobs.at(0).job) == shown);
+  REQUIRE(show_job(read_job_file("again", shown.dump()).jobs.at(0).job) == shown);
 }
 
 TEST_CASE("job file: what does not fit is said with its place", "[cli]") {
@@ -67,7 +67,7 @@ TEST_CASE("job file: nodes that hold something else are not read", "[cli]") {
   REQUIRE(show_job("text").is_null());
   REQUIRE(show_job(std::string(64, '\xff')).is_null());
   REQUIRE_FALSE(job_state_in("12345678").has_value());
-  auto cut = read_job_file("job", everything).job;
+  auto cut = read_job_file("job", everything).jobs.at(0).job;
   cut.resize(cut.size() / 16 * 8);
   REQUIRE(show_job(cut).is_null());
 }

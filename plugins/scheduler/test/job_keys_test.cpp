@@ -68,17 +68,17 @@ std::string job_errors(const std::string& text) { return read_job_file("job", te
 TEST_CASE("job keys: the standard keys define the same job as the field names", "[commands]") {
   REQUIRE(job_errors(with_standard_keys).empty());
   REQUIRE(job_errors(with_field_names).empty());
-  CHECK(show_job(read_job_file("a", with_standard_keys).job) ==
-        show_job(read_job_file("b", with_field_names).job));
+  CHECK(show_job(read_job_file("a", with_standard_keys).jobs.at(0).job) ==
+        show_job(read_job_file("b", with_field_names).jobs.at(0).job));
 }
 
 TEST_CASE("job keys: a job is shown with the standard keys, and read back", "[commands]") {
   using Catch::Contains;
-  const auto job = read_job_file("a", with_field_names).job;
+  const auto job = read_job_file("a", with_field_names).jobs.at(0).job;
   const auto text = troupe::cli::yaml_of(show_job(job, troupe::cli::key_style::standard));
   CHECK_THAT(text, Contains("max_attempts: 4") && Contains("timeout: 5m") &&
                        Contains("error_class: exit-3") && !Contains("demand") && !Contains("Ms:"));
-  CHECK(show_job(read_job_file("b", text).job) == show_job(job));
+  CHECK(show_job(read_job_file("b", text).jobs.at(0).job) == show_job(job));
 }
 
 TEST_CASE("job keys: ambiguous input is refused with its cause", "[commands]") {

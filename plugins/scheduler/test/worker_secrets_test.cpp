@@ -70,6 +70,15 @@ TEST_CASE("worker: a secret is masked before its first byte leaves", "[worker]")
   CHECK(masker.finish() == "hunt");
 }
 
+TEST_CASE("worker: the masker knows how far it has changed the text", "[worker]") {
+  const auto extent = [](const char* text) { return masked(text, {{"USER", "app"}}).extent; };
+  CHECK(extent("a***b\n***\nap p") == masking::none);
+  for (const auto* const text : {"as app", "app\tis\n\n", "***\nas app app\r\n"})
+    CHECK(extent(text) == masking::words);
+  for (const auto* const text : {"app", "a\n app \r\nb", "app app", "a/app b", "apple\nas app"})
+    CHECK(extent(text) == masking::any);
+}
+
 TEST_CASE("worker: masking does not depend on the chunks", "[worker]") {
   troupe::prng random{1};
   const auto word = [&](std::uint64_t max_length) {
@@ -90,6 +99,7 @@ TEST_CASE("worker: masking does not depend on the chunks", "[worker]") {
     output += masker.finish();
     CAPTURE(text, secrets.at("A"), secrets.at("B"));
     REQUIRE(output == mask_naively(text, secrets));
+    REQUIRE(masker.extent() == masked(text, secrets).extent);
   }
 }
 

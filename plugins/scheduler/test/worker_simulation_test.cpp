@@ -24,7 +24,8 @@ public:
   explicit simulated_machine(kj::Timer& timer) : timer_(timer) {}
 
   kj::Promise<report_text> run(const assignment_text& task, const task_inputs& inputs,
-                               kj::Promise<void> stop, output_sink on_output) override {
+                               kj::Promise<void> stop, output_sink on_output,
+                               std::function<void()>) override {
     REQUIRE(running_.insert(task.task.task).second);
     command_output output;
     output.add_stdout(inputs.command);

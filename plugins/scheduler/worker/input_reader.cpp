@@ -6,6 +6,7 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "core/job_inputs.hpp"
 
 namespace scheduler::worker {
 namespace {
@@ -83,6 +84,10 @@ private:
       inputs_.command = task->command;
       inputs_.grace = job.grace;
       inputs_.result = result_use_of(*task, job);
+      inputs_.result_masking = allowed_masking(job, *task, false);
+      inputs_.stdout_masking = allowed_masking(job, *task, true);
+      inputs_.wait_for_children = task->wait_for_children;
+      inputs_.cron_environment = task->cron_environment;
       return read_results(task->upstream);
     });
   }

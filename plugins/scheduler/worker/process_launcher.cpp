@@ -1,11 +1,13 @@
 #include "worker/process_launcher.hpp"
 
 #include <fcntl.h>
+#include <pwd.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <system_error>
@@ -28,6 +30,8 @@ using troupe::cli::or_throw;
 constexpr std::size_t max_log_line = 4096;
 /// How often an attempt that waits for its log file looks at the disk's progress.
 constexpr auto log_file_poll_interval = 2 * kj::MILLISECONDS;
+/// Descendants are terminated so long before the task's timeout, which they must not cause.
+constexpr duration timeout_margin_ms = 1'000;
 
 /// A pipe from a command, which passes everything that it reads to `sink`. It reads nothing while
 /// `file` is full, so a command prints no faster than the disk writes.
@@ -99,13 +103,37 @@ std::optional<std::string> find_forbidden_env(const process_settings& settings,
   return std::nullopt;
 }
 
+/// Adds what cron gives a command, and the worker's own locale and TROUPE_ variables.
+void add_cron_variables(variables& all) {
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    const auto name = text.substr(0, text.find('='));
+    const bool is_kept = name == "HOME" || name == "LANG" || name == "LANGUAGE" ||
+                         name.starts_with("LC_") || name.starts_with("TROUPE_");
+    if (is_kept && name != text) all.emplace(name, text.substr(name.size() + 1));
+  }
+  // A directory service can be slow, so the worker asks it once.
+  static const auto account = []() -> variables {
+    const auto* const user = ::getpwuid(::getuid());
+    if (user == nullptr) return {{"HOME", "/"}, {"LOGNAME", std::to_string(::getuid())}};
+    return {{"HOME", user->pw_dir}, {"LOGNAME", user->pw_name}};
+  }();
+  all.erase("LOGNAME");  // A crontab cannot change it.
+  all.insert(account.begin(), account.end());
+  all.emplace("PATH", "/usr/bin:/bin");
+  all.emplace("SHELL", "/bin/sh");
+}
+
 }  // namespace
 
 class process_launcher::execution {
 public:
   execution(process_launcher& owner, const assignment_text& task, const task_inputs& inputs,
-            variables secrets, output_sink on_output)
+            variables secrets, output_sink on_output, std::function<void()> on_background)
       : owner_(owner), name_(entry_of(task.task)), on_output_(std::move(on_output)),
+        on_background_(inputs.wait_for_children ? std::move(on_background) : nullptr),
+        keeps_result_(inputs.result != result_use::discarded),
+        result_masking_(inputs.result_masking), stdout_masking_(inputs.stdout_masking),
         secrets_(std::move(secrets)), directory_(task, inputs),
         file_(owner.log_writer_.get(), owner.settings_.log_directory, task, owner.settings_.log),
         output_(inputs.result),
@@ -113,13 +141,13 @@ public:
                 [this](auto bytes) { add_stdout(stdout_masker_.add(bytes)); }),
         stderr_(owner.events_, owner.timer_, file_,
                 [this](auto bytes) { add_stderr(stderr_masker_.add(bytes)); }),
-        tree_(start(inputs.command, task.env)),
+        tree_(start(task, inputs)),
         tree_end_(owner.events_, tree_.ended(), kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
   ~execution() noexcept = default;
 
   kj::Promise<report_text> wait(kj::Promise<void> stop) {
     stopping_ = stop.then([this] { tree_.terminate(); }).eagerlyEvaluate(nullptr);
-    return tree_end_.whenBecomesReadable().then([this] {
+    return follow_tree().then([this] {
       stopping_ = nullptr;
       const int code = tree_.wait();
       stdout_.finish();
@@ -127,12 +155,42 @@ public:
       add_stdout(stdout_masker_.finish());
       add_stderr(stderr_masker_.finish());
       if (!line_.empty()) log_line();
-      return finish_log(
-          output_.report(code, directory_.read_items(secrets_), directory_.read_result(secrets_)));
+      return finish_log(make_report(code));
     });
   }
 
 private:
+  /// Resolves when all processes have ended.
+  kj::Promise<void> follow_tree() {
+    using kind = troupe::cli::process_tree_event::kind;
+    return tree_end_.whenBecomesReadable().then([this]() -> kj::Promise<void> {
+      while (const auto event = tree_.next_event()) {
+        if (event->what == kind::ended) return kj::READY_NOW;
+        if (event->what == kind::descendants_remain && on_background_) on_background_();
+        if (event->what == kind::descendants_terminated)
+          termination_ = masked(event->message, secrets_).text +
+                         "; `wait_for_children: true` lets them finish";
+      }
+      return follow_tree();
+    });
+  }
+
+  report_text make_report(int code) {
+    const auto items = directory_.read_items(secrets_);
+    const auto file = directory_.read_result(secrets_);
+    auto report = output_.report(code, items.text, file ? std::optional{file->text} : std::nullopt);
+    const auto extent = file ? file->extent : stdout_masker_.extent();
+    add_to_logs(account_for_masking(report, keeps_result_ ? extent : masking::none,
+                                    file ? result_masking_ : stdout_masking_,
+                                    items.extent != masking::none));
+    if (!termination_.empty()) {
+      add_to_logs(log_remark(termination_));
+      report.note += (report.note.empty() ? "" : "; ") + termination_;
+    }
+    if (!report.note.empty()) owner_.settings_.log("troupe: " + name_ + ": " + report.note + "\n");
+    return report;
+  }
+
   /// The report waits for the log file, so that the file of an ended attempt is complete.
   kj::Promise<report_text> finish_log(report_text report) {
     if (file_.is_writing())
@@ -144,13 +202,16 @@ private:
     return report;
   }
 
-  troupe::cli::process_tree start(const std::string& command, const variables& env) {
+  troupe::cli::process_tree start(const assignment_text& task, const task_inputs& inputs) {
     const auto& settings = owner_.settings_;
     // `insert` keeps existing names: the worker's variables win over secrets, and those over `env`.
     variables all{{"TROUPE_WORKER", settings.worker}};
     all.insert(directory_.variables().begin(), directory_.variables().end());
     all.insert(secrets_.begin(), secrets_.end());
-    all.insert(env.begin(), env.end());
+    all.insert(task.env.begin(), task.env.end());
+    // A job must not change where and how the worker's own program runs.
+    const bool is_like_cron = inputs.cron_environment && settings.program.empty();
+    if (is_like_cron) add_cron_variables(all);
     const kj::AutoCloseFd payload{
         or_throw(::open(directory_.payload_file().c_str(), O_RDONLY | O_CLOEXEC), "open")};
     troupe::cli::process_tree_options options{
@@ -159,7 +220,13 @@ private:
         {payload.get(), stdout_.write_end(), stderr_.write_end()},
         settings.kill_after_ms,
         directory_.path()};
-    if (options.words.empty()) options.words = {"/bin/sh", "-c", "--", command};
+    if (options.words.empty()) options.words = {"/bin/sh", "-c", "--", inputs.command};
+    if (is_like_cron) options.directory = all.at("HOME");
+    options.inherits_environment = !is_like_cron;
+    options.waits_for_descendants = inputs.wait_for_children;
+    if (const auto timeout = task.limits.start_to_close; timeout > 0)
+      options.max_lifetime_ms = timeout - timeout_margin_ms;
+    options.reports_events = true;
     return {options, owner_.signals_};
   }
 
@@ -191,6 +258,10 @@ private:
   process_launcher& owner_;
   const std::string name_;
   const output_sink on_output_;
+  const std::function<void()> on_background_;  ///< Empty unless the task waits for its children.
+  const bool keeps_result_;
+  const masking result_masking_, stdout_masking_;
+  std::string termination_;  ///< Names the descendants that were terminated.
   const variables secrets_;
   secret_masker stdout_masker_{secrets_}, stderr_masker_{secrets_};
   const task_directory directory_;
@@ -205,7 +276,8 @@ private:
 
 kj::Promise<report_text> process_launcher::run(const assignment_text& task,
                                                const task_inputs& inputs, kj::Promise<void> stop,
-                                               output_sink on_output) {
+                                               output_sink on_output,
+                                               std::function<void()> on_background) {
   if (settings_.program.empty() && inputs.command.empty())
     return failure_report(
         "no-command", "the task has no `command`, and the worker " + settings_.worker +
@@ -215,8 +287,8 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
   auto secrets = read_secrets(settings_.secrets_directory, task.secrets);
   if (!secrets) return failure_report("missing_secret", secrets.error().message);
   try {
-    auto running =
-        kj::heap<execution>(*this, task, inputs, std::move(*secrets), std::move(on_output));
+    auto running = kj::heap<execution>(*this, task, inputs, std::move(*secrets),
+                                       std::move(on_output), std::move(on_background));
     auto report = running->wait(kj::mv(stop));
     return report.attach(kj::mv(running));
   } catch (const std::system_error& error) {

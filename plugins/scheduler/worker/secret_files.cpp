@@ -64,7 +64,9 @@ troupe::result<variables> read_secrets(const std::string& directory,
 
 std::vector<std::string> worker_features(const std::string& directory) {
   std::vector<std::string> features{std::string{env_feature}};
-  if (!directory.empty()) features.emplace_back(secrets_feature);
+  if (directory.empty()) return features;
+  features.emplace_back(secrets_feature);
+  features.emplace_back(masking_feature);
   return features;
 }
 

@@ -30,11 +30,11 @@ void write_input_file(const std::string& path, const std::string& contents) {
 
 /// Masks the file, and cuts it one byte past `max_bytes`. Returns nothing unless `path` is a
 /// regular file.
-std::optional<std::string> read_output_file(const std::string& path, std::size_t max_bytes,
+std::optional<masked_text> read_output_file(const std::string& path, std::size_t max_bytes,
                                             const variables& secrets) {
   std::error_code error;
   if (!fs::is_regular_file(path, error)) return std::nullopt;
-  if (fs::is_empty(path, error)) return "";
+  if (fs::is_empty(path, error)) return masked_text{};
   secret_masker masker{secrets};
   std::string contents, chunk(16 << 10, '\0');
   std::ifstream file{path, std::ios::binary};
@@ -44,7 +44,7 @@ std::optional<std::string> read_output_file(const std::string& path, std::size_t
   }
   contents += masker.finish();
   if (contents.size() > max_bytes) contents.resize(max_bytes + 1);
-  return contents;
+  return masked_text{std::move(contents), masker.extent()};
 }
 
 /// An environment variable cannot hold a zero byte. The file beside it has the data in any case.
@@ -101,11 +101,11 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
   if (!task.date.empty()) variables_.emplace_back("TROUPE_DATE", task.date);
 }
 
-std::string task_directory::read_items(const scheduler::variables& secrets) const {
-  return read_output_file(path_ + "/items", max_items_bytes, secrets).value_or("");
+masked_text task_directory::read_items(const scheduler::variables& secrets) const {
+  return read_output_file(path_ + "/items", max_items_bytes, secrets).value_or(masked_text{});
 }
 
-std::optional<std::string> task_directory::read_result(const scheduler::variables& secrets) const {
+std::optional<masked_text> task_directory::read_result(const scheduler::variables& secrets) const {
   return read_output_file(path_ + "/result", most_result, secrets);
 }
 

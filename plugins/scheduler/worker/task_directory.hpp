@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/text.hpp"
+#include "worker/core/secret_masker.hpp"
 #include "worker/core/task_inputs.hpp"
 
 namespace scheduler::worker {
@@ -27,9 +28,9 @@ public:
     return variables_;
   }
   /// Returns the items file with `secrets` masked, cut one byte past its limit.
-  [[nodiscard]] std::string read_items(const scheduler::variables& secrets) const;
+  [[nodiscard]] masked_text read_items(const scheduler::variables& secrets) const;
   /// Returns the result file likewise, or nothing if the command has not created it.
-  [[nodiscard]] std::optional<std::string> read_result(const scheduler::variables& secrets) const;
+  [[nodiscard]] std::optional<masked_text> read_result(const scheduler::variables& secrets) const;
 
 private:
   void write_inputs(const assignment_text& task, const task_inputs& inputs);

@@ -102,12 +102,21 @@ kj::Promise<void> worker::stay_registered() {
     session_ = std::make_shared<client::session>(around_, settings_.connection);
     calls_.emplace(*session_, settings_.mount, settings_.name);
   }
-  settings_.record.draining = table_.is_draining();
+  update_record();
   return connect()
       .then([this] { return register_worker(); })
       .then([this] { return serve(); })
       .catch_([this](kj::Exception&& error) { return recover(kj::mv(error)); })
       .then([this] { return stay_registered(); });
+}
+
+bool worker::update_record() {
+  auto& record = settings_.record;
+  const std::pair before{record.draining, record.slots};
+  record.draining = table_.is_draining();
+  // The scheduler counts every running attempt, so each one in the background adds a slot.
+  record.slots = static_cast<std::uint32_t>(slots_ + table_.in_background());
+  return before != std::pair{record.draining, record.slots};
 }
 
 kj::Promise<void> worker::register_worker() {
@@ -189,8 +198,7 @@ kj::Promise<void> worker::poll(const std::vector<assignment_text>& known) {
 kj::Promise<void> worker::send() {
   const auto again = [this] { return send(); };
   // The record goes first: otherwise the scheduler would assign a returned task here again.
-  if (table_.is_draining() && !std::exchange(settings_.record.draining, true))
-    return register_worker().then(kj::cp(again));
+  if (update_record()) return register_worker().then(kj::cp(again));
   // Output and reports take turns, so that a flood of output cannot hold back heartbeats.
   auto output = outbox_.take(now());
   if (!output.empty())
@@ -289,9 +297,15 @@ void worker::start(attempt_id id) {
     report("stopping " + entry_of(task.task) + " attempt " + std::to_string(task.attempt) + ": " +
            reason);
   });
+  const auto free_slot = [this, id] {
+    if (table_.in_background() >= settings_.max_background) return;
+    table_.went_to_background(id);
+    advance();
+  };
   tasks_.add(commands_
-                 .run(table_.assignment(id), table_.inputs(id), kj::mv(stop),
-                      [this, id](std::string_view bytes) { add_output(id, bytes); })
+                 .run(
+                     table_.assignment(id), table_.inputs(id), kj::mv(stop),
+                     [this, id](std::string_view bytes) { add_output(id, bytes); }, free_slot)
                  .then([this, id](report_text&& outcome) {
                    log_.ended(table_.assignment(id), table_.was_stopped(id) ? nullptr : &outcome);
                    stops_.erase(id);

@@ -29,6 +29,8 @@ struct worker_settings {
   worker_record record;
   std::optional<troupe::nanoseconds> max_outage = std::nullopt;  ///< Empty for no limit.
   std::string takeover_key = {};  ///< Without it, a new session waits for the lost one to expire.
+  /// So many attempts may wait for their children without a slot. Further ones keep theirs.
+  std::size_t max_background = 0;
 };
 
 /// Receives the events that an operator wants to see.
@@ -71,6 +73,8 @@ public:
 private:
   /// Registers and serves, again after every failure.
   kj::Promise<void> stay_registered();
+  /// Brings the record up to date with the table. Returns whether that has changed it.
+  bool update_record();
   kj::Promise<void> register_worker();
   kj::Promise<void> serve();
   /// Waits for the session. If the outage's deadline comes first, it aborts and never resolves.
@@ -79,7 +83,7 @@ private:
   void report(const std::string& message);
   kj::Promise<void> recover(kj::Exception&& error);
   kj::Promise<void> poll(const std::vector<assignment_text>& known);
-  /// Sends output, reports, and the record when draining begins, one call at a time.
+  /// Sends output, reports, and the record when it changes, one call at a time.
   kj::Promise<void> send();
   kj::Promise<void> send_output(std::vector<outgoing_log> batch);
   kj::Promise<void> send_reports(std::vector<outgoing_report> reports);
@@ -98,6 +102,7 @@ private:
   troupe::client::environment around_;
   launcher& commands_;
   worker_log& log_;
+  const std::size_t slots_ = settings_.record.slots;
   attempt_table table_;
   log_outbox outbox_;
   std::string last_output_failure_;  ///< Empty after the scheduler has accepted output.

@@ -108,17 +108,26 @@ TEST_CASE("task pool: an actor gets variables and secrets, and its output is mas
   CHECK(first.job.fire_time.starts_with(first.job.date + "T"));
   first.job.log("a hun");
   first.job.log("ter2 hunt");
+  std::string log = "a *** hunt";
   SECTION("a result") {
     caf::anon_send(first.worker, tasks::work_result{"<hunter2>"});
     CHECK(world.await_state("sum", "succeeded").result == "<***>");
+    log += "\n[troupe: masked a secret in the result]\n";
   }
   SECTION("an error that is cut") {
     const std::string start(497, 'x'), middle(521, 'y');
     caf::anon_send(first.worker, start + "hunter2" + middle + "hunter2 and more");
     CHECK(world.await_state("sum", "dead").error == start + "***" + middle + "***");
   }
-  CHECK(world.call(tasks::read_log{.job = "report", .run = world.run, .task = "sum"}).text ==
-        "a *** hunt");
+  CHECK(world.call(tasks::read_log{.job = "report", .run = world.run, .task = "sum"}).text == log);
+}
+
+TEST_CASE("task pool: masking does not change the data of another task", "[embed]") {
+  tasks::task sum{.name = "sum"};
+  sum.secrets = {"TOKEN"};
+  task_pool_world world{std::vector{sum, tasks::task{.name = "next", .depends_on = {"sum"}}}};
+  caf::anon_send(world.started->pop().worker, tasks::work_result{"spool/hunter2.tmp"});
+  CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("the value of a secret"));
 }
 
 TEST_CASE("task pool: a secret is masked in an error with several values", "[embed]") {

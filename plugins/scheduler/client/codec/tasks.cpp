@@ -6,6 +6,7 @@
 #include <troupe/commands/session.hpp>
 
 #include "client/codec/message_bytes.hpp"
+#include "codec/job_codec.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -28,10 +29,12 @@ encoded_call encode_with_job(const Request& request, const std::string& job) {
 /// Throws if an older leader has stored `job` incompletely. The result struct cannot show that,
 /// because `keepsResultModes` is hidden.
 void require_complete(const std::string& job, const blob& results) {
-  bool drops_commands = false, drops_result_modes = false, drops_unique_keys = false;
+  bool drops_commands = false, drops_result_modes = false;
+  std::string dropped_key;
   read_message<scheduler_calls::DefineJobResults>(results.view(), [&](auto stored) {
     read_message<scheduler::wire::Job>(job, [&](auto definition) {
-      drops_unique_keys = definition.getUniqueKeys() && !stored.getKeepsUniqueKeys();
+      if (const auto decoded = scheduler::decode_job(job); decoded && !stored.getKeepsUniqueKeys())
+        dropped_key = scheduler::first_key_of_level_5(*decoded);
       for (const auto task : definition.getTasks()) {
         drops_commands |= task.getCommand().size() > 0 && !stored.getKeepsCommands();
         drops_result_modes |=
@@ -42,9 +45,9 @@ void require_complete(const std::string& job, const blob& results) {
   if (drops_commands)
     throw call_refused("the leader runs release 0.1.0 and stored the job without its commands; "
                        "upgrade it, and define the job again");
-  if (drops_unique_keys)
-    throw call_refused("the leader predates 0.5.0 and stored the job without `unique_keys`; "
-                       "upgrade it, and define the job again");
+  if (!dropped_key.empty())
+    throw call_refused("the leader predates 0.5.0 and stored the job without `" + dropped_key +
+                       "`; upgrade it, and define the job again");
   if (drops_result_modes)
     throw call_refused("the leader predates 0.3.0 and stored the job without `result: none`; "
                        "upgrade it, and define the job again");

@@ -18,6 +18,7 @@
 
 #include "client/codec/message_bytes.hpp"
 #include "commands/job_keys.hpp"
+#include "commands/yaml_documents.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -37,6 +38,14 @@ std::span<const char* const> words_for(std::string_view field) {
   if (field == "overlap") return overlaps;
   if (field == "result") return result_modes;
   return {};
+}
+
+/// Makes `fire_once`, `FIRE-ONCE` and `FireOnce` equal.
+std::string folded_word(std::string_view word) {
+  std::string folded;
+  for (const char c : word)
+    if (c != '_' && c != '-' && c != ' ') folded += ascii::to_lower(c);
+  return folded;
 }
 
 struct range {
@@ -224,7 +233,7 @@ private:
   std::optional<std::int64_t> number(const located_value& value, capnp::StructSchema::Field field) {
     const auto words = words_for(field.getProto().getName().cStr());
     for (std::size_t i = 0; i < words.size(); ++i)
-      if (value.text == words[i] || value.text == std::to_string(i))
+      if (folded_word(value.text) == folded_word(words[i]) || value.text == std::to_string(i))
         return static_cast<std::int64_t>(i);
     if (!words.empty()) {
       errors_.error(value.where,
@@ -369,21 +378,50 @@ void emit(YAML::Emitter& out, const nlohmann::ordered_json& value) {
   }
 }
 
+/// As in a deployment file, keys that start with `x-` only hold anchors.
+void drop_anchor_keys(located_value& tree) {
+  std::erase_if(tree.entries, [](const auto& entry) { return entry.key.text.starts_with("x-"); });
+}
+
+std::vector<located_value> jobs_in_document(located_value tree) {
+  drop_anchor_keys(tree);
+  auto& list = tree.entries.size() == 1 && tree.find("jobs") ? tree.entries.front().value : tree;
+  if (list.items.empty()) return {std::move(tree)};
+  for (auto& job : list.items)
+    drop_anchor_keys(job);
+  return std::move(list.items);
+}
+
+void read_job_document(const std::string& name, std::string text, job_file& into) {
+  config::report errors;
+  const auto source = errors.add_source({name, std::move(text)});
+  if (auto document = config::read_yaml(source, errors, job_file_limits)) {
+    for (auto& tree : jobs_in_document(std::move(*document))) {
+      capnp::MallocMessageBuilder message;
+      filler{errors}.fill(message.initRoot<scheduler::wire::Job>(), tree);
+      const auto words = capnp::messageToFlatArray(message);
+      const auto bytes = words.asChars();
+      into.jobs.push_back({std::string(bytes.begin(), bytes.size()), std::move(tree)});
+    }
+  }
+  if (!errors.empty()) into.errors += errors.text();
+}
+
 }  // namespace
 
 job_file read_job_file(const std::string& name, std::string text) {
-  config::report errors;
-  const auto source = errors.add_source({name, std::move(text)});
-  auto tree = config::read_yaml(source, errors, job_file_limits);
-  if (!tree) return {{}, errors.text()};
-  // As in a deployment file, these keys only hold anchors.
-  std::erase_if(tree->entries, [](const auto& entry) { return entry.key.text.starts_with("x-"); });
-  capnp::MallocMessageBuilder message;
-  filler{errors}.fill(message.initRoot<scheduler::wire::Job>(), *tree);
-  if (!errors.empty()) return {{}, errors.text()};
-  const auto words = capnp::messageToFlatArray(message);
-  const auto bytes = words.asChars();
-  return {{bytes.begin(), bytes.size()}, {}};
+  constexpr std::size_t max_documents = 1000;
+  if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
+  auto documents = yaml_documents(text);
+  // The reader explains these two cases.
+  if (documents.empty() || text.size() > job_file_limits.max_bytes) documents = {{0, text}};
+  if (documents.size() > max_documents)
+    return {{}, name + ": error: the file has more than 1000 documents; split it\n"};
+  job_file file;
+  for (const auto& document : documents)
+    read_job_document(name, std::string(document.lines_before, '\n').append(document.text), file);
+  if (!file.errors.empty()) file.jobs.clear();
+  return file;
 }
 
 nlohmann::ordered_json show_job(std::string_view bytes, key_style style) {

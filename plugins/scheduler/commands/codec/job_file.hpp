@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -13,12 +14,17 @@ namespace troupe::cli {
 /// A thousand tasks, each with some of everything.
 inline constexpr config::yaml_limits job_file_limits{4 << 20, 16, 200'000};
 
-/// A definition, or what is wrong with it: one of them is empty.
+/// The definitions in a file, or what is wrong with them: one of the two is empty.
 struct job_file {
-  std::string job;     ///< a message whose root is a Job of schemas/scheduler.capnp
+  struct entry {
+    std::string job;  ///< a message whose root is a Job of schemas/scheduler.capnp
+    config::located_value tree;
+  };
+  std::vector<entry> jobs;
   std::string errors;  ///< for a terminal, each with its place in the file
 };
 
+/// Each YAML document is a job, a list of jobs, or such a list under the key `jobs`.
 /// Keys are as commands/job_keys.hpp says. `needs`, `costs` and `env` are mappings, and the
 /// rules that the schema has as numbers may be words (`rule: all_done`).
 job_file read_job_file(const std::string& name, std::string text);

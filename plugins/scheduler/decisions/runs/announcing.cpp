@@ -70,7 +70,8 @@ std::optional<stored_action> defined_action(book& with, const job_definition& jo
   const auto& route = with.common().announcements;
   for (const auto& [kind, target] :
        {std::pair{"webhook", &given.webhook}, std::pair{"queue", &given.queue},
-        std::pair{"topic", &given.topic}, std::pair{"job", &given.job}}) {
+        std::pair{"topic", &given.topic}, std::pair{"job", &given.job},
+        std::pair{"receiver", &given.receiver}}) {
     if (target->empty()) continue;
     return stored_action{route.mount, "on_failure:" + route.sender + ":" + job.name, kind, *target,
                          definer ? *definer : std::vector<troupe::identity>{}};

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/txn.hpp>
 
 #include "decisions/nodes/log_store.hpp"
@@ -60,6 +61,34 @@ std::string announced_log(book& with, const task_name& name, std::uint64_t fence
   return page.text.substr(page.text.size() - std::min(page.text.size(), max_announced_log_bytes));
 }
 
+/// Returns the length of "exit code N: ", which precedes the end of a command's stderr, or else 0.
+std::size_t exit_code_bytes(std::string_view error) {
+  const auto colon = error.substr(0, 16).find(": ");
+  return error.starts_with("exit code ") && colon != error.npos ? colon + 2 : 0;
+}
+
+/// A command's error keeps its end, and any other error its start.
+std::string announced_error(const std::string& error) {
+  const auto lead = exit_code_bytes(error);
+  if (lead == 0 || error.size() <= max_announced_error_bytes)
+    return error.substr(0, max_announced_error_bytes);
+  const auto start = error.substr(0, lead) + "...";
+  return start + error.substr(error.size() - (max_announced_error_bytes - start.size()));
+}
+
+/// Of a command's stderr, returns the last line that is not indented, as stack frames are.
+std::string cause_of_death(const task_record& task, const std::string& error) {
+  if (task.why == reason::schedule_to_start_timeout)
+    return "no worker started it within its start_timeout; add workers or slots";
+  const auto lead = exit_code_bytes(error);
+  const auto lines = troupe::split(std::string_view{error}.substr(lead), "\r\n");
+  auto cause = lines.front();
+  for (const auto line : lines)
+    if (lead > 0 && line.find_first_not_of(" \t") == 0) cause = line;
+  if (cause.empty() && lead == 0) cause = to_string(task.why);
+  return error.substr(0, lead).append(troupe::utf8_prefix(cause, max_chat_error_bytes));
+}
+
 failure_json announced_task(book& with, const task_name& name, const troupe::identities& reader) {
   const auto& task = *with.task(name);
   failure_json shown{{"task", name.task},
@@ -73,19 +102,21 @@ failure_json announced_task(book& with, const task_name& name, const troupe::ide
     return shown;
   const auto& last = task.attempts.back();
   shown["worker"] = last.worker;
-  shown["error"] = last.error.substr(0, max_announced_error_bytes);
+  shown["error"] = announced_error(last.error);
   shown["log"] = announced_log(with, name, last.fence);
   return shown;
 }
 
-std::string chat_line(const std::string& job, const std::string& run, const failure_json& tasks) {
+std::string chat_line(book& with, const std::string& job, const std::string& run,
+                      const failure_json& tasks) {
   auto line = "Job " + job + " failed in run " + run;
   if (tasks.empty()) return line;
-  const auto& first = tasks.front();
-  auto cause = first.at("error").get<std::string>();
-  cause.resize(std::min({cause.size(), cause.find_first_of("\r\n"), max_chat_error_bytes}));
-  if (cause.empty()) cause = first.at("reason").get<std::string>();
-  line += ": task " + first.at("task").get<std::string>() + ": " + cause;
+  const auto name = tasks.front().at("task").get<std::string>();
+  const auto& task = *with.task({job, run, name});
+  // The event has no error if its owner may not read the task.
+  const bool has_error = !tasks.front().at("error").get<std::string>().empty();
+  line +=
+      ": task " + name + ": " + cause_of_death(task, has_error ? task.attempts.back().error : "");
   return tasks.size() > 1 ? line + " (and other tasks)" : line;
 }
 
@@ -101,7 +132,7 @@ failure_event describe_failure(book& with, const std::string& job, const std::st
             troupe::sdk::sortable_name(with.announced_runs++, 5);
   const failure_json event{{"id", id},
                            {"event", failure_event_kind},
-                           {"text", chat_line(job, run, tasks)},
+                           {"text", chat_line(with, job, run, tasks)},
                            {"path", with.paths().job(job)},
                            {"job", job},
                            {"run", run},

@@ -58,6 +58,7 @@ std::string task_lines(const task_outcome& task, outcome_form form) {
             " started=" + std::to_string(attempt.started) +
             " ended=" + std::to_string(attempt.ended) + " " + std::string{to_string(attempt.why)} +
             quoted_field("error", attempt.error, form) + quoted_field("log", attempt.log, form) +
+            quoted_field("note", attempt.note, form) +
             quoted_field("chosen", attempt.explanation, outcome_form::shown) + "\n";
   }
   return text;
@@ -151,7 +152,7 @@ run_outcome decode_history(std::string_view stored) {
            stored_text(line, "worker"), stored_number(line, "assigned"),
            stored_number(line, "started"), stored_number(line, "ended"),
            stored_enum<reason>(line.word(3), reasons), stored_text(line, "error"),
-           stored_text(line, "chosen"), stored_text(line, "log")});
+           stored_text(line, "chosen"), stored_text(line, "log"), stored_text(line, "note")});
     }
   }
   for (const auto& task : outcome.tasks)

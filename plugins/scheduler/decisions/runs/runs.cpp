@@ -131,8 +131,8 @@ void check_definition(book& with, const job_definition& job,
     with.tree().require_level(troupe::feature_level::v0_4,
                               "the job key `" + std::string{key} + "`");
   }
-  if (job.unique_keys)
-    with.tree().require_level(troupe::feature_level::v0_5, "the job key `unique_keys`");
+  if (const std::string key{first_key_of_level_5(job)}; !key.empty())
+    with.tree().require_level(troupe::feature_level::v0_5, "the job key `" + key + "`");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {

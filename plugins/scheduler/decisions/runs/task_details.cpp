@@ -1,5 +1,7 @@
 #include "decisions/runs/task_details.hpp"
 
+#include "core/job_inputs.hpp"
+
 namespace scheduler {
 
 task_details details_of(book& with, const task_name& name, const troupe::identities& caller) {
@@ -16,9 +18,13 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
     if (with.tree().node(path))
       with.tree().require(with.paths().job(name.job), path, troupe::permission_read, caller);
   const auto parameters = with.tree().node(parameters_path);
-  return {*task, with.definition(name, *task),
-          parameters ? std::string{parameters->data.view()} : std::string{},
-          with.definition(name.job, run->revision).job.grace};
+  const auto& job = with.definition(name.job, run->revision).job;
+  task_details details{*task, with.definition(name, *task),
+                       parameters ? std::string{parameters->data.view()} : std::string{},
+                       job.grace};
+  if (with.tree().has_level(troupe::feature_level::v0_5))
+    details.allowed = allowed_masking(job, details.definition, false);
+  return details;
 }
 
 }  // namespace scheduler

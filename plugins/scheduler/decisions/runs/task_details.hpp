@@ -1,8 +1,10 @@
 /// The inputs and the result of one task, for callers that cannot decode the scheduler's records.
 #pragma once
 
+#include <optional>
 #include <string>
 
+#include "core/masking_rule.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -12,6 +14,8 @@ struct task_details {
   task_definition definition;
   std::string parameters;     ///< Of the run.
   duration worker_grace = 0;  ///< Of the run's revision of the job.
+  /// Empty below level 5, where a later leader might refuse the report's note on the masking.
+  std::optional<masking> allowed = {};
 };
 
 /// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.

@@ -195,7 +195,7 @@ void count_in_batch(book& with, const task_record& task) {
   with.copied += task.item.size() + task.progress.size();
   for (const auto& attempt : task.attempts)
     with.copied += bytes_per_attempt + attempt.error.size() + attempt.explanation.size() +
-                   attempt.log.size();
+                   attempt.log.size() + attempt.note.size();
 }
 
 void cancel_unfinished(book& with, const task_name& name, task_record& task, reason why) {

@@ -220,9 +220,11 @@ hearing give_up(book& with, const task_name& name, const claim& by) {
 hearing hear_report(book& with, const task_name& name, const std::string& worker,
                     const report_text& report) {
   const claim by{worker, report.attempt, report.fence};
-  auto* task = report.log.empty() ? nullptr : with.task(name);
+  auto* task = report.log.empty() && report.note.empty() ? nullptr : with.task(name);
   if (task != nullptr && is_live(*task, by)) {
-    task->attempts.back().log = without_zeros(shortened(report.log, most_words));
+    auto& attempt = task->attempts.back();
+    if (!report.log.empty()) attempt.log = without_zeros(shortened(report.log, most_words));
+    if (!report.note.empty()) attempt.note = without_zeros(shortened(report.note, max_note_bytes));
   }
   switch (report.state) {
   case report_text::what::running:

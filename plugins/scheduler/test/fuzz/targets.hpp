@@ -11,6 +11,9 @@ void fuzz_worker_text(std::string_view input);
 /// A crontab.
 void fuzz_crontab(std::string_view input);
 
+/// A job file with several documents.
+void fuzz_yaml_documents(std::string_view input);
+
 /// The schedule of a job.
 void fuzz_schedule(std::string_view input);
 

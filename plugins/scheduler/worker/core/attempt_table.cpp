@@ -99,6 +99,7 @@ void attempt_table::unreadable(attempt_id id, std::string reason) {
 
 void attempt_table::finish(attempt& one, report_text outcome) {
   one.state = phase::reporting;
+  one.is_in_background = false;
   one.inputs = {};
   one.outcome = std::move(outcome);
   one.report_at = 0;
@@ -109,6 +110,12 @@ void attempt_table::cancel(attempt& one) {
     finish(one, report_in_state(report_text::what::cancelled));
   else if (one.state == phase::running && one.stop == stop_reason::none)
     one.stop = stop_reason::cancelled;
+}
+
+void attempt_table::went_to_background(attempt_id id) {
+  auto& one = attempts_.at(id);
+  TROUPE_CHECK(one.state == phase::running, "a command exited that was not running");
+  one.is_in_background = true;
 }
 
 void attempt_table::ended(attempt_id id, report_text outcome) {
@@ -167,7 +174,8 @@ bool attempt_table::can_start(const attempt& one) const {
   std::size_t used = 0;
   for (const auto& [id, other] : attempts_) {
     if (other.state == phase::waiting || other.state > phase::running) continue;
-    if (++used == slots_ || other.assignment.task == one.assignment.task) return false;
+    if (other.assignment.task == one.assignment.task) return false;
+    if (!other.is_in_background && ++used == slots_) return false;
   }
   return true;
 }
@@ -199,7 +207,8 @@ attempt_table::actions attempt_table::step(instant now) {
         next.stop.push_back(id);
     }
   }
-  TROUPE_CHECK(running() <= slots_, "more commands run than the worker has slots");
+  TROUPE_CHECK(running() <= slots_ + in_background(),
+               "more commands run than the worker has slots");
   return next;
 }
 
@@ -240,6 +249,11 @@ std::size_t attempt_table::running() const {
   return static_cast<std::size_t>(
       std::count_if(attempts_.begin(), attempts_.end(),
                     [](const auto& entry) { return entry.second.state == phase::running; }));
+}
+
+std::size_t attempt_table::in_background() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      attempts_, [](const auto& entry) { return entry.second.is_in_background; }));
 }
 
 std::size_t attempt_table::unreported() const {

@@ -51,6 +51,8 @@ public:
   void assigned(const std::vector<assignment_text>& inbox);
   void prepared(attempt_id id, task_inputs inputs);
   void unreadable(attempt_id id, std::string reason);
+  /// The command has exited. Its attempt keeps running for its descendants, but frees its slot.
+  void went_to_background(attempt_id id);
   /// The command and all its descendants have ended.
   void ended(attempt_id id, report_text outcome);
   void responded(const outgoing_report& sent, report_response response, instant now);
@@ -73,6 +75,8 @@ public:
   [[nodiscard]] bool was_stopped(attempt_id id) const { return attempts_.at(id).stop_sent; }
   [[nodiscard]] bool is_draining() const { return draining_; }
   [[nodiscard]] std::size_t running() const;
+  /// The number of running attempts that occupy no slot.
+  [[nodiscard]] std::size_t in_background() const;
   /// The number of attempts that do not run and still owe the scheduler a report.
   [[nodiscard]] std::size_t unreported() const;
   /// Whether the worker may end. Without a connection, it waits only to report a command's outcome,
@@ -101,6 +105,7 @@ private:
     std::optional<instant> timeout_at = {};
     task_inputs inputs = {};
     report_text outcome = {};
+    bool is_in_background = false;  ///< Only while running.
   };
 
   static void finish(attempt& one, report_text outcome);

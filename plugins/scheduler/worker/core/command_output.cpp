@@ -27,7 +27,7 @@ report_text permanent_failure(std::string error_class, std::string message) {
 
 /// Ends the result with a line that says that it is incomplete. Readers of every release see it.
 std::string cut_result(std::string_view result, const std::string& reason) {
-  const auto notice = "\n[troupe: this result is cut: " + reason + "]\n";
+  const auto notice = log_remark("this result is cut: " + reason);
   return std::string{troupe::utf8_prefix(result, most_result - notice.size())} + notice;
 }
 
@@ -39,6 +39,24 @@ report_text failure_report(std::string error_class, std::string message) {
   report.error_class = std::move(error_class);
   report.body = std::move(message);
   return report;
+}
+
+std::string log_remark(const std::string& remark) { return "\n[troupe: " + remark + "]\n"; }
+
+std::string account_for_masking(report_text& report, masking result, masking allowed,
+                                bool has_masked_items) {
+  if (report.state != report_text::what::succeeded) return {};
+  if (has_masked_items || result > allowed) {
+    report = permanent_failure(
+        "secret_in_output",
+        std::string{has_masked_items ? "an item" : "the result"} +
+            " contains the value of a secret, and other tasks would read *** in its place; leave "
+            "the value out, or move it from `secrets` to `env` if it is not secret");
+    return log_remark(report.body);
+  }
+  if (result == masking::none) return {};
+  report.note = "masked a secret in the result";
+  return log_remark(report.note);
 }
 
 void command_output::add_stdout(std::string_view bytes) {

@@ -40,4 +40,12 @@ private:
 /// Returns the report of a failed attempt.
 report_text failure_report(std::string error_class, std::string message);
 
+/// Notes in a successful report that its result is masked. Makes it a failure instead if its items
+/// are masked, or its result beyond `allowed`. Returns a text for the attempt's log, or "".
+std::string account_for_masking(report_text& report, masking result, masking allowed,
+                                bool has_masked_items);
+
+/// Returns a remark of the worker as a line of an attempt's log.
+std::string log_remark(const std::string& remark);
+
 }  // namespace scheduler::worker

@@ -8,8 +8,30 @@
 #include <vector>
 
 #include "core/job.hpp"
+#include "core/masking_rule.hpp"
 
 namespace scheduler::worker {
+
+/// Measures how far masking has changed a stream. White space separates words.
+class masking_meter {
+public:
+  void add_text(std::string_view bytes);
+  void add_mask();
+  /// The extent if the stream ends here.
+  [[nodiscard]] masking extent() const {
+    return line_has_mask_ && !line_has_text_ ? masking::any : extent_;
+  }
+
+private:
+  masking extent_ = masking::none;
+  bool word_has_mask_ = false, word_has_text_ = false;
+  bool line_has_mask_ = false, line_has_text_ = false;
+};
+
+struct masked_text {
+  std::string text;
+  masking extent = masking::none;
+};
 
 /// Masks one stream. A byte is hidden if it is part of any occurrence of any value, and each run of
 /// hidden bytes becomes `***`. The output does not depend on how the stream is split into chunks,
@@ -22,6 +44,7 @@ public:
   [[nodiscard]] std::string add(std::string_view bytes);
   /// Ends the stream, and returns the output for that tail.
   [[nodiscard]] std::string finish() { return emit(pending_.size()); }
+  [[nodiscard]] masking extent() const { return meter_.extent(); }
 
 private:
   /// The Knuth-Morris-Pratt automaton of one value.
@@ -43,6 +66,7 @@ private:
   std::string emit(std::size_t count);
 
   std::vector<matcher> matchers_;
+  masking_meter meter_;
   std::string pending_;
   std::size_t offset_ = 0;       ///< The offset of `pending_` in the stream.
   std::deque<range> hidden_;     ///< Sorted and disjoint; each ends after `offset_`.
@@ -50,6 +74,6 @@ private:
 };
 
 /// Masks a complete text.
-[[nodiscard]] std::string masked(std::string_view text, const variables& secrets);
+[[nodiscard]] masked_text masked(std::string_view text, const variables& secrets);
 
 }  // namespace scheduler::worker

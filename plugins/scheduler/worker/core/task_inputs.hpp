@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "core/masking_rule.hpp"
 #include "core/schedule.hpp"
 #include "core/task_state.hpp"
 
@@ -28,6 +29,9 @@ struct task_inputs {
   task_state state = task_state::assigned;
   bool was_started = false;
   result_use result = result_use::whole;
+  /// How far masking may change a result file or a handler's value, and stdout.
+  masking result_masking = masking::any, stdout_masking = masking::any;
+  bool wait_for_children = false, cron_environment = false;
 };
 
 }  // namespace scheduler::worker
