@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"sort"
 	"strings"
 	"unicode/utf8"
 )
@@ -55,7 +56,33 @@ func newMask(secrets map[string]string) (m mask) {
 			m = append(m, []byte(value))
 		}
 	}
+	sort.Slice(m, func(i, j int) bool { return len(m[i]) > len(m[j]) })
 	return m
+}
+
+// With a zero byte for each secret, beyondWords finds one that is part of a word, or a whole line.
+var beyondWords = regexp.MustCompile(`(?m)[^ \t\r\n\x00]\x00|\x00[^ \t\r\n\x00]|^[ \t\r]*\x00[ \t\r\x00]*$`)
+
+// damageTo returns an error if masking would change an item, or the result beyond allowed.
+func (m mask) damageTo(result []byte, items [][]byte, allowed string) error {
+	subject, marked := "", bytes.ReplaceAll(result, []byte{0}, []byte{1})
+	for _, value := range m { // The longest comes first.
+		marked = bytes.ReplaceAll(marked, value, []byte{0})
+	}
+	if allowed == "none" && bytes.IndexByte(marked, 0) >= 0 || allowed == "words" && beyondWords.Match(marked) {
+		subject = "the result"
+	}
+	for _, item := range items {
+		if !bytes.Equal(m.apply(item), item) {
+			subject = "an item"
+		}
+	}
+	if subject == "" {
+		return nil
+	}
+	return &TaskError{Class: "secret_in_output", Permanent: true, Err: fmt.Errorf("%s contains the "+
+		"value of a secret, and other tasks would read *** in its place; leave the value out, or move "+
+		"it from `secrets` to `env` if it is not secret", subject)}
 }
 
 func (m mask) apply(data []byte) []byte { return (&maskedStream{mask: m}).feed(data, true) }

@@ -1,6 +1,7 @@
 package troupe
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,11 +31,13 @@ type Task struct {
 	Items [][]byte // The handler sets it for the tasks that fan out over this one.
 
 	Env     map[string]string // The job's variables, overridden by the task's.
-	Secrets map[string]string // Their values are masked in the log, the result, items and errors.
+	Secrets map[string]string // Their values are masked in the log, the result and errors.
 
 	worker *worker
 	cancel context.CancelFunc
 	mask   mask
+
+	masking string // How far masking may change the result. Empty below feature level 5.
 
 	logMutex  sync.Mutex
 	logStream maskedStream
@@ -90,6 +93,7 @@ func (t *Task) run(ctx context.Context) error {
 		w.client.options.Logf("troupe: task %s will be cancelled if the session is lost, because "+
 			"its worker_grace cannot be read: %v", t.Name, err)
 	}
+	t.masking = details.Masking
 	select {
 	case w.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -134,23 +138,25 @@ func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Dura
 	isGraceOver, logSent := make(chan bool), make(chan struct{})
 	go func() { isGraceOver <- t.supervise(running, reportedIn, grace) }()
 	go func() { t.sendLog(running); close(logSent) }()
-	outcome := api.TasksReport{State: "succeeded"}
+	var result []byte
 	err := t.worker.client.protect(func() (err error) {
 		if len(t.mask) > 0 {
 			defer t.maskPanic()
 		}
-		outcome.Output, err = t.worker.handler(context.WithValue(ctx, ownJobKey{}, t.Job), t)
+		result, err = t.worker.handler(context.WithValue(ctx, ownJobKey{}, t.Job), t)
 		return err
 	})
-	outcome.Output = t.mask.apply(outcome.Output)
-	for _, item := range t.Items {
-		outcome.Items = append(outcome.Items, t.mask.apply(item))
+	if err == nil {
+		err = t.mask.damageTo(result, t.Items, t.masking)
 	}
+	var outcome api.TasksReport
 	if ctx.Err() != nil { // The handler may have returned early.
 		outcome = api.TasksReport{State: "cancelled"}
 	} else if err != nil {
 		outcome = t.failure(err)
 		fmt.Fprintln(t, err)
+	} else {
+		outcome = t.success(result)
 	}
 	<-t.worker.slots
 	stop()
@@ -163,6 +169,18 @@ func (t *Task) maskPanic() {
 	if value := recover(); value != nil {
 		panic(t.mask.applyToText(fmt.Sprint(value)))
 	}
+}
+
+func (t *Task) success(result []byte) api.TasksReport {
+	const note = "masked a secret in the result"
+	report := api.TasksReport{State: "succeeded", Output: t.mask.apply(result), Items: t.Items}
+	if !bytes.Equal(report.Output, result) {
+		fmt.Fprintf(t, "\n[troupe: %s]\n", note)
+		if t.masking != "" { // An older server would refuse the field.
+			report.Note = note
+		}
+	}
+	return report
 }
 
 func (t *Task) failure(err error) api.TasksReport {

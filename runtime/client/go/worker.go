@@ -179,7 +179,7 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 		}
 	}
 	if options.SecretsDir != "" {
-		features += ",secrets"
+		features += ",secrets,masking"
 	}
 	record := fmt.Sprintf("slots: %d\nlabels: %s\ndraining: %t\nfeatures: %s\n", options.Slots,
 		strings.Join(options.Labels, ","), isDraining, features)

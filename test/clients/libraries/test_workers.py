@@ -49,7 +49,7 @@ class Workers(ScenarioCase):
                              text := self.cluster.api.get(f"/tree{path}").body.decode())), "")
 
         client.connect_securely().result()
-        for folder, features in (("", "env"), (self.secrets_dir(), "env,secrets")):
+        for folder, features in (("", "env"), (self.secrets_dir(), "env,secrets,masking")):
             worker = client.work(secrets_dir=folder)
             wait_until(lambda line=f"features: {features}\n": line in record(), features)
             worker.stop()
@@ -83,7 +83,10 @@ class Workers(ScenarioCase):
         worker.log(f"{PASSWORD[4:]}-42 two {PASSWORD[:4]}")
         worker.finish(f"<{PASSWORD}>")
         self.assertEqual(client.outcome(run), (1, "<***>"))
-        self.assertEqual(client.task_log(run, 1), f"one *** two {PASSWORD[:4]}")
+        note = "masked a secret in the result"
+        self.assertEqual(client.task_log(run, 1), f"one *** two {PASSWORD[:4]}\n[troupe: {note}]\n")
+        self.assertIn(f'note="{note}"',
+                      self.cluster.call("tasks", "describe_run", job=client.name, run=run)["text"])
 
         # Each library would cut this message within a value.
         run = client.start_run()
@@ -94,21 +97,33 @@ class Workers(ScenarioCase):
             self.assertIn("*** is wrong", text)
         self.assertNotIn(PASSWORD[:7], client.log_tail())
 
-    def test_masked_items(self):
-        self.play(self.masked_items)
+    def test_masked_data(self):
+        self.play(self.masked_data)
 
-    def masked_items(self, client):
+    def masked_data(self, client):
+        """The driver returns the result of the task `list` also as an item."""
+        def outcome(name, result, **keys):
+            def ended_task():
+                task = self.cluster.call("tasks", "describe_task", job=client.name, run=run,
+                                         task=name)
+                return task["state"] in ("succeeded", "dead") and task
+
+            self.cluster.call("tasks", "define_job", job={"name": client.name, **keys, "tasks": [
+                {"name": name, "labels": [client.name], "secrets": ["PASSWORD"]},
+                {"name": "each", "labels": ["none"], "depends_on": [name], "for_each": name}]})
+            run = client.start_run()
+            worker.next("task")
+            worker.finish(result)
+            task = wait_until(ended_task, "the end of the only attempt")
+            return task["result"] or task["error"].partition(" contains the value")[0]
+
         client.connect_securely().result()
         worker = client.work(secrets_dir=self.secrets_dir(PASSWORD=PASSWORD))
-        self.cluster.call("tasks", "define_job", job={"name": client.name, "tasks": [
-            {"name": "list", "labels": [client.name], "secrets": ["PASSWORD"]},
-            {"name": "each", "labels": [client.name], "depends_on": ["list"], "for_each": "list"}]})
-        run = client.start_run()
-        worker.next("task")
-        worker.finish(f"<{PASSWORD}>")
-        self.assertEqual(worker.next("task")["secrets"], {})
-        self.assertEqual(self.cluster.call("tasks", "describe_task", job=client.name, run=run,
-                                           task="each~0")["item"], "<***>")
+        self.assertEqual(outcome("a", f"a***b {PASSWORD}\n"), "a***b ***\n")
+        for result in (f"a/{PASSWORD}", f"{PASSWORD}.tmp", f"a\n {PASSWORD}\r\nb"):
+            self.assertEqual(outcome("a", result), "the result")
+        self.assertEqual(outcome("a", f"as {PASSWORD}", strict_secrets=True), "the result")
+        self.assertEqual(outcome("list", f"as {PASSWORD}"), "an item")
 
     def test_missing_secret(self):
         self.play(self.missing_secret)

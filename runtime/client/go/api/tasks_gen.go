@@ -286,8 +286,10 @@ type TasksJob struct {
 	// A run is overdue this long after it was due.
 	SlaMs *int64 `json:"sla_ms,omitempty"`
 	// An older fire time never starts a run.
-	StartDeadlineMs *int64      `json:"start_deadline_ms,omitempty"`
-	Tasks           []TasksTask `json:"tasks,omitempty"`
+	StartDeadlineMs *int64 `json:"start_deadline_ms,omitempty"`
+	// Sets `strict_secrets` for all tasks.
+	StrictSecrets *bool       `json:"strict_secrets,omitempty"`
+	Tasks         []TasksTask `json:"tasks,omitempty"`
 	// An IANA time zone. Empty: UTC.
 	Timezone string `json:"timezone,omitempty"`
 	// A key starts no second run for `history_days`.
@@ -303,10 +305,12 @@ type TasksVariable struct {
 
 // TasksFailureAction: Where a failed run is announced. At most one field is set.
 type TasksFailureAction struct {
-	Job     string `json:"job,omitempty"`
-	Queue   string `json:"queue,omitempty"`
-	Topic   string `json:"topic,omitempty"`
-	Webhook string `json:"webhook,omitempty"`
+	Job   string `json:"job,omitempty"`
+	Queue string `json:"queue,omitempty"`
+	// A receiver of the trigger recipe.
+	Receiver string `json:"receiver,omitempty"`
+	Topic    string `json:"topic,omitempty"`
+	Webhook  string `json:"webhook,omitempty"`
 }
 
 // TasksTask: A task in a job's definition.
@@ -319,6 +323,8 @@ type TasksTask struct {
 	Command string `json:"command,omitempty"`
 	// Placement costs from 0 to 10,000, by a worker's label or name.
 	Costs []TasksAmount `json:"costs,omitempty"`
+	// The command starts in $HOME, as under cron.
+	CronEnvironment *bool `json:"cron_environment,omitempty"`
 	// The wait after the rule is met.
 	DelayMs   *int64   `json:"delay_ms,omitempty"`
 	DependsOn []string `json:"depends_on,omitempty"`
@@ -365,10 +371,14 @@ type TasksTask struct {
 	Spread string `json:"spread,omitempty"`
 	// Limits the wait to start.
 	StartTimeoutMs *int64 `json:"start_timeout_ms,omitempty"`
+	// A masked result fails a task with dependants.
+	StrictSecrets *bool `json:"strict_secrets,omitempty"`
 	// Limits one attempt.
 	TimeoutMs *int64 `json:"timeout_ms,omitempty"`
 	// Limits all attempts.
 	TotalTimeoutMs *int64 `json:"total_timeout_ms,omitempty"`
+	// The attempt includes background processes.
+	WaitForChildren *bool `json:"wait_for_children,omitempty"`
 	// The load that the task puts on a worker. Default: 1.
 	Weight *int64 `json:"weight,omitempty"`
 }
@@ -509,6 +519,8 @@ type TasksDescribeTaskResult struct {
 	Item []byte `json:"item"`
 	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
 	Items int64 `json:"items"`
+	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+	Masking string `json:"masking"`
 	// The parameters of the run.
 	Parameters []byte `json:"parameters"`
 	Payload    []byte `json:"payload"`
@@ -705,6 +717,8 @@ type TasksReport struct {
 	Log string `json:"log,omitempty"`
 	// The name of the assignment.
 	Name string `json:"name,omitempty"`
+	// A remark on the attempt, for `troupe tasks explain`.
+	Note string `json:"note,omitempty"`
 	// The progress, the result or the error message.
 	Output []byte `json:"output,omitempty"`
 	// False makes a failure permanent. Default: true.

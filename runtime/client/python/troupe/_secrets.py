@@ -7,6 +7,9 @@ from pathlib import Path
 
 MAX_SECRET_BYTES = 64 << 10
 MASK = b"***"
+MASKED_NOTE = "masked a secret in the result"
+# With a zero byte for each secret, this finds one that is part of a word, or a whole line.
+_BEYOND_WORDS = re.compile(rb"[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$", re.MULTILINE)
 
 
 class MissingSecret(Exception):
@@ -46,6 +49,22 @@ class Mask:
 
     def apply(self, data: bytes) -> bytes:
         return MaskedStream(self).feed(data, is_last=True)
+
+    def damage_to(self, result: bytes, items: Iterable[bytes], allowed: str) -> str | None:
+        """Returns an error if masking would change an item, or the result beyond `allowed`."""
+        marked = result.replace(b"\0", b"\1")
+        for value in sorted(self.values, key=len, reverse=True):
+            marked = marked.replace(value, b"\0")
+        if any(value in item for item in items for value in self.values):
+            subject = "an item"
+        elif (allowed == "none" and b"\0" in marked
+              or allowed == "words" and _BEYOND_WORDS.search(marked)):
+            subject = "the result"
+        else:
+            return None
+        return (f"{subject} contains the value of a secret, and other tasks would read *** in its "
+                "place; leave the value out, or move it from `secrets` to `env` if it is not "
+                "secret")
 
     def apply_to_text(self, text: str) -> str:
         return self.apply(text.encode(errors="replace")).decode()

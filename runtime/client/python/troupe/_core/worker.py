@@ -17,7 +17,7 @@ from .._errors import Closed, Error, NoAuth, NodeExists, Stopped
 from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS, Intent
 from .._log import log
-from .._secrets import Mask, MissingSecret, read_secret
+from .._secrets import MASKED_NOTE, Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
 from .._values import Json, bytes_in, to_bytes
 from .components import Component, name_of
@@ -67,7 +67,7 @@ class _Registration:
         The features therefore take effect as soon as the servers are upgraded.
         """
         fields = {**self._settings, "draining": "yes" if is_draining else "no",
-                  "features": ["env"] if self.secrets_dir is None else ["env", "secrets"]}
+                  "features": "env" if self.secrets_dir is None else "env,secrets,masking"}
         return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
                        for key, value in fields.items())
 
@@ -167,6 +167,7 @@ class _Attempt:
         self._slots = slots
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
+        self._masking = ""  # It stays empty below feature level 5.
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
         self._port = registration.port
         self._returned = self._port.event()
@@ -178,7 +179,7 @@ class _Attempt:
 
     async def _run(self) -> None:
         async def run_in_slot() -> Json | None:
-            grace_s = await self._read_grace()
+            grace_s = await self._read_details()
             if not self.task.cancelled.is_set():
                 self._obey(await self._report(state="running"))
             return None if self.task.cancelled.is_set() else await self._execute(grace_s)
@@ -196,13 +197,15 @@ class _Attempt:
         finally:
             self.has_work = False
 
-    async def _read_grace(self) -> float:
+    async def _read_details(self) -> float:
+        """Learns how far masking may change the result, and returns the job's `worker_grace`."""
         try:
             details = await self.task._describe(self.task.name)
         except Error as error:
             log.warning("task %s will be cancelled if the session is lost, because its "
                         "worker_grace cannot be read: %s", self._identity["name"], error)
             return 0
+        self._masking = details.get("masking", "")
         return float(details.get("worker_grace_ms", 0)) / 1000  # Release 0.2.0 has no such field.
 
     async def _execute(self, grace_s: float) -> Json | None:
@@ -226,10 +229,7 @@ class _Attempt:
                                                             self.task.cancelled)
                 finally:  # Sending the rest of the log can take as long as an outage.
                     self.has_work = not self.task.cancelled.is_set()
-            outcome: Json = {
-                "state": "succeeded",
-                "output": b"" if result is None else mask.apply(_encode(result)),
-                "items": [mask.apply(_encode(item)) for item in self.task.items]}
+            outcome = self._success(b"" if result is None else _encode(result), mask)
         except BaseException as error:  # Even SystemExit ends only this attempt.
             # The task has not failed if a forked child or the event loop ends.
             if self._registration.origin.is_inherited or self._port.is_cancellation(error):
@@ -240,6 +240,20 @@ class _Attempt:
                 await sender.finish()
             self._returned.set()
         return outcome if self.has_work else None
+
+    def _success(self, result: bytes, mask: Mask) -> Json:
+        items = [_encode(item) for item in self.task.items]
+        if damage := mask.damage_to(result, items, self._masking):
+            log.error("task %s failed: %s", self._identity["name"], damage)
+            self.task.log.write(f"\n[troupe: {damage}]\n")
+            return {"state": "failed", "error_class": "secret_in_output", "retry": False,
+                    "output": damage}
+        outcome: Json = {"state": "succeeded", "output": mask.apply(result), "items": items}
+        if outcome["output"] != result:
+            self.task.log.write(f"\n[troupe: {MASKED_NOTE}]\n")
+            if self._masking:  # An older server would refuse the field.
+                outcome["note"] = MASKED_NOTE
+        return outcome
 
     def _failure(self, error: BaseException, mask: Mask) -> Json:
         if self._secret_names:  # A logging handler would print the exception unmasked.

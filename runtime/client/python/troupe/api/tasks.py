@@ -354,6 +354,7 @@ class Job:
     skip_dates: Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD.
     sla_ms: A run is overdue this long after it was due.
     start_deadline_ms: An older fire time never starts a run.
+    strict_secrets: Sets `strict_secrets` for all tasks.
     timezone: An IANA time zone. Empty: UTC.
     unique_keys: A key starts no second run for `history_days`.
     worker_grace_ms: How long a lost worker keeps its tasks. Default: 10000.
@@ -380,6 +381,7 @@ class Job:
     skip_dates: Sequence[str] | None = None
     sla_ms: int | None = None
     start_deadline_ms: int | None = None
+    strict_secrets: bool | None = None
     tasks: Sequence[Task] | None = None
     timezone: str | None = None
     unique_keys: bool | None = None
@@ -394,9 +396,13 @@ class Variable:
 
 @dataclass(frozen=True, kw_only=True)
 class FailureAction:
-    """Where a failed run is announced. At most one field is set."""
+    """Where a failed run is announced. At most one field is set.
+
+    receiver: A receiver of the trigger recipe.
+    """
     job: str | None = None
     queue: str | None = None
+    receiver: str | None = None
     topic: str | None = None
     webhook: str | None = None
 
@@ -409,6 +415,7 @@ class Task:
     backoff_ms: The bound of the random wait before the first retry. Default: 1000.
     command: What `troupe worker --shell` runs.
     costs: Placement costs from 0 to 10,000, by a worker's label or name.
+    cron_environment: The command starts in $HOME, as under cron.
     delay_ms: The wait after the rule is met.
     env: Environment variables, which override the job's.
     for_each: Fan out over the items of this upstream task.
@@ -430,14 +437,17 @@ class Task:
     sla_ms: The task is overdue this long after ready.
     spread: `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
     start_timeout_ms: Limits the wait to start.
+    strict_secrets: A masked result fails a task with dependants.
     timeout_ms: Limits one attempt.
     total_timeout_ms: Limits all attempts.
+    wait_for_children: The attempt includes background processes.
     weight: The load that the task puts on a worker. Default: 1.
     """
     anti_affinity: str | None = None
     backoff_ms: int | None = None
     command: str | None = None
     costs: Sequence[Amount] | None = None
+    cron_environment: bool | None = None
     delay_ms: int | None = None
     depends_on: Sequence[str] | None = None
     env: Sequence[Variable] | None = None
@@ -463,8 +473,10 @@ class Task:
     sla_ms: int | None = None
     spread: str | None = None
     start_timeout_ms: int | None = None
+    strict_secrets: bool | None = None
     timeout_ms: int | None = None
     total_timeout_ms: int | None = None
+    wait_for_children: bool | None = None
     weight: int | None = None
 
 
@@ -578,6 +590,8 @@ class DescribeTaskResult:
     error: The error message of the last attempt.
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+    masking: How far the masking of secrets may change the result: any, words or none. Empty below
+        level 5.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     state: The task's state, such as ready, running, succeeded or dead.
@@ -589,6 +603,7 @@ class DescribeTaskResult:
     error: str
     item: bytes
     items: int
+    masking: str = ""
     parameters: bytes
     payload: bytes
     progress: bytes
@@ -727,6 +742,7 @@ class Report:
     items: On success, the items for a task that fans out over this one.
     log: Where the worker keeps its log.
     name: The name of the assignment.
+    note: A remark on the attempt, for `troupe tasks explain`.
     output: The progress, the result or the error message.
     retry: False makes a failure permanent. Default: true.
     state: Default: running.
@@ -738,6 +754,7 @@ class Report:
     items: Sequence[bytes] | None = None
     log: str | None = None
     name: str | None = None
+    note: str | None = None
     output: bytes | None = None
     retry: bool | None = None
     state: ReportState | None = None

@@ -9,6 +9,7 @@ import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import troupe.api.Tasks;
 import troupe.api.Tasks.ReportResultReplies;
@@ -17,6 +18,7 @@ import troupe.api.Tasks.ReportState;
 /** Runs the handler for one assignment, and reports its start, heartbeats and outcome. */
 final class Attempt implements Runnable {
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(1);
+  private static final String MASKED_NOTE = "masked a secret in the result";
 
   private final Worker worker;
   private final Tasks.Assignment assignment;
@@ -25,6 +27,7 @@ final class Attempt implements Runnable {
   private final Signal returned = new Signal();
   private final Signal logSent = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
+  private String masking = ""; // Likewise. It stays empty below feature level 5.
   /** Null until the handler ends, and after a cancellation, which may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
@@ -80,7 +83,7 @@ final class Attempt implements Runnable {
   private boolean execute() {
     worker.freeSlots.acquireUninterruptibly();
     try {
-      Duration grace = readGrace();
+      Duration grace = readDetails();
       Session reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
       if (task.isCancelled || !readSecrets()) return false;
@@ -100,9 +103,12 @@ final class Attempt implements Runnable {
     }
   }
 
-  private Duration readGrace() {
+  /** Learns how far masking may change the result, and returns the job's worker_grace. */
+  private Duration readDetails() {
     try {
-      return Duration.ofMillis(task.describe(assignment.task()).workerGraceMs());
+      var details = task.describe(assignment.task());
+      masking = details.masking();
+      return Duration.ofMillis(details.workerGraceMs());
     } catch (TroupeException error) {
       Transport.LOG.log(WARNING, "task " + assignment.name() + " will be cancelled if the session "
           + "is lost, because its worker_grace cannot be read: " + error);
@@ -128,9 +134,7 @@ final class Attempt implements Runnable {
       byte[] result = worker.handler.run(task);
       if (Thread.interrupted()) throw new InterruptedException("the handler was interrupted");
       if (task.isCancelled) return;
-      outcome = report(ReportState.SUCCEEDED)
-          .output(result == null ? null : task.secrets.mask(result))
-          .items(task.items.stream().map(task.secrets::mask).toList());
+      outcome = success(result == null ? new byte[0] : result);
     } catch (Throwable error) { // Even an Error ends only this attempt.
       if (task.isCancelled) return;
       outcome = failure(task.secrets.mask(error.getClass().getSimpleName()),
@@ -139,6 +143,24 @@ final class Attempt implements Runnable {
     } finally {
       returned.set();
     }
+  }
+
+  private Tasks.Report success(byte[] result) {
+    List<byte[]> items = List.copyOf(task.items);
+    String damage = task.secrets.damageTo(result, items, masking);
+    if (damage != null) {
+      logRemark(damage);
+      return failure("secret_in_output", damage).retry(false);
+    }
+    var report = report(ReportState.SUCCEEDED).output(task.secrets.mask(result)).items(items);
+    if (Arrays.equals(report.output(), result)) return report;
+    logRemark(MASKED_NOTE);
+    return masking.isEmpty() ? report : report.note(MASKED_NOTE); // An older server refuses it.
+  }
+
+  private void logRemark(String remark) {
+    byte[] bytes = ("\n[troupe: " + remark + "]\n").getBytes(UTF_8);
+    log.write(bytes, 0, bytes.length);
   }
 
   private void logFailure(Throwable error) {

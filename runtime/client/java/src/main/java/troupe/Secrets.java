@@ -1,19 +1,26 @@
 package troupe;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 
 /** The secrets of one attempt. It masks their values in what the worker sends. */
 final class Secrets {
   static final Secrets NONE = new Secrets(Map.of());
   private static final int MAX_SECRET_BYTES = 64 << 10;
+  /** With a zero for each secret, this finds one that is part of a word, or a whole line. */
+  private static final Pattern BEYOND_WORDS =
+      Pattern.compile("(?md)[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$");
 
   final Map<String, String> values;
 
@@ -53,6 +60,22 @@ final class Secrets {
       throw new IOException("cannot read the secret " + name + ": " + error, error);
     }
     throw new IOException(rule);
+  }
+
+  /** Returns an error if masking would change an item, or the result too much; otherwise null. */
+  String damageTo(byte[] result, List<byte[]> items, String allowed) {
+    String marked = new String(result, ISO_8859_1).replace('\0', '\1');
+    for (String value : values.values().stream().filter(text -> !text.isEmpty())
+        .sorted(Comparator.comparing(String::length).reversed()).toList()) {
+      marked = marked.replace(new String(value.getBytes(UTF_8), ISO_8859_1), "\0");
+    }
+    boolean inItem = items.stream().anyMatch(item -> !Arrays.equals(mask(item), item));
+    boolean inResult = allowed.equals("none") && marked.contains("\0")
+        || allowed.equals("words") && BEYOND_WORDS.matcher(marked).find();
+    if (!inItem && !inResult) return null;
+    return (inItem ? "an item" : "the result") + " contains the value of a secret, and other tasks "
+        + "would read *** in its place; leave the value out, or move it from `secrets` to `env` if "
+        + "it is not secret";
   }
 
   byte[] mask(byte[] data) {

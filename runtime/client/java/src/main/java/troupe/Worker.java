@@ -168,7 +168,7 @@ public final class Worker extends Loop {
    */
   private String asRecord(boolean isDraining) {
     return "slots: " + slots + "\nlabels: " + String.join(",", labels) + "\ndraining: " + isDraining
-        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets") + "\n"
+        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking") + "\n"
         + (jobs == null || jobs.isEmpty() ? "" : "jobs: " + String.join(",", jobs) + "\n");
   }
 

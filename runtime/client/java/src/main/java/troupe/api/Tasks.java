@@ -334,6 +334,7 @@ public final class Tasks {
     private List<String> skipDates;
     private Long slaMs;
     private Long startDeadlineMs;
+    private Boolean strictSecrets;
     private List<Task> tasks;
     private String timezone;
     private Boolean uniqueKeys;
@@ -401,6 +402,9 @@ public final class Tasks {
     /** An older fire time never starts a run. */
     public Job startDeadlineMs(long value) { startDeadlineMs = value; return this; }
     public Long startDeadlineMs() { return startDeadlineMs; }
+    /** Sets `strict_secrets` for all tasks. */
+    public Job strictSecrets(boolean value) { strictSecrets = value; return this; }
+    public Boolean strictSecrets() { return strictSecrets; }
     public Job tasks(List<Task> value) { tasks = value; return this; }
     public List<Task> tasks() { return tasks; }
     /** An IANA time zone. Empty: UTC. */
@@ -427,12 +431,16 @@ public final class Tasks {
   public static final class FailureAction {
     private String job;
     private String queue;
+    private String receiver;
     private String topic;
     private String webhook;
     public FailureAction job(String value) { job = value; return this; }
     public String job() { return job; }
     public FailureAction queue(String value) { queue = value; return this; }
     public String queue() { return queue; }
+    /** A receiver of the trigger recipe. */
+    public FailureAction receiver(String value) { receiver = value; return this; }
+    public String receiver() { return receiver; }
     public FailureAction topic(String value) { topic = value; return this; }
     public String topic() { return topic; }
     public FailureAction webhook(String value) { webhook = value; return this; }
@@ -445,6 +453,7 @@ public final class Tasks {
     private Long backoffMs;
     private String command;
     private List<Amount> costs;
+    private Boolean cronEnvironment;
     private Long delayMs;
     private List<String> dependsOn;
     private List<Variable> env;
@@ -470,8 +479,10 @@ public final class Tasks {
     private Long slaMs;
     private String spread;
     private Long startTimeoutMs;
+    private Boolean strictSecrets;
     private Long timeoutMs;
     private Long totalTimeoutMs;
+    private Boolean waitForChildren;
     private Long weight;
     /** Tasks with the same name here never share a worker. */
     public Task antiAffinity(String value) { antiAffinity = value; return this; }
@@ -485,6 +496,9 @@ public final class Tasks {
     /** Placement costs from 0 to 10,000, by a worker's label or name. */
     public Task costs(List<Amount> value) { costs = value; return this; }
     public List<Amount> costs() { return costs; }
+    /** The command starts in $HOME, as under cron. */
+    public Task cronEnvironment(boolean value) { cronEnvironment = value; return this; }
+    public Boolean cronEnvironment() { return cronEnvironment; }
     /** The wait after the rule is met. */
     public Task delayMs(long value) { delayMs = value; return this; }
     public Long delayMs() { return delayMs; }
@@ -556,12 +570,18 @@ public final class Tasks {
     /** Limits the wait to start. */
     public Task startTimeoutMs(long value) { startTimeoutMs = value; return this; }
     public Long startTimeoutMs() { return startTimeoutMs; }
+    /** A masked result fails a task with dependants. */
+    public Task strictSecrets(boolean value) { strictSecrets = value; return this; }
+    public Boolean strictSecrets() { return strictSecrets; }
     /** Limits one attempt. */
     public Task timeoutMs(long value) { timeoutMs = value; return this; }
     public Long timeoutMs() { return timeoutMs; }
     /** Limits all attempts. */
     public Task totalTimeoutMs(long value) { totalTimeoutMs = value; return this; }
     public Long totalTimeoutMs() { return totalTimeoutMs; }
+    /** The attempt includes background processes. */
+    public Task waitForChildren(boolean value) { waitForChildren = value; return this; }
+    public Boolean waitForChildren() { return waitForChildren; }
     /** The load that the task puts on a worker. Default: 1. */
     public Task weight(long value) { weight = value; return this; }
     public Long weight() { return weight; }
@@ -709,14 +729,24 @@ public final class Tasks {
    * @param error The error message of the last attempt.
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+   * @param masking How far the masking of secrets may change the result: any, words or none. Empty
+   *   below level 5.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param state The task's state, such as ready, running, succeeded or dead.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
    */
   public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
-      String error, byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress,
-      String reason, byte[] result, String state, long workerGraceMs) {}
+      String error, byte[] item, long items, String masking, byte[] parameters, byte[] payload,
+      byte[] progress, String reason, byte[] result, String state, long workerGraceMs) {
+    /** Leaves the components of later releases empty. */
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
+        byte[] result, String state, long workerGraceMs) {
+      this(attempt, command, dependsOn, error, item, items, "", parameters, payload, progress,
+          reason, result, state, workerGraceMs);
+    }
+  }
 
   public static final class ListJobsParams {
     private String after;
@@ -907,6 +937,7 @@ public final class Tasks {
     private List<byte[]> items;
     private String log;
     private String name;
+    private String note;
     private byte[] output;
     private Boolean retry;
     private ReportState state;
@@ -929,6 +960,9 @@ public final class Tasks {
     /** The name of the assignment. */
     public Report name(String value) { name = value; return this; }
     public String name() { return name; }
+    /** A remark on the attempt, for `troupe tasks explain`. */
+    public Report note(String value) { note = value; return this; }
+    public String note() { return note; }
     /** The progress, the result or the error message. */
     public Report output(byte[] value) { output = value; return this; }
     public byte[] output() { return output; }
