@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <troupe/sdk/typed_recipe.hpp>
-
 #include "codec/amounts.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"

@@ -3,6 +3,8 @@
 
 #include <schemas/scheduler.capnp.h>
 
+#include <troupe/sdk/typed_recipe.hpp>
+
 #include "methods.hpp"
 
 namespace scheduler {
