@@ -10,6 +10,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/sdk/named_options.hpp>
+
 #include "runtime/compose/describe.hpp"
 #include "runtime/config/deployment_file.hpp"
 #include "runtime/config/option_scalar.hpp"
@@ -121,7 +123,7 @@ void add_option_schemas(schema_json& object, const std::vector<option_spec>& spe
 
     const auto dot = spec.name.find('.');
     const auto top = spec.name.substr(0, dot);
-    if (spec.required) {
+    if (spec.required && !sdk::is_per_entry(spec)) {
       auto& required = object["required"];
       if (required.empty() || required.back() != top) required.push_back(top);
     }
@@ -130,9 +132,12 @@ void add_option_schemas(schema_json& object, const std::vector<option_spec>& spe
       property = std::move(schema);
       continue;
     }
-    if (property.is_null()) property = closed_object();
-    property["properties"][spec.name.substr(dot + 1)] = std::move(schema);
-    if (spec.required) property["required"].push_back(spec.name.substr(dot + 1));
+    if (sdk::is_per_entry(spec)) property["type"] = "object";
+    auto& group = sdk::is_per_entry(spec) ? property["additionalProperties"] : property;
+    if (group.is_null()) group = closed_object();
+    const auto key = spec.name.substr(spec.name.rfind('.') + 1);
+    group["properties"][key] = std::move(schema);
+    if (spec.required) group["required"].push_back(key);
   }
 }
 

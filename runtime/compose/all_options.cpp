@@ -2,6 +2,8 @@
 #include <map>
 #include <set>
 
+#include <troupe/sdk/named_options.hpp>
+
 #include "runtime/compose/describe.hpp"
 #include "runtime/config/option_scalar.hpp"
 
@@ -160,6 +162,12 @@ private:
     for (const auto& spec : type.options) {
       const auto dot = spec.name.find('.');
       const auto prefix = dot == std::string::npos ? "" : spec.name.substr(0, dot);
+      if (sdk::is_per_entry(spec)) {
+        if (prefix != group) out += commented_out("    " + prefix + ":\n      NAME:\n");
+        group = prefix;
+        out += commented_out(option(spec, "        ", spec.name.substr(spec.name.rfind('.') + 1)));
+        continue;
+      }
       if (!prefix.empty() && prefix != group) out += "    " + prefix + ":\n";
       group = prefix;
       out += option(spec, group.empty() ? "    " : "      ", spec.name.substr(dot + 1));

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include <troupe/sdk/named_options.hpp>
+
 #include "runtime/config/option_scalar.hpp"
 
 namespace troupe::compose {
@@ -37,7 +39,9 @@ bool is_collection(sdk::option_kind kind) {
 }
 
 std::string mistake_in(const sdk::option_spec& spec) {
-  if (!is_identifier(spec.name, 1)) return "the name may have only a-z, 0-9, _ and one inner dot";
+  auto name = spec.name;
+  if (sdk::is_per_entry(spec)) name.erase(name.find(sdk::any_entry), 2);
+  if (!is_identifier(name, 1)) return "the name may have only a-z, 0-9, _ and one inner dot";
   const auto top = spec.name.substr(0, spec.name.find('.'));
   if (top == "type" || top == "on" || top == "wires") return "the name is reserved; rename it";
   if (spec.doc.empty()) return "the description is empty; write one";

@@ -4,6 +4,8 @@
 #include <fstream>
 #include <functional>
 
+#include <troupe/sdk/named_options.hpp>
+
 namespace troupe::compose {
 namespace {
 
@@ -15,7 +17,7 @@ void hash_named_files(plan& deployment) {
   for (auto& component : deployment.components) {
     // Built-in components read through the disk port, whose root is the data directory.
     const std::filesystem::path base = component.type->plugin.empty() ? deployment.data_dir : "";
-    for (const auto& spec : component.type->options) {
+    for (const auto& spec : sdk::expand_entries(component.type->options, component.options)) {
       if (spec.kind != sdk::option_kind::text || !spec.name.ends_with("_file") ||
           spec.name == "tls_password_file" || !component.options.has(spec.name))
         continue;

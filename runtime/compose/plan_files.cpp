@@ -9,6 +9,7 @@
 #include <optional>
 
 #include <troupe/sdk/file_option.hpp>
+#include <troupe/sdk/named_options.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
 #include "runtime/compose/findings.hpp"
@@ -82,7 +83,7 @@ sdk::option_values with_examined_files(const planned_component& component,
   // Built-in components read through the disk port, whose root is the data directory.
   const auto base = component.type->plugin.empty() ? data_dir : std::filesystem::path{};
   auto values = component.options;
-  for (const auto& spec : component.type->options) {
+  for (const auto& spec : sdk::expand_entries(component.type->options, component.options)) {
     if (spec.kind != sdk::option_kind::text || !values.has(spec.name)) continue;
     const auto path = base / values.text(spec.name);
     if (spec.name.ends_with("_keytab"))
@@ -94,7 +95,7 @@ sdk::option_values with_examined_files(const planned_component& component,
 
 void warn_about_unreadable_files(const planned_component& component,
                                  const sdk::option_values& values, findings& found) {
-  for (const auto& spec : component.type->options) {
+  for (const auto& spec : sdk::expand_entries(component.type->options, component.options)) {
     const auto contents = sdk::examined_file(values, spec.name);
     if (!contents || contents->ok()) continue;
     found.add(sdk::severity::warning, component,

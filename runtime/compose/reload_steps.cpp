@@ -8,6 +8,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/roles/coordinator.hpp>
 #include <troupe/roles/recipe.hpp>
+#include <troupe/sdk/named_options.hpp>
 
 #include "runtime/config/option_scalar.hpp"
 
@@ -64,7 +65,7 @@ std::vector<component_difference> differences_of(const planned_component& from,
     found.push_back({"on", std::to_string(from.reactor) + " -> " + std::to_string(to.reactor)});
   if (from.wires != to.wires)
     found.push_back({"wires", wires_text(from) + " -> " + wires_text(to)});
-  for (const auto& spec : from.type->options) {
+  for (const auto& spec : sdk::expand_entries(from.type->options, from.options, to.options)) {
     const auto before = value_in(from.options.all(), spec.name);
     const auto after = value_in(to.options.all(), spec.name);
     if (before != after) {

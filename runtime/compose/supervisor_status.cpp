@@ -4,6 +4,8 @@
 #include <limits>
 #include <variant>
 
+#include <troupe/sdk/named_options.hpp>
+
 #include "runtime/compose/describe.hpp"
 #include "runtime/compose/health/own_verdict.hpp"
 #include "runtime/compose/members/own_report.hpp"
@@ -33,7 +35,7 @@ std::string text_of(const sdk::option_value& value) {
 
 role::overview::values options_of(const planned_component& from) {
   role::overview::values shown;
-  for (const auto& spec : from.type->options) {
+  for (const auto& spec : sdk::expand_entries(from.type->options, from.options)) {
     const auto found = from.options.all().find(spec.name);
     const bool has_value =
         found != from.options.all().end() && !std::holds_alternative<std::monostate>(found->second);
@@ -45,7 +47,7 @@ role::overview::values options_of(const planned_component& from) {
 
 role::overview::values agreed_options_of(const planned_component& from) {
   role::overview::values agreed;
-  for (const auto& spec : from.type->options) {
+  for (const auto& spec : sdk::expand_entries(from.type->options, from.options)) {
     if (!spec.is_agreed || spec.is_secret) continue;
     const bool is_set = from.options.has(spec.name);
     agreed.emplace_back(spec.name, is_set ? text_of(from.options.all().at(spec.name)) : "not set");

@@ -52,6 +52,14 @@ void expand_path(located_entry* entry, const environment& variables, report& err
   path.replace(0, 1, home);
 }
 
+void expand_file_options(located_value& options, const environment& variables, report& errors) {
+  for (auto& option : options.entries) {
+    if (names_file(option.key.text)) expand_path(&option, variables, errors);
+    for (auto& named : option.value.entries)
+      expand_file_options(named.value, variables, errors);
+  }
+}
+
 }  // namespace
 
 void expand_home_paths(located_value& root, const environment& variables, report& errors) {
@@ -63,8 +71,7 @@ void expand_home_paths(located_value& root, const environment& variables, report
       expand_path(plugin.find("path"), variables, errors);
   if (auto* components = root.find("components"))
     for (auto& component : components->value.entries)
-      for (auto& option : component.value.entries)
-        if (names_file(option.key.text)) expand_path(&option, variables, errors);
+      expand_file_options(component.value, variables, errors);
 }
 
 }  // namespace troupe::config

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+#include <troupe/sdk/named_options.hpp>
+
 #include "runtime/config/fields.hpp"
 #include "runtime/config/option_scalar.hpp"
 
@@ -59,6 +62,10 @@ private:
     const auto members = members_of(key);
     if (members.empty()) {
       refuse_unknown(entry.key);
+    } else if (members.front().starts_with("*.")) {
+      if (!expect_secret_mapping(entry.value, key)) return;
+      for (const auto& named : entry.value.entries)
+        read_entry(key, named);
     } else {
       read_group(entry, members);
     }
@@ -79,6 +86,53 @@ private:
     for (const auto& entry : group.value.entries) {
       if (const auto* spec = find(name + '.' + entry.key.text)) read(*spec, entry);
     }
+  }
+
+  /// Named entries describe other services, so a misplaced value may be a URL with a token.
+  bool expect_secret_mapping(const located_value& value, const std::string& name) {
+    if (value.is_mapping()) return true;
+    broken_ = true;
+    if (value.broken) return false;
+    errors_.hide_line(value.where);
+    errors_.error(value.where, name + " must be a mapping",
+                  "`troupe describe " + type_.name + "` lists its keys");
+    return false;
+  }
+
+  void read_entry(const std::string& group, const located_entry& named) {
+    const auto& name = named.key.text;
+    const auto is_allowed = [](char c) { return ascii::is_alnum(c) || c == '-' || c == '_'; };
+    if (name.empty() || name.size() > 64 || !std::ranges::all_of(name, is_allowed)) {
+      errors_.error(named.key.where, "this is no valid name in " + group,
+                    "use 1 to 64 letters, digits, - and _");
+      return;
+    }
+    const auto path = group + '.' + name;
+    if (!expect_secret_mapping(named.value, path)) return;
+    const auto members = members_of(group + ".*");
+    for (const auto& entry : named.value.entries)
+      if (std::ranges::count(members, entry.key.text) == 0) errors_.hide_line(entry.key.where);
+    refuse_unknown_keys(named.value, members, path, errors_);
+    for (const auto& member : members) {
+      auto spec = *find(group + ".*." + member);
+      spec.name = path + '.' + member;
+      values_.set(spec.name, spec.default_value);
+      if (const auto* entry = named.value.find(member)) {
+        read_entry_option(spec, *entry);
+      } else if (spec.required) {
+        errors_.error(named.key.where, path + " lacks the option " + member,
+                      "write " + member + ": " + spec.example);
+      }
+    }
+  }
+
+  void read_entry_option(const option_spec& spec, const located_entry& entry) {
+    if (!spec.name.ends_with("_file") || entry.value.text.find(':') == std::string::npos)
+      return read(spec, entry);
+    errors_.hide_line(entry.value.where);
+    errors_.error(entry.value.where,
+                  spec.name + " names no file; its value is not shown, because it may be a secret",
+                  "write the value to a file, and give that file's path, without a colon");
   }
 
   void read(const option_spec& spec, const located_entry& entry) {
@@ -119,7 +173,7 @@ private:
 
   void refuse_missing() {
     for (const auto& spec : type_.options) {
-      if (!spec.required || place_of(spec.name) != nullptr) continue;
+      if (!spec.required || sdk::is_per_entry(spec) || place_of(spec.name) != nullptr) continue;
       const auto dot = spec.name.find('.');
       auto example = spec.name + ": " + (spec.example.empty() ? "..." : spec.example);
       if (dot != std::string::npos) {
