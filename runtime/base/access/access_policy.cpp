@@ -8,6 +8,7 @@
 #include <arpa/inet.h>
 #include <openssl/crypto.h>
 
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/text.hpp>
 
@@ -302,7 +303,9 @@ void access_policy::set_user(const std::string& name, std::shared_ptr<const acce
   const auto release = [&](const identity& subject) {
     if (owner_of(subject) == name) owners_.erase(owner_key(subject));
   };
+  const identity delegate{std::string{delegate_scheme}, name};
   if (const auto old = users_.find(name); old != users_.end()) {
+    release(delegate);
     std::ranges::for_each(old->second->identities, release);
     std::ranges::for_each(old->second->tokens, release, identity_of);
     users_.erase(old);
@@ -311,7 +314,8 @@ void access_policy::set_user(const std::string& name, std::shared_ptr<const acce
   for (const auto& subject : user->identities)
     owners_.emplace(owner_key(subject), owner{name, user.get(), nullptr});
   for (const auto& token : user->tokens)
-    owners_.emplace(identity_of(token), owner{name, user.get(), &token});
+    if (!is_retired(token)) owners_.emplace(identity_of(token), owner{name, user.get(), &token});
+  owners_.emplace(delegate, owner{name, user.get(), nullptr});
   users_.emplace(name, std::move(user));
 }
 

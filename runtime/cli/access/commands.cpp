@@ -12,6 +12,8 @@
 #include <vector>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/delegation.hpp>
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/cli/access/policy_file.hpp"
@@ -32,7 +34,7 @@ struct access_arguments {
   std::int64_t lifetime_ms = 0;
   bool audit_only = false;
   std::string file;
-  bool dry_run = false, prune = false;
+  bool dry_run = false, prune = false, keep_rules = false;
 
   [[nodiscard]] access_op request(action what) const {
     auto made = op;
@@ -220,10 +222,48 @@ int create_token(const access_arguments& given, workplace& at) {
   });
 }
 
+/// A recipe that acts for stored callers serves `rules_of_token`.
+std::vector<std::string> token_rules_in(const std::string& mount, const std::string& id,
+                                        workplace& at) {
+  std::vector<std::string> names;
+  json_value params{{"token", id}};
+  try {
+    do {
+      const auto page = recipe_client{at, mount}.call("rules_of_token", params);
+      for (const auto& name : page.at("rules"))
+        names.push_back(name.get<std::string>());
+      params["after"] = page.at("next");
+    } while (!params["after"].get<std::string>().empty());
+  } catch (const recipe_refusal& refusal) {
+    if (refusal.error != error_code::unimplemented) throw;
+  }
+  return names;
+}
+
+/// Runs after the revocation, which a stalled recipe must neither delay nor fail.
+void name_token_rules(const std::string& id, bool are_kept, workplace& at) {
+  try {
+    for (const auto& mount : mount_paths(at)) {
+      for (const auto& name : token_rules_in(mount, id, at)) {
+        at.err << "troupe: the rule " << harmless(name) << " in " << harmless(mount)
+               << (are_kept ? " now acts for the token's user\n"
+                            : " is paused; define or apply it again to resume it\n");
+      }
+    }
+  } catch (const std::runtime_error& error) {
+    at.err << "troupe: the token is revoked, but its rules could not be listed ("
+           << harmless(error.what()) << "); `troupe doctor` names the paused ones\n";
+  }
+}
+
 int revoke_token(const access_arguments& given, workplace& at) {
   auto op = given.request(action::revoke_token);
   if (is_token(op.token)) op.token = std::string{token_id(token_hash(op.token))};
-  return change_policy(at, std::move(op));
+  const auto id = op.token;
+  if (given.keep_rules) op.token += keep_rules_suffix;
+  const int code = change_policy(at, std::move(op));
+  if (code == exit_ok) name_token_rules(id, given.keep_rules, at);
+  return code;
 }
 
 int enable_access_control(const access_arguments& given, workplace& at) {
@@ -256,6 +296,9 @@ public:
   }
   access_command& role() { return word("ROLE", given_->op.role, "The role's name"); }
   access_command& token() {
+    command_.add_flag("--keep-rules", given_->keep_rules,
+                      "For a planned rotation: hand the token's rules and failure alerts to its "
+                      "user, instead of pausing them");
     return word("ID", given_->op.token, "The id from `token list`, or the token itself");
   }
 

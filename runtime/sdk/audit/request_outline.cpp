@@ -7,6 +7,7 @@
 #include <variant>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
@@ -41,6 +42,7 @@ std::string arguments_of(const access_op& op) {
   add("path", op.path);
   const auto* const id_name = op.what == access_op::action::apply ? "plan" : "token";
   if (find_token(op.token).empty()) add(id_name, token_id(op.token));
+  if (op.token.ends_with(keep_rules_suffix)) add("keep_rules", "true");
   if (op.what == access_op::action::set_mode) add("mode", to_string(op.mode));
   if (op.what != access_op::action::apply) return text;
   constexpr std::string_view digest = " identity digest";

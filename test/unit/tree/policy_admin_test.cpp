@@ -5,6 +5,8 @@
 #include <iterator>
 #include <string>
 
+#include <troupe/base/delegation.hpp>
+
 #include "actors/tree/core/policy/changes.hpp"
 #include "actors/tree/core/policy/records.hpp"
 #include "test/unit/tree/policy_fixture.hpp"
@@ -218,6 +220,27 @@ TEST_CASE("policy: invalid changes are refused with a reason", "[policy]") {
   CHECK(server.tree_.committed().applied() == before);
 }
 
+TEST_CASE("policy: retired tokens are bounded, and let only stored callers act", "[policy]") {
+  auto user = parse_user_record(frozen_record("user-retired"));
+  CHECK(to_record(user) == frozen_record("user-retired"));
+  user.tokens.resize(access_limits::retired_tokens_per_user, {"00", {}, handed_over});
+  user.tokens.push_back({token_hash(numbered_token(1)), {1}, {2}});
+  access_policy policy;
+  policy.set_user("ann", std::make_shared<access_user>(user));
+  const auto acts = [&](const char* id, wall_time since) {
+    const std::vector<identity> stored{{"token", id}, {"user", "ann"}};
+    CHECK(policy.is_revoked(std::make_shared<const std::vector<identity>>(stored)));
+    return !policy.is_revoked(acting_identities(policy, stored, since));
+  };
+  CHECK(acts("3f9a1c0b7d2e4a68", {1700086400000}));
+  CHECK_FALSE(acts("3f9a1c0b7d2e4a68", {1700086400001}));
+  CHECK(acts("0123456789abcdef", {1700086400001}));
+  CHECK_FALSE(acts("ffffffffffffffff", {}));
+  user = parse_user_record(plan_change(policy, issuing(2), {}, {3})->data.value());
+  CHECK(user.tokens.size() == access_limits::retired_tokens_per_user + 1);
+  CHECK(user.tokens.front().hash == "0123456789abcdef");
+}
+
 TEST_CASE("policy: limits hold, and expired tokens make room", "[policy]") {
   governed_tree server;
   for (std::size_t i = 0; i < access_limits::tokens_per_user; ++i)
@@ -225,7 +248,7 @@ TEST_CASE("policy: limits hold, and expired tokens make room", "[policy]") {
   CHECK(server.attempt(issuing(99)).number == access_limits::tokens_per_user);
   server.now_ += 1h;
   server.administer(issuing(99));
-  CHECK(server.policy().users().at("ann")->tokens.size() == 1);
+  CHECK(count_tokens(*server.policy().users().at("ann")) == 1);
 
   access_policy full;
   access_role role;

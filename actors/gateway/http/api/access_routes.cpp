@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -215,7 +216,7 @@ bool is_access_route(std::string_view path) noexcept {
 api_plan plan_access(const api_request& request, std::string_view entropy) {
   const auto& route = request.target.path;
   if (route == "/v1/auth/explain") return plan_explanation(request);
-  allow_parameters(request, {});
+  if (!route.starts_with("/v1/tokens/")) allow_parameters(request, {});
   if (route == "/v1/quotas") {
     allow_methods(request, "GET, HEAD");
     auto plan = plan_access_op({.what = access_action::list_quotas}, [](const std::string& answer) {
@@ -236,8 +237,10 @@ api_plan plan_access(const api_request& request, std::string_view entropy) {
   if (segments[0] == "roles") return plan_roles(request, names);
   if (segments[0] != "tokens" || names.size() != 1) throw_unknown_access_route();
   allow_methods(request, "DELETE");
-  return plan_access_op(
-      {.what = access_action::revoke_token, .token = with_token_ids(std::string{names[0]})});
+  allow_parameters(request, {"keep_rules"});
+  auto id = with_token_ids(std::string{names[0]});
+  if (flag_parameter(request, "keep_rules")) id += keep_rules_suffix;
+  return plan_access_op({.what = access_action::revoke_token, .token = std::move(id)});
 }
 
 }  // namespace troupe::http

@@ -175,7 +175,7 @@ constexpr const char* openapi_paths = R"({
     "delete": {
       "operationId": "revoke_token",
       "summary": "Revokes a token, and closes its connections. Administrative.",
-      "parameters": ["token"],
+      "parameters": ["token", "keep_rules"],
       "responses": {"204": null}}},
   "/v1/roles": {
     "get": {
@@ -246,6 +246,7 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"explained-user", "query", "string", "A user's name.", "user"},
     {"explained-path", "query", "string", "A znode's path.", "path"},
     {"permission", "query", "string", "The permission to check: read, write or admin."},
+    {"keep_rules", "query", "boolean", "Hands the token's rules to its user, so that they go on."},
     {"stat", "query", "boolean", "Selects the znode's stat."},
     {"acl", "query", "boolean", "Selects the znode's ACL."},
     {"children", "query", "boolean", "Selects a page of children, in name order."},

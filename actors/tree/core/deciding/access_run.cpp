@@ -6,6 +6,7 @@
 
 #include <troupe/base/check.hpp>
 
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/policy/changes.hpp"
@@ -142,7 +143,13 @@ write_result draft_access(const check_context& in, const access_op& op, const le
             level_refusal("access control", feature_level::v0_3, levels),
             {}};
   }
-  const auto change = plan_change(access.policy(), op, in.who, in.pending.draft_time());
+  if (levels.level < feature_level::v0_5 && op.token.ends_with(keep_rules_suffix)) {
+    return {error_code::unimplemented,
+            level_refusal("`token revoke --keep-rules`", feature_level::v0_5, levels),
+            {}};
+  }
+  const auto change =
+      plan_change(access.policy(), op, in.who, in.pending.draft_time(), levels.level);
   if (!change) return change.error();
   if (!top.exists && is_withdrawal(op)) return {};
   auto error = top.exists ? error_code::ok : draft_first_records(in, into);

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -52,18 +53,28 @@ bool has_digest_hash(std::string_view id) {
 }
 
 std::size_t logins_of(const access_user& user) {
-  return user.identities.size() + user.tokens.size();
+  return user.identities.size() + count_tokens(user);
+}
+
+/// A retired token can still be revoked, because a leak may be discovered after a rotation.
+std::string user_with_token(const access_policy& policy, std::string_view id) {
+  const auto owner = policy.owner_of({std::string{token_scheme}, std::string{id}});
+  if (!owner.empty()) return std::string{owner};
+  for (const auto& [name, user] : policy.users())
+    if (token_with_id(*user, id) != nullptr) return name;
+  return {};
 }
 
 class change_planner {
 public:
-  change_planner(const access_policy& policy, const access_op& op, wall_time now)
-      : policy_(policy), op_(op), now_(now), user_name_(op.user) {}
+  change_planner(const access_policy& policy, const access_op& op, wall_time now,
+                 feature_level level)
+      : policy_(policy), op_(op), now_(now), level_(level), user_name_(op.user) {}
 
   planned_change plan_user() {
     using enum access_op::action;
     if (op_.what == revoke_token) {
-      user_name_ = policy_.owner_of({std::string{token_scheme}, op_.token});
+      user_name_ = user_with_token(policy_, revoked_id());
       // The text may be a token that the operator took for its id, so the reason omits it.
       if (user_name_.empty())
         return policy_refusal(error_code::no_node, "no token has this id; see `troupe token list`");
@@ -114,7 +125,9 @@ private:
     if (op_.what == assign_role) return add_role();
     if (op_.what == create_token) return add_token();
     if (op_.what == revoke_token) {
-      std::erase_if(user_.tokens, [&](const auto& one) { return token_id(one.hash) == op_.token; });
+      auto token = *token_with_id(user_, revoked_id());
+      token.expires = handed_over;
+      end_token(token, op_.token.ends_with(keep_rules_suffix));
       return std::nullopt;
     }
     if (!is_user_name(op_.role)) return invalid_name("role");
@@ -122,6 +135,23 @@ private:
     return policy_refusal(error_code::no_node, "user " + user_name_ + " does not have the role " +
                                                    op_.role + "; see `troupe user show " +
                                                    user_name_ + "`");
+  }
+
+  [[nodiscard]] std::string_view revoked_id() const {
+    std::string_view id = op_.token;
+    if (id.ends_with(keep_rules_suffix)) id.remove_suffix(keep_rules_suffix.size());
+    return id;
+  }
+
+  /// `ended` must be a copy of one of the user's tokens.
+  void end_token(const access_token& ended, bool retires) {
+    auto& tokens = user_.tokens;
+    const auto id = token_id(ended.hash);
+    std::erase_if(tokens, [id](const access_token& token) { return token_id(token.hash) == id; });
+    if (!retires) return;
+    if (tokens.size() - count_tokens(user_) >= access_limits::retired_tokens_per_user)
+      tokens.erase(std::ranges::find_if(tokens, is_retired));
+    tokens.push_back({std::string{id}, ended.created, ended.expires});
   }
 
   problem add_identities() {
@@ -169,7 +199,7 @@ private:
     return std::nullopt;
   }
 
-  /// Also deletes the user's expired tokens, so that a rotation needs no clean-up.
+  /// Also retires the user's expired tokens, so that a rotation needs no clean-up.
   problem add_token() {
     if (!is_token_hash(op_.token))
       return invalid_argument(
@@ -179,10 +209,10 @@ private:
     if (std::ranges::count(user_.tokens, op_.token, &access_token::hash) != 0) return std::nullopt;
     if (!policy_.owner_of({std::string{token_scheme}, std::string{token_id(op_.token)}}).empty())
       return policy_refusal(error_code::node_exists, "another token has this id; make a new token");
-    std::erase_if(user_.tokens, [&](const access_token& token) {
-      return token.expires != wall_time{} && token.expires <= now_;
-    });
-    if (user_.tokens.size() >= access_limits::tokens_per_user)
+    for (const auto& token : policy_.users().at(user_name_)->tokens)
+      if (!is_retired(token) && token.expires != wall_time{} && token.expires <= now_)
+        end_token(token, level_ >= feature_level::v0_5);
+    if (count_tokens(user_) >= access_limits::tokens_per_user)
       return over_limit(access_limits::tokens_per_user, "tokens for one user");
     const bool expires = op_.lifetime != milliseconds{0};
     user_.tokens.push_back({op_.token, now_, expires ? now_ + op_.lifetime : wall_time{}});
@@ -227,6 +257,7 @@ private:
   const access_policy& policy_;
   const access_op& op_;
   const wall_time now_;
+  const feature_level level_;
   std::string user_name_;
   access_user user_;  ///< The record that `plan_user` edits.
   access_role role_;  ///< The record that `plan_role` edits.
@@ -249,10 +280,11 @@ bool keeps_admin(access_policy policy, const record_change& change, const identi
 }  // namespace
 
 result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
-                                                const identities& caller, wall_time now) {
+                                                const identities& caller, wall_time now,
+                                                feature_level level) {
   using enum access_op::action;
   if (op.what != set_mode) {
-    change_planner planner{policy, op, now};
+    change_planner planner{policy, op, now, level};
     const bool edits_role = op.what == grant || op.what == revoke || op.what == remove_role;
     auto change = edits_role ? planner.plan_role() : planner.plan_user();
     const bool may_lock_out =
@@ -312,6 +344,11 @@ write_result over_limit(std::size_t limit, const std::string& things) {
           static_cast<std::int64_t>(limit)};
 }
 
+std::size_t count_tokens(const access_user& user) {
+  return user.tokens.size() -
+         static_cast<std::size_t>(std::ranges::count_if(user.tokens, is_retired));
+}
+
 std::size_t count_logins(const access_policy& policy) {
   std::size_t count = 0;
   for (const auto& [name, user] : policy.users())
@@ -344,7 +381,7 @@ identities all_logins(const access_policy& policy, const std::string& name,
                       const access_user& user) {
   auto subjects = user.identities;
   for (const auto& token : user.tokens)
-    if (!policy.has_expired(token))
+    if (!policy.has_expired(token) && !is_retired(token))
       subjects.push_back({std::string{token_scheme}, std::string{token_id(token.hash)}});
   if (!subjects.empty()) subjects.push_back({std::string{user_scheme}, name});
   return std::make_shared<const std::vector<identity>>(std::move(subjects));

@@ -6,6 +6,7 @@
 #include <string>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/result.hpp>
 
 namespace troupe::tree {
@@ -17,6 +18,7 @@ inline constexpr std::size_t users = 5'000, roles = 5'000;
 inline constexpr std::size_t grants = 20'000, grants_per_role = 1'000;
 inline constexpr std::size_t logins = 20'000;  ///< Identities and tokens of all users together.
 inline constexpr std::size_t identities_per_user = 32, tokens_per_user = 32, roles_per_user = 32;
+inline constexpr std::size_t retired_tokens_per_user = 1'000;
 inline constexpr std::size_t path_bytes = 512, identity_bytes = 512;
 }  // namespace access_limits
 
@@ -29,7 +31,10 @@ struct record_change {
 /// Returns the change that `op`, which is no query, makes, or the refusal. Every operation changes
 /// one record, whose new data may equal the old.
 result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
-                                                const identities& caller, wall_time now);
+                                                const identities& caller, wall_time now,
+                                                feature_level level = program_level);
+/// Counts the tokens that are not retired.
+std::size_t count_tokens(const access_user& user);
 
 /// Returns the identity as a gateway gives it to a connection, or the refusal.
 result<identity, write_result> checked_identity(const identity& given);

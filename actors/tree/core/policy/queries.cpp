@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -45,7 +46,7 @@ policy_json status_json(const access_policy& policy) {
   for (const auto& [name, role] : policy.roles())
     grants += role->grants.size();
   for (const auto& [name, user] : policy.users())
-    tokens += user->tokens.size();
+    tokens += count_tokens(*user);
   return {{"mode", to_string(policy.mode())},
           {"users", policy.users().size()},
           {"roles", policy.roles().size()},
@@ -59,6 +60,7 @@ policy_json user_json(const access_policy& policy, const std::string& name,
   for (const auto& subject : user.identities)
     subjects.push_back(masked_text(subject));
   for (const auto& token : user.tokens) {
+    if (is_retired(token)) continue;
     tokens.push_back({{"id", token_id(token.hash)},
                       {"created_ms", token.created.ms},
                       {"expires_ms", token.expires == wall_time{} ? policy_json{}

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -33,9 +34,10 @@ std::string to_record(const access_user& user) {
     text.append("identity ").append(scheme).append(":").append(id).append("\n");
   for (const auto& role : user.roles)
     text.append("role ").append(role).append("\n");
-  for (const auto& [hash, created, expires] : user.tokens) {
-    text.append("token ").append(hash).append(" ").append(std::to_string(created.ms));
-    text.append(" ").append(std::to_string(expires.ms)).append("\n");
+  for (const auto& token : user.tokens) {
+    text.append(is_retired(token) ? "retired " : "token ").append(token.hash);
+    text.append(" ").append(std::to_string(token.created.ms));
+    text.append(" ").append(std::to_string(token.expires.ms)).append("\n");
   }
   return text;
 }
@@ -63,13 +65,14 @@ access_user parse_user_record(std::string_view text) {
       user.roles.emplace_back(line);
     } else if (keyword == "identity") {
       const auto scheme = take_field(line, ':');
-      if (scheme != token_scheme && scheme != user_scheme)
+      if (scheme != token_scheme && scheme != user_scheme && scheme != delegate_scheme)
         user.identities.push_back({std::string{scheme}, std::string{line}});
-    } else if (keyword == "token") {
+    } else if (keyword == "token" || keyword == "retired") {
       const auto hash = take_field(line);
       const auto created = parse_record_time(take_field(line));
       const auto expires = parse_record_time(line);
-      if (is_token_hash(hash) && created && expires)
+      const bool is_valid = keyword == "token" ? is_token_hash(hash) : hash == token_id(hash);
+      if (is_valid && created && expires)
         user.tokens.push_back({std::string{hash}, *created, *expires});
     }
   }
