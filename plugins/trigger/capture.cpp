@@ -109,9 +109,7 @@ private:
 
   /// Ids sort in the order of the changes.
   event_json begin(const rule& of, const char* kind) {
-    const auto id =
-        sdk::sortable_name(txn_.id().value, 19) + "-" + sdk::sortable_name(events_++, 5);
-    return {{"id", id}, {"rule", of.name}, {"event", kind}};
+    return {{"id", make_event_id(txn_.id(), events_++)}, {"rule", of.name}, {"event", kind}};
   }
 
   /// Returns false if the event would be too large with the data.
@@ -150,12 +148,10 @@ bool is_wanted(const rule& by, change_kind kind) {
 /// the fixed part of the rule's pattern.
 bool is_within_reach(sdk::txn& txn, const rule& of, std::string_view top,
                      const sdk::change& change) {
-  if (change.deleted_ancestors_admit && !change.deleted_ancestors_admit(of.identities()))
-    return false;
+  if (change.deleted_ancestors_admit && !change.deleted_ancestors_admit(of.acting)) return false;
   for (std::string_view path = change.path;; path = troupe::parent_path(path)) {
     const sdk::znode node{std::string{path}};
-    if (txn.find(node) && !txn.acl_allows(node, troupe::permission_read, of.identities()))
-      return false;
+    if (txn.find(node) && !txn.acl_allows(node, troupe::permission_read, of.acting)) return false;
     if (path.size() <= top.size()) return true;
   }
 }
@@ -163,14 +159,14 @@ bool is_within_reach(sdk::txn& txn, const rule& of, std::string_view top,
 /// The ACL of a znode that is gone is unknown, unless it was open. Its name is then visible to
 /// those who may list its parent, and its data to nobody.
 void fire(sdk::txn& txn, event_writer& events, rule& matching, const sdk::change& change) {
-  if (!txn.policy().grants(matching.identities(), troupe::grant_read, change.path)) return;
+  if (!txn.policy().grants(matching.acting, troupe::grant_read, change.path)) return;
   if (change.open) return events.add_change(matching, change, true);
   const sdk::znode node{change.path};
   const auto now = txn.find(node);
   if (now && now->stat.czxid == change.stat.czxid) {
     events.add_change(matching, change, true);
   } else if (txn.acl_allows(sdk::znode{std::string{troupe::parent_path(change.path)}},
-                            troupe::permission_read, matching.identities())) {
+                            troupe::permission_read, matching.acting)) {
     events.add_change(matching, change, false);
   }
 }
@@ -201,7 +197,7 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
           !pattern.matches(change.path) || could_loop(options, candidate.kind, change.path))
         continue;
       ++matches;
-      if (auto objection = owner_objection(txn, candidate); objection.empty()) {
+      if (auto objection = owner_objection(txn, options, candidate); objection.empty()) {
         if (is_within_reach(txn, candidate, pattern.prefix(), change))
           fire(txn, events, candidate, change);
       } else if (candidate.paused.empty() || !events.last_is_gap(candidate)) {
@@ -218,7 +214,7 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
 
 /// A job's changes may fire a message, but a message's changes fire only webhooks.
 bool could_loop(const settings& options, action kind, std::string_view path) {
-  if (kind == action::webhook) return false;
+  if (is_posted(kind)) return false;
   return troupe::is_at_or_below(path, options.queues) ||
          troupe::is_at_or_below(path, options.topics) ||
          (kind == action::job && troupe::is_at_or_below(path, options.tasks));

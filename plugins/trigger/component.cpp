@@ -1,19 +1,24 @@
 #include "component.hpp"
 
 #include <chrono>
-#include <fstream>
 #include <memory>
 #include <stdexcept>
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/file_option.hpp>
+#include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "announcements.hpp"
 #include "capture.hpp"
 #include "dispatcher.hpp"
+#include "finding_relay.hpp"
 #include "methods.hpp"
+#include "owner_survey.hpp"
+#include "ownership.hpp"
+#include "receiver_tester.hpp"
+#include "receivers.hpp"
 
 namespace triggers {
 namespace {
@@ -23,11 +28,10 @@ using namespace std::chrono_literals;
 constexpr const char* secret_option = "webhook_secret_file";
 constexpr const char* secret_hint = "`echo whsec_$(openssl rand -base64 32)` makes a secret; write "
                                     "one on each line of a file that the server can read";
-constexpr std::size_t max_secret_file_bytes = 64 << 10;
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {
+  std::vector specs{
       option_spec::text("queues", "The mount of the queues that rules put events into.")
           .must_agree()
           .by_default("/troupe/queues"),
@@ -67,23 +71,18 @@ std::vector<sdk::option_spec> option_specs() {
           .must_agree()
           .by_default(100'000)
           .between(1, 100'000'000)};
+  for (auto& spec : receiver_options())
+    specs.push_back(std::move(spec));
+  return specs;
 }
 
 /// Reads `webhook_secret_file`, if the option is set. It blocks.
 webhook_signer load_signer(const sdk::option_values& options) {
   if (!options.has(secret_option)) return {};
-  const auto& path = options.text(secret_option);
-  const auto unusable = [&](const std::string& reason) {
-    return std::runtime_error{"webhook_secret_file " + path + ": " + reason};
-  };
-  std::ifstream file{path, std::ios::binary};
-  if (!file) throw unusable("cannot open the file; check its path and its permissions");
-  std::string text(max_secret_file_bytes, '\0');
-  file.read(text.data(), std::ssize(text));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  const auto signer = webhook_signer::parse(text);
-  if (!signer) throw unusable(signer.error().message + "; " + secret_hint);
-  return *signer;
+  const auto signer = webhook_signer::parse(read_option_file(options, secret_option));
+  if (signer) return *signer;
+  throw std::runtime_error{"webhook_secret_file " + options.text(secret_option) + ": " +
+                           signer.error().message + "; " + secret_hint};
 }
 
 /// Reports for `troupe check` why `load_signer` would fail.
@@ -113,6 +112,7 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
   if (const auto problem = sdk::check_trusted_cas(options, "webhook_ca_file"))
     problems.push_back(*problem);
   if (const auto problem = check_secret_file(options)) problems.push_back(*problem);
+  check_receivers(options, problems);
   return problems;
 }
 
@@ -122,12 +122,18 @@ shared_settings settings_of(sdk::recipe& recipe) {
     return recipe.metrics().counter("trigger_events_total", "Events of trigger rules, by kind.",
                                     {{"event", event}});
   };
+  const auto receivers = load_receivers(given);
+  std::optional<http_proxy> proxy;
+  if (given.has("proxy")) proxy = http_proxy::parse(given.text("proxy")).value();
   return std::make_shared<const settings>(
       settings{.queues = given.text("queues"),
                .topics = given.text("topics"),
                .tasks = given.text("tasks"),
                .webhook_hosts = given.list("webhook_hosts"),
-               .webhook_cas = given.list("webhook_hosts").empty()
+               .receivers = receivers,
+               .proxy = proxy,
+               .findings_to = given.has("findings_to") ? given.text("findings_to") : "",
+               .webhook_cas = given.list("webhook_hosts").empty() && receivers.empty()
                                   ? nullptr
                                   : sdk::load_trusted_cas(given, "webhook_ca_file"),
                .signer = load_signer(given),
@@ -143,11 +149,56 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .loops = events("loop")});
 }
 
+/// `judge` returns the trouble of a rule, or an empty text.
+template <class Judge>
+void report_rules(sdk::recipe& recipe, troupe::health::recipe_finding kind, Judge judge) {
+  sdk::report_objects(
+      recipe, std::move(kind),
+      [judge](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
+        const auto checked = find_rule(txn, name);
+        const auto note = checked ? judge(txn, *checked) : std::string{};
+        if (note.empty()) return std::nullopt;
+        const bool has_job = checked->announces && checked->path != "/";
+        return sdk::object_trouble{.note = has_job ? "on_failure: " + note : note,
+                                   .path = has_job ? checked->path : ""};
+      });
+}
+
+std::string pause_reason(const sdk::txn& txn, const settings& options, const rule& of) {
+  const auto objection = owner_objection(txn, options, of);
+  const auto& reason = objection.empty() ? of.paused : objection;
+  return reason.substr(0, reason.find(';'));
+}
+
+void report_stuck_rules(sdk::recipe& recipe, const shared_settings& options) {
+  report_rules(
+      recipe,
+      {"trigger_rules_paused", "paused rules",
+       "run `troupe trigger list`; define or apply a rule or job again if its token is "
+       "revoked, and resume the others"},
+      [options](sdk::txn& txn, const rule& of) { return pause_reason(txn, *options, of); });
+  report_rules(recipe,
+               {"trigger_actions_failing", "rules whose action keeps failing",
+                "`troupe trigger list` names them, and `troupe trigger show RULE` has the error"},
+               [](sdk::txn&, const rule& of) {
+                 const bool keeps_failing = of.attempts >= 3 && of.paused.empty();
+                 return keeps_failing ? std::to_string(of.attempts) + " failed attempts" : "";
+               });
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.hold_bulk_data();
   recipe.support_quotas({{".sdk/data/*"}});
   serve_methods(recipe, options);
+  serve_receiver_tests(recipe, options);
+  survey_owners(recipe, options);
+  report_stuck_rules(recipe, options);
+  if (!options->findings_to.empty()) {
+    recipe.while_leading([options](sdk::leader_context& context) {
+      return std::make_unique<finding_relay>(context, options);
+    });
+  }
   define_capture(recipe, options);
   recipe.on_message([options](sdk::txn& txn, const troupe::recipe_message& message) {
     receive_announcement(txn, *options, message);
@@ -169,13 +220,13 @@ void define(sdk::recipe& recipe) {
       dead);
   recipe.measure({metrics.gauge("trigger_pending_events", "Events that wait for their action."),
                   dead, metrics.gauge("trigger_paused_rules", "Rules that are paused.")},
-                 [](sdk::txn& txn, const std::string& name, std::span<double> values) {
+                 [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
                    const auto measured = find_rule(txn, name);
                    if (!measured) return;
                    values[0] +=
                        static_cast<double>(txn.child_count(pending_events(txn, *measured)));
                    values[1] += static_cast<double>(txn.child_count(dead_letters(txn, *measured)));
-                   values[2] += measured->paused.empty() ? 0 : 1;
+                   values[2] += pause_reason(txn, *options, *measured).empty() ? 0 : 1;
                  });
 }
 

@@ -22,7 +22,7 @@ constexpr std::size_t max_actions_at_once = 32;
 constexpr std::size_t max_announcing_calls = 100;
 constexpr std::size_t max_error_bytes = 500;
 constexpr std::int64_t minute_ms = 60'000, max_retry_delay_ms = 5 * minute_ms;
-constexpr milliseconds busy_pause{200};
+constexpr milliseconds busy_pause{200}, owner_pause{10'000};
 
 /// Returns the actions that the rule may still take in this minute. Pauses it if there are none.
 std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
@@ -35,7 +35,7 @@ std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
   if (limited.actions_in_minute < limited.max_per_minute)
     return limited.max_per_minute - limited.actions_in_minute;
   pause_for(txn, limited,
-            "more than max_per_minute (" + std::to_string(limited.max_per_minute) +
+            std::string{paused_as_loop} + " (" + std::to_string(limited.max_per_minute) +
                 ") actions, which looks like a loop; remove its cause or raise the limit, then "
                 "resume the rule");
   txn.count(options.loops);
@@ -88,8 +88,14 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
          dispatcher::step& found) {
   found = {};
   auto acting = find_rule(txn, name);
-  found.rule_exists = acting && !remove_if_drained(txn, *acting);
+  found.rule_exists = acting && !remove_if_drained(txn, options, *acting);
   if (!found.rule_exists || !acting->paused.empty()) return;
+  auto objection = owner_objection(txn, options, *acting);
+  // The events wait without a stored pause, so that defining the job again needs no `resume`.
+  if (acting->announces && !objection.empty()) {
+    found.retry_in = owner_pause;
+    return;
+  }
   const auto pending = pending_events(txn, *acting);
   if (txn.child_count(pending) == 0) return;
   if (acting->retry_at_ms > txn.elapsed().ms) {
@@ -97,7 +103,6 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     return;
   }
   const auto minute = acting->minute_start_ms;
-  auto objection = owner_objection(txn, *acting);
   for (const auto& id : txn.children(pending, std::min(batch, allowance(txn, options, *acting)))) {
     const auto event = txn.find(pending / id).value().data;
     if (objection.empty()) objection = event_objection(txn, *acting, event.view());
@@ -110,7 +115,8 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
       break;
     }
     if (found.event_id.empty()) found.event_id = id;
-    if (acting->kind == action::webhook) {
+    if (is_posted(acting->kind)) {
+      found.is_named = acting->kind == action::receiver;
       found.webhook = acting->target;
       found.event = event.view();
       if (acting->minute_start_ms == minute) return;
@@ -213,8 +219,11 @@ void dispatcher::call_webhook(const std::string& name, const step& found) {
   const bool is_limited = name.starts_with(announcement_prefix);
   if (is_limited && announcing_calls_ >= max_announcing_calls) return queued_.push_back(name);
   if (is_limited) ++announcing_calls_;
+  auto posted = found.is_named
+                    ? webhooks_.post_to_receiver(found.webhook, found.event_id, found.event)
+                    : webhooks_.post(found.webhook, found.event_id, found.event);
   lanes_.at(name).call =
-      webhooks_.post(found.webhook, found.event_id, found.event)
+      posted
           .then([this, name, is_limited, id = found.event_id](const action_outcome& result) {
             if (is_limited) --announcing_calls_;
             record(name, id, result);

@@ -29,6 +29,7 @@ public:
     bool rule_exists = false;
     std::string event_id;        ///< Of the first event whose action was begun; empty if none was.
     std::string webhook, event;  ///< Set if a webhook is to be called.
+    bool is_named = false;       ///< `webhook` is a receiver's name, and not a URL.
     troupe::milliseconds retry_in{0};
   };
 

@@ -78,30 +78,36 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
     defined->since = defined->pending_folder = defined->dead_folder = txn.id().value;
   }
   defined->take_definition(params.getRule());
-  defined->owner = txn.caller() ? *txn.caller() : std::vector<troupe::identity>{};
+  set_owner(txn, *defined, caller_of(txn));
+  if (defined->paused != paused_by_request && !defined->paused.starts_with(paused_as_loop))
+    defined->paused.clear();
   defined->retry_at_ms = 0;
   check_definition(txn, options, *defined);
   txn.ensure(node);
   save_rule(txn, *defined);
+  begin_delegation(txn, *defined);
   txn.follow_tree(true);
 }
 
-void write_status(sdk::txn& txn, rule shown, api::Status::Builder status) {
-  if (shown.kind == action::webhook && !is_owner(txn, shown)) {
-    shown.target = webhook_origin(shown.target);
+void write_status(sdk::txn& txn, const settings& options, rule shown, api::Status::Builder status) {
+  if (is_posted(shown.kind) && !is_owner(txn, shown)) {
+    if (shown.kind == action::webhook) shown.target = webhook_origin(shown.target);
     shown.last_error.clear();
   }
-  if (auto objection = owner_objection(txn, shown); !objection.empty())
-    shown.paused = objection + "; to become the rule's owner, an administrator can define it again";
+  if (auto objection = owner_objection(txn, options, shown); !objection.empty()) {
+    shown.paused = std::move(objection);
+    if (!shown.announces)
+      shown.paused += "; to become the rule's owner, an administrator can define it again";
+  }
   shown.write_status(status);
   status.setOwner(owner_name(shown));
   status.setPending(static_cast<std::uint32_t>(txn.child_count(pending_events(txn, shown))));
   status.setDead(static_cast<std::uint32_t>(txn.child_count(dead_letters(txn, shown))));
 }
 
-void describe_rule(sdk::txn& txn, Triggers::DescribeParams::Reader params,
+void describe_rule(sdk::txn& txn, const settings& options, Triggers::DescribeParams::Reader params,
                    Triggers::DescribeResults::Builder results) {
-  write_status(txn, open_rule(txn, params.getName(), troupe::permission_read),
+  write_status(txn, options, open_rule(txn, params.getName(), troupe::permission_read),
                results.initStatus());
 }
 
@@ -135,7 +141,7 @@ std::string list_announcing_rules(sdk::txn& txn, std::string after, std::vector<
   return last_listed;
 }
 
-void list_rules(sdk::txn& txn, Triggers::ListParams::Reader params,
+void list_rules(sdk::txn& txn, const settings& options, Triggers::ListParams::Reader params,
                 Triggers::ListResults::Builder results) {
   std::vector<rule> rules;
   const auto after = view_of(params.getAfter());
@@ -158,21 +164,22 @@ void list_rules(sdk::txn& txn, Triggers::ListParams::Reader params,
   if (rules.empty()) txn.require_list(txn.mount(), after);
   auto all = results.initRules(static_cast<unsigned>(rules.size()));
   for (unsigned i = 0; i < all.size(); ++i)
-    write_status(txn, rules[i], all[i]);
+    write_status(txn, options, rules[i], all[i]);
 }
 
 void pause_rule(sdk::txn& txn, Triggers::PauseParams::Reader params,
                 Triggers::PauseResults::Builder /*results*/) {
   auto changed = open_rule(txn, params.getName(), troupe::permission_write);
-  changed.paused = "by request";
+  changed.paused = paused_by_request;
   save_rule(txn, changed);
 }
 
 void resume_rule(sdk::txn& txn, Triggers::ResumeParams::Reader params,
                  Triggers::ResumeResults::Builder /*results*/) {
   auto changed = open_rule(txn, params.getName(), troupe::permission_write);
-  if (txn.caller() && txn.policy().is_revoked(changed.identities()) && is_same_user(txn, changed))
-    changed.owner = *txn.caller();
+  if (txn.caller() && txn.policy().is_revoked(changed.acting) && is_same_user(txn, changed))
+    set_owner(txn, changed, caller_of(txn));
+  begin_delegation(txn, changed);
   changed.paused.clear();
   changed.retry_at_ms = changed.minute_start_ms = 0;
   save_rule(txn, changed);
@@ -266,8 +273,8 @@ void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
 void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   using methods = Triggers::Client;
   recipe.serve(&methods::defineRequest, options, define_rule);
-  recipe.serve(&methods::describeRequest, describe_rule);
-  recipe.serve(&methods::listRequest, list_rules);
+  recipe.serve(&methods::describeRequest, options, describe_rule);
+  recipe.serve(&methods::listRequest, options, list_rules);
   recipe.serve(&methods::pauseRequest, pause_rule);
   recipe.serve(&methods::resumeRequest, resume_rule);
   recipe.serve(&methods::deadLettersRequest, list_letters);

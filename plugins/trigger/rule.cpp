@@ -1,12 +1,14 @@
 #include "rule.hpp"
 
 #include <array>
-#include <memory>
+#include <utility>
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "core/path_pattern.hpp"
+#include "ownership.hpp"
+#include "receivers.hpp"
 #include "webhook.hpp"
 
 namespace triggers {
@@ -21,7 +23,8 @@ void rule::take_definition(api::Rule::Reader given) {
       wanted = wanted || listed == change;
     if (wanted) on.push_back(change);
   }
-  const std::array targets{given.getQueue(), given.getTopic(), given.getJob(), given.getWebhook()};
+  const std::array targets{given.getQueue(), given.getTopic(), given.getJob(), given.getWebhook(),
+                           given.getReceiver()};
   int actions = 0;
   for (std::size_t i = 0; i < targets.size(); ++i) {
     if (targets[i].size() == 0) continue;
@@ -31,7 +34,7 @@ void rule::take_definition(api::Rule::Reader given) {
   }
   if (actions != 1) {
     sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     "a rule needs exactly one action: queue, topic, job or webhook");
+                     "a rule needs exactly one action: queue, topic, job, webhook or receiver");
   }
   max_attempts = given.getMaxAttempts();
   max_per_minute = given.getMaxPerMinute();
@@ -46,6 +49,7 @@ void rule::write_status(api::Status::Builder status) const {
   if (kind == action::topic) definition.setTopic(target);
   if (kind == action::job) definition.setJob(target);
   if (kind == action::webhook) definition.setWebhook(target);
+  if (kind == action::receiver) definition.setReceiver(target);
   definition.setMaxAttempts(max_attempts);
   definition.setMaxPerMinute(max_per_minute);
   status.setPaused(paused);
@@ -55,22 +59,24 @@ void rule::write_status(api::Status::Builder status) const {
   status.setLastError(last_error);
 }
 
-troupe::identities rule::identities() const {
-  return std::make_shared<const std::vector<troupe::identity>>(owner);
-}
-
 troupe::recipe_message rule::message(const settings& options) const {
   // A job's failure starts a job of the same scheduler; `path` is MOUNT/jobs/JOB.
   if (announces && kind == action::job)
-    return {troupe::parent_path(troupe::parent_path(path)), target, {}, {}, identities()};
+    return {troupe::parent_path(troupe::parent_path(path)), target, {}, {}, acting};
   const auto& mount = kind == action::queue   ? options.queues
                       : kind == action::topic ? options.topics
                                               : options.tasks;
-  return {mount, target, {}, {}, identities()};
+  return {mount, target, {}, {}, acting};
 }
 
 void check_action(sdk::txn& txn, const settings& options, const rule& of) {
-  if (of.kind != action::webhook) {
+  if (of.kind == action::receiver) {
+    txn.require_level(troupe::feature_level::v0_5, "a receiver");
+    if (const auto objection = receiver_objection(txn, options, of); !objection.empty())
+      sdk::txn::refuse(troupe::error_code::no_auth, objection);
+    if (!options.receivers.contains(of.target))
+      sdk::txn::refuse(troupe::error_code::bad_arguments, unknown_receiver(of.target));
+  } else if (of.kind != action::webhook) {
     auto message = of.message(options);
     message.check_only = true;
     txn.send(message);
@@ -101,8 +107,10 @@ std::optional<rule> read_rule(sdk::txn& txn, std::string_view name) {
   rule found;
   found.announces = troupe::parent_path(node.path()) != rules_parent(txn).path();
   found.take_definition(status.getRule());
+  std::vector<troupe::identity> owner;
   for (const auto identity : stored.getOwner())
-    found.owner.push_back({identity.getScheme(), identity.getId()});
+    owner.push_back({identity.getScheme(), identity.getId()});
+  set_owner(txn, found, std::move(owner));
   found.since = stored.getSince();
   found.pending_folder = stored.getPendingFolder();
   found.dead_folder = stored.getDeadFolder();
@@ -169,6 +177,10 @@ void pause_for(sdk::txn& txn, rule& stopped, std::string reason) {
           "the rule stays paused until you run `troupe trigger resume NAME`; if its owner cannot "
           "get access, first define it again as an administrator"}});
   });
+}
+
+std::string make_event_id(troupe::zxid at, std::uint64_t number) {
+  return sdk::sortable_name(at.value, 19) + "-" + sdk::sortable_name(number, 5);
 }
 
 sdk::znode events_parent(sdk::txn& txn) { return txn.private_data() / "events"; }

@@ -26,15 +26,24 @@ inline constexpr const char* erase_batch = "erase";
 /// The names of announcing rules begin with it.
 inline constexpr std::string_view announcement_prefix = "on_failure:";
 
-enum class action : std::uint8_t { queue, topic, job, webhook };
+enum class action : std::uint8_t { queue, topic, job, webhook, receiver };
+
+constexpr bool is_posted(action kind) {
+  return kind == action::webhook || kind == action::receiver;
+}
+
+/// The values of `rule::paused` that have nothing to do with the owner's access.
+inline constexpr std::string_view paused_by_request = "by request";
+inline constexpr std::string_view paused_as_loop = "more than max_per_minute";
 
 struct rule {
   std::string name, path;
   std::vector<api::Change> on;
   action kind = action::queue;
-  std::string target;  ///< The name of the queue, topic or job, or the URL.
+  std::string target;  ///< The name of the queue, topic, job or receiver, or the URL.
   std::uint32_t max_attempts = 0, max_per_minute = 0;
-  std::vector<troupe::identity> owner;
+  std::vector<troupe::identity> owner;  ///< As stored. Change it with `set_owner`.
+  troupe::identities acting;            ///< What the owner reads and acts with now.
 
   std::uint64_t since = 0;  ///< Only changes behind this zxid fire the rule.
   /// The names of the parents of the events. A purge replaces one, and erases it in the background.
@@ -46,15 +55,14 @@ struct rule {
   std::int64_t minute_start_ms = 0;
   std::uint32_t actions_in_minute = 0;
   /// Another recipe adds the events, which are about the job at `path`. Such a rule watches no
-  /// znode, does not count for `max_rules`, and exists only while it has events.
+  /// znode, does not count for `max_rules`, and exists only while it has events or is paused.
   bool announces = false;
 
   /// Copies the fields that a caller defines. Refuses the call unless there is exactly one action.
   void take_definition(api::Rule::Reader given);
   /// Leaves out the numbers of pending events and dead letters.
   void write_status(api::Status::Builder status) const;
-  [[nodiscard]] troupe::identities identities() const;
-  /// Not for webhooks.
+  /// Not for webhooks and receivers.
   [[nodiscard]] troupe::recipe_message message(const settings& options) const;
 };
 
@@ -74,6 +82,8 @@ void save_rule(sdk::txn& txn, const rule& changed);
 /// Pauses the rule and logs the reason. The caller saves the rule.
 void pause_for(sdk::txn& txn, rule& stopped, std::string reason);
 
+/// Ids sort in the order of the transactions.
+[[nodiscard]] std::string make_event_id(troupe::zxid at, std::uint64_t number);
 /// Has a child for each rule, and below it the rule's folders.
 [[nodiscard]] sdk::znode events_parent(sdk::txn& txn);
 /// An event's znode is named by its id, and holds its JSON. The parent holds the last gap's id.

@@ -18,7 +18,7 @@ struct Rule {
   on @2 :List(Change);
   # The changes that fire the rule. Empty: all.
   queue @3 :Text;
-  # The action: put the event into this queue. Give one of `queue`, `topic`, `job` and `webhook`.
+  # The action: put the event into this queue. Give exactly one action.
   topic @4 :Text;
   # The action: publish the event to this topic.
   job @5 :Text;
@@ -29,6 +29,8 @@ struct Rule {
   # Failed actions after which an event becomes a dead letter; 0: no limit.
   maxPerMinute @8 :UInt32 = 10000;
   # More actions in a minute count as a loop, and pause the rule; 0: no limit.
+  receiver @9 :Text;
+  # The action: post the event to this receiver of the deployment file.
 }
 
 struct Status {
@@ -91,6 +93,16 @@ interface Triggers {
   delete @8 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
          -> () $Recipe.sessionless $Recipe.audited;
   # Deletes a rule with its events.
+
+  testReceiver @9 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, poll :Bool)
+               -> (done :Bool, answer :Text, error :Text) $Recipe.sessionless;
+  # Has the leader post a sample to a receiver. Until `done`, call it again with `poll`, which waits
+  # for the outcome. `error` is empty if the receiver has accepted the sample.
+
+  rulesOfToken @10 (token :Text $Recipe.jsonRequired, after :Text)
+               -> (rules :List(Text), next :Text) $Recipe.sessionless;
+  # Names the rules, also those of jobs' `on_failure`, that were defined with the token of this id.
+  # Unless `next` is empty, pass it as `after` to continue. It needs the grant read on /.
 }
 
 # The data of znodes below .sdk/data (docs/internals/formats.md).

@@ -1,18 +1,21 @@
 #include "webhook.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
-
-#include <kj/compat/url.h>
 
 #include <troupe/base/text.hpp>
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "proxy_client.hpp"
+#include "receivers.hpp"
+
 namespace triggers {
 namespace {
 
-constexpr std::size_t max_url_bytes = 2048;
+/// A secret that begins within the excerpt is recognised only if all of it is read.
+constexpr std::size_t max_response_bytes = max_excerpt_bytes + max_header_bytes;
 
 /// In lower case, and without port 80.
 std::string canonical_host(std::string host) {
@@ -24,28 +27,15 @@ std::string canonical_host(std::string host) {
 
 }  // namespace
 
-/// The client uses the same parser, so it connects to the host that is checked here.
 std::optional<std::string> webhook_objection(const settings& options, const std::string& url) {
-  const auto is_invisible = [](unsigned char character) { return character <= ' '; };
-  if (url.size() > max_url_bytes || std::ranges::any_of(url, is_invisible))
-    return "a webhook's URL must have at most 2,048 bytes, and no spaces or control characters";
-  const auto parsed = kj::Url::tryParse(url.c_str(), kj::Url::HTTP_PROXY_REQUEST,
-                                        {.percentDecode = false, .allowEmpty = true});
-  KJ_IF_MAYBE (parts, parsed) {
-    const std::string_view scheme = parts->scheme.cStr();
-    if (scheme != "http" && scheme != "https")
-      return "a webhook's URL must begin with http:// or https://";
-    const bool has_port = parts->host.findFirst(':') != nullptr && !parts->host.endsWith("]");
-    const auto* const port = scheme == "https" && !has_port ? ":443" : "";
-    const auto host = canonical_host(parts->host.cStr() + std::string{port});
-    if (std::ranges::any_of(options.webhook_hosts,
-                            [&](const auto& allowed) { return canonical_host(allowed) == host; }))
-      return std::nullopt;
-    return "the host " + host +
-           " is not allowed; add it to webhook_hosts of recipe.trigger in the deployment file";
-  }
-  return "a webhook must be a URL such as http://hooks.example.com:8080/path, without a user name "
-         "or a #fragment";
+  const auto parsed = http_url::parse(url);
+  if (!parsed) return parsed.error().message;
+  const auto host = canonical_host(parsed->host_and_port());
+  if (std::ranges::any_of(options.webhook_hosts,
+                          [&](const auto& allowed) { return canonical_host(allowed) == host; }))
+    return std::nullopt;
+  return "the host " + host +
+         " is not allowed; add it to webhook_hosts of recipe.trigger in the deployment file";
 }
 
 std::string webhook_origin(const std::string& url) {
@@ -57,37 +47,99 @@ kj::Promise<action_outcome> webhook_client::post(const std::string& url, const s
   // The deployment file may have changed since the rule was defined.
   if (auto objection = webhook_objection(options_, url))
     return action_outcome{*std::move(objection)};
-  auto answered = kj::evalNow([&] { return send(url, id, event); });
+  return run({{http_url::parse(url).value()}, id, event});
+}
+
+kj::Promise<action_outcome> webhook_client::post_to_receiver(const std::string& name,
+                                                             const std::string& id,
+                                                             const std::string& event,
+                                                             bool wants_answer) {
+  const auto found = options_.receivers.find(name);
+  if (found == options_.receivers.end()) return action_outcome{unknown_receiver(name)};
+  return run({found->second, id, format_event(found->second.format, event), true, wants_answer});
+}
+
+kj::Promise<action_outcome> webhook_client::run(request posted) {
+  // The last continuation owns the request, and so outlives the others.
+  const auto kept = std::make_shared<const request>(std::move(posted));
+  auto answered = kj::evalNow([&] {
+                    return connect(kept->to.url);
+                  }).then([this, kept](kj::Own<kj::HttpClient>&& client) {
+    auto outcome = send(*client, *kept);
+    return outcome.attach(kj::mv(client));
+  });
   return context_.ports()
       .kj_timer.timeoutAfter(options_.webhook_timeout.count() * kj::MILLISECONDS, kj::mv(answered))
-      .catch_([](kj::Exception&& error) {
-        return action_outcome{"the webhook has failed: " + sdk::reason_of(error)};
+      .catch_([this, kept](kj::Exception&& error) {
+        auto reason = sdk::reason_of(error);
+        if (kept->is_named) reason = safe_excerpt(reason, kept->to.url, kept->to.headers);
+        const std::string route = options_.proxy ? " through the proxy" : "";
+        return action_outcome{"the webhook has failed" + route + ": " + reason};
       });
 }
 
-kj::Promise<action_outcome> webhook_client::send(const std::string& url, const std::string& id,
-                                                 const std::string& event) {
-  auto client = sdk::new_http_client(context_.ports(), header_table_, options_.webhook_cas);
+kj::Promise<kj::Own<kj::HttpClient>> webhook_client::connect(const http_url& url) {
+  if (!options_.proxy)
+    return sdk::new_http_client(context_.ports(), header_table_, options_.webhook_cas);
+  return connect_through_proxy(context_.ports(), options_, url)
+      .then([this](kj::Own<kj::AsyncIoStream>&& socket) {
+        auto stream = sdk::skip_interim_responses(kj::mv(socket));
+        auto client = kj::newHttpClient(header_table_, *stream);
+        return client.attach(kj::mv(stream));
+      });
+}
+
+kj::HttpHeaders webhook_client::headers_of(const request& posted) {
   auto headers = sdk::request_headers(header_table_);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-  headers.add("Idempotency-Key", kj::str(id.c_str()));
+  headers.add("Idempotency-Key", posted.id.c_str());
   const auto timestamp = std::to_string(context_.calendar_now().ms / 1000);
-  headers.add("webhook-id", kj::str(id.c_str()));
+  headers.add("webhook-id", posted.id.c_str());
   headers.add("webhook-timestamp", kj::str(timestamp.c_str()));
-  if (const auto signature = options_.signer.sign(id, timestamp, event); !signature.empty())
-    headers.add("webhook-signature", kj::str(signature.c_str()));
-  auto body = kj::heapString(event.data(), event.size());
-  auto request = client->request(kj::HttpMethod::POST, url.c_str(), headers, body.size());
-  auto written = request.body->write(body.begin(), body.size());
-  return written.attach(kj::mv(request.body), kj::mv(body))
-      .then([response = kj::mv(request.response)]() mutable { return kj::mv(response); })
-      .then([this](kj::HttpClient::Response&& response) {
-        if (response.statusCode / 100 == 2) return action_outcome{};
-        return action_outcome{"the webhook has answered with status " +
-                                  std::to_string(response.statusCode),
-                              sdk::retry_after(*response.headers, context_.calendar_now())};
-      })
-      .attach(kj::mv(client));
+  const auto signature = options_.signer.sign(posted.id, timestamp, posted.body);
+  if (!signature.empty()) headers.add("webhook-signature", kj::str(signature.c_str()));
+  for (const auto& [name, value] : posted.to.headers)
+    headers.add(name.c_str(), value.c_str());
+  if (!options_.proxy) return headers;
+  headers.set(kj::HttpHeaderId::HOST, posted.to.url.host.c_str());
+  if (!posted.to.url.is_secure && !options_.proxy->authorization.empty())
+    headers.add("Proxy-Authorization", options_.proxy->authorization.c_str());
+  return headers;
+}
+
+kj::Promise<action_outcome> webhook_client::send(kj::HttpClient& client, const request& posted) {
+  const auto& url = posted.to.url;
+  const auto& target = options_.proxy && url.is_secure ? url.target : url.text;
+  auto sent =
+      client.request(kj::HttpMethod::POST, target.c_str(), headers_of(posted), posted.body.size());
+  auto written = sent.body->write(posted.body.data(), posted.body.size());
+  return written.attach(kj::mv(sent.body))
+      .then([response = kj::mv(sent.response)]() mutable { return kj::mv(response); })
+      .then([this, &posted](kj::HttpClient::Response&& response) {
+        return read_outcome(kj::mv(response), posted);
+      });
+}
+
+kj::Promise<action_outcome> webhook_client::read_outcome(kj::HttpClient::Response response,
+                                                         const request& posted) {
+  const auto status = response.statusCode;
+  if (status / 100 == 2 && !posted.wants_answer) return action_outcome{};
+  const auto pause = sdk::retry_after(*response.headers, context_.calendar_now());
+  const auto body = std::make_shared<std::string>(max_response_bytes, '\0');
+  auto read = response.body->tryRead(body->data(), body->size(), body->size());
+  return context_.ports()
+      .kj_timer.timeoutAfter(1 * kj::SECONDS, read.attach(kj::mv(response.body)))
+      .then(
+          [body, &posted](std::size_t size) {
+            return safe_excerpt({body->data(), size}, posted.to.url, posted.to.headers);
+          },
+          [](kj::Exception&&) { return std::string{"(an incomplete body)"}; })
+      .then([status, pause](const std::string& excerpt) {
+        const auto answer =
+            "status " + std::to_string(status) + (excerpt.empty() ? "" : ": " + excerpt);
+        return action_outcome{status / 100 == 2 ? "" : "the webhook has answered with " + answer,
+                              pause, answer};
+      });
 }
 
 }  // namespace triggers

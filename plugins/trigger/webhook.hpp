@@ -22,6 +22,7 @@ namespace triggers {
 struct action_outcome {
   std::string error;                      ///< Empty after a success.
   troupe::milliseconds retry_after = {};  ///< The shortest pause that the receiver has asked for.
+  std::string answer = {};                ///< The response's status, and an excerpt of its body.
 };
 
 class webhook_client {
@@ -33,10 +34,24 @@ public:
   /// is a success.
   kj::Promise<action_outcome> post(const std::string& url, const std::string& id,
                                    const std::string& event);
+  /// The body of a successful response is read only with `wants_answer`.
+  kj::Promise<action_outcome> post_to_receiver(const std::string& name, const std::string& id,
+                                               const std::string& event, bool wants_answer = false);
 
 private:
-  kj::Promise<action_outcome> send(const std::string& url, const std::string& id,
-                                   const std::string& event);
+  struct request {
+    receiver to;
+    std::string id, body;
+    bool is_named = false;  ///< Errors omit even the host.
+    bool wants_answer = false;
+  };
+
+  kj::Promise<action_outcome> run(request posted);
+  kj::Promise<kj::Own<kj::HttpClient>> connect(const http_url& url);
+  kj::HttpHeaders headers_of(const request& posted);
+  kj::Promise<action_outcome> send(kj::HttpClient& client, const request& posted);
+  kj::Promise<action_outcome> read_outcome(kj::HttpClient::Response response,
+                                           const request& posted);
 
   sdk::leader_context& context_;
   const settings& options_;

@@ -87,7 +87,7 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS "${CMAKE_LIBRARY_OUTPUT_DIRECTORY}")
 # The server loads libsasl2 on first use, so dpkg-shlibdeps does not find it.
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS
-    "adduser, init-system-helpers (>= 1.52), libsasl2-2, tzdata")
+    "adduser, ca-certificates, init-system-helpers (>= 1.52), libsasl2-2, tzdata")
 if(debian_release STREQUAL "13")
   # Stored jobs may name zones such as US/Eastern, which Debian 13 has moved to this package.
   string(APPEND CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS ", tzdata-legacy")

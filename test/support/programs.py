@@ -10,6 +10,7 @@ import unittest
 import urllib.request
 
 from . import servers
+from .ports import free_port
 
 # Keeps all files of nginx in its own folder.
 NGINX_MAIN_FILE = """
@@ -64,6 +65,18 @@ def start_nginx(case, port, site, user=None):
         shutil.chown(folder, user)
     start(case, folder, "nginx", "-p", str(folder), "-c", "nginx.conf", "-e", "stderr", user=user)
     servers.wait_until(lambda: listens(port), "nginx")
+
+
+def start_proxy(case, *tunnel_ports):
+    """Runs tinyproxy with a login. Returns its URL and its log file."""
+    folder = pathlib.Path(case.enterContext(tempfile.TemporaryDirectory()))
+    port, log = free_port(), folder / "proxy.log"
+    (folder / "proxy.conf").write_text(
+        f'Listen 127.0.0.1\nPort {port}\nBasicAuth ann sesame\nLogFile "{log}"\n'
+        + "".join(f"ConnectPort {allowed}\n" for allowed in tunnel_ports))
+    start(case, folder, "tinyproxy", "-d", "-c", "proxy.conf")
+    servers.wait_until(lambda: listens(port), "tinyproxy")
+    return f"http://ann:sesame@127.0.0.1:{port}", log
 
 
 def listens(port):

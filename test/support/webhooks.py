@@ -3,6 +3,7 @@
 import collections
 import http.server
 import json
+import ssl
 import threading
 import time
 
@@ -12,10 +13,15 @@ Post = collections.namedtuple("Post", "time path headers event body")
 class Receiver(http.server.ThreadingHTTPServer):
     """Receives webhooks on loopback. `answer` returns the status for an event."""
 
-    def __init__(self):
+    def __init__(self, credential=None):
+        """With a `credential` of the module pki, it serves HTTPS."""
         super().__init__(("127.0.0.1", 0), ReceiverHandler)
+        if credential:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(credential.pem, credential.key_file)
+            self.socket = context.wrap_socket(self.socket, server_side=True)
         self.host = f"127.0.0.1:{self.server_address[1]}"
-        self.url = f"http://{self.host}/hook?key=secret"
+        self.url = f"{'https' if credential else 'http'}://{self.host}/hook?key=secret"
         self.reset()
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -24,6 +30,7 @@ class Receiver(http.server.ThreadingHTTPServer):
         self.answer = lambda event: 204
         self.interim = b""  # Sent before each response.
         self.response_headers = {}
+        self.response_body = b""
 
     def handle_error(self, request, client_address):
         """The server closes the connection of a webhook that is too slow."""
@@ -43,8 +50,9 @@ class ReceiverHandler(http.server.BaseHTTPRequestHandler):
         self.send_response(self.server.answer(event))
         for name, value in self.server.response_headers.items():
             self.send_header(name, value)
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", str(len(self.server.response_body)))
         self.end_headers()
+        self.wfile.write(self.server.response_body)
 
     def log_message(self, *_):
         pass

@@ -11,7 +11,7 @@ using cli::json_value;
 using cli::recipe_client;
 
 struct arguments {
-  std::string method, name, path, on, queue, topic, job, webhook;
+  std::string method, name, path, on, queue, topic, job, webhook, receiver;
   std::optional<std::int64_t> max_attempts, max_per_minute;
   bool dead = false;
 };
@@ -22,18 +22,19 @@ int define_rule(recipe_client& client, const arguments& given) {
   std::istringstream changes{given.on};
   for (std::string change; std::getline(changes >> std::ws, change, ',');)
     params["on"].push_back(change);
+  if (!given.receiver.empty()) params["receiver"] = given.receiver;
   if (given.max_attempts) params["max_attempts"] = *given.max_attempts;
   if (given.max_per_minute) params["max_per_minute"] = *given.max_per_minute;
   return client.print(client.call("define", params), "");
 }
 
-/// Joins the four fields of the action, and the changes, into one text each.
+/// Joins the fields of the action, and the changes, into one text each.
 json_value readable(json_value rule) {
   std::string changes;
   for (const auto& change : rule.at("on"))
     changes += (changes.empty() ? "" : ",") + change.get<std::string>();
   rule["on"] = changes;
-  for (const std::string kind : {"queue", "topic", "job", "webhook"}) {
+  for (const std::string kind : {"queue", "topic", "job", "webhook", "receiver"}) {
     if (const auto target = rule.value(kind, ""); !target.empty())
       rule["action"] = kind + " " + target;
     rule.erase(kind);
@@ -81,6 +82,19 @@ int purge_events(recipe_client& client, const arguments& given) {
   return client.print_fields(client.call("purge", {{"name", given.name}, {"dead", given.dead}}));
 }
 
+int test_receiver(recipe_client& client, const arguments& given) {
+  auto results = client.call("test_receiver", {{"name", given.name}});
+  while (results.at("done") != true) {
+    results =
+        client.call("test_receiver", {{"name", given.name}, {"poll", true}, {"wait_ms", 10'000}});
+  }
+  const auto error = results.value("error", "");
+  client.print(results, error.empty() ? cli::harmless(results.value("answer", "")) + '\n' : "");
+  if (error.empty()) return cli::exit_ok;
+  client.at.err << "troupe: receiver " << cli::harmless(given.name + ": " + error) << '\n';
+  return cli::exit_failure;
+}
+
 int call_with_name(recipe_client& client, const arguments& given) {
   return client.print(client.call(given.method, {{"name", given.name}}), "");
 }
@@ -107,6 +121,8 @@ void add_trigger_commands(cli::command_host& host) {
   command.add_option("--topic", given.topic, "Publish each event to this topic");
   command.add_option("--job", given.job, "Request a run of this job for each event");
   command.add_option("--webhook", given.webhook, "POST each event to this URL");
+  command.add_option("--receiver", given.receiver,
+                     "Post each event to this receiver of the deployment file");
   command.add_option("--max-attempts", given.max_attempts,
                      "Failed attempts after which an event becomes a dead letter, unless the rule "
                      "already has max_pending dead letters (default: 10; 0: no limit)");
@@ -123,9 +139,12 @@ void add_trigger_commands(cli::command_host& host) {
   const auto purge = add("purge", "Delete a rule's pending events", purge_events);
   purge.command.add_flag("--dead", purge.given.dead, "Delete the dead letters instead");
   add("delete", "Delete a rule with its events", call_with_name);
+  const auto test = commands.add(
+      "test-receiver", "Post a sample to a receiver, and print its answer", test_receiver);
+  test.command.add_option("NAME", test.given.name, "The receiver's name")->required();
   commands.add_examples({"define reload '/config/**' --queue reloads", "list", "show reload",
                          "pause reload", "resume reload", "dead-letters reload", "redrive reload",
-                         "purge reload --dead", "delete reload"});
+                         "purge reload --dead", "delete reload", "test-receiver ops"});
 }
 
 }  // namespace

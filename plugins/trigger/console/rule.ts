@@ -2,9 +2,9 @@
 
 import type { Child, Context } from "troupe/console";
 
-const ACTIONS = ["queue", "topic", "job", "webhook"] as const;
+const ACTIONS = ["queue", "topic", "job", "webhook", "receiver"] as const;
 const VERBS = { queue: "put into the queue", topic: "publish to the topic", job: "run the job",
-                webhook: "call" };
+                webhook: "call", receiver: "post to the receiver" };
 const CHANGES = ["created", "changed", "deleted"];
 
 export interface Rule extends Record<typeof ACTIONS[number], string> {
@@ -49,7 +49,7 @@ export async function createRule(context: Context): Promise<void> {
     ...CHANGES.map(change => ({ name: change, label: `When a znode is ${change}`,
                                 kind: "checkbox" as const, value: "true" })),
     { name: "action", label: "Action", choices: ACTIONS },
-    { name: "target", label: "Name of the queue, topic or job, or URL of the webhook",
+    { name: "target", label: "Name of the queue, topic, job or receiver, or URL of the webhook",
       required: true },
   ], async values => {
     const on = CHANGES.filter(change => values[change]);

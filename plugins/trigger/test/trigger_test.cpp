@@ -96,12 +96,14 @@ public:
                             Response& response) override {
     return body.readAllText().then([this, &response](const kj::String& event) {
       ids.push_back(field(event.cStr(), "id"));
+      if (field(event.cStr(), "finding") == "trigger_rules_paused")
+        pause_events.push_back(field(event.cStr(), "event"));
       response.send(ids.size() <= failures_ ? 503 : 200, "", kj::HttpHeaders{headers_},
                     std::uint64_t{0});
     });
   }
 
-  texts ids;
+  texts ids, pause_events;
 
 private:
   const std::size_t failures_;
@@ -260,4 +262,18 @@ TEST_CASE("each change causes each action once, whatever fails", "[simulation]")
     CHECK_THAT(test.queued("path"), Catch::UnorderedEquals(created));
     CHECK(test.published("zxid") == test.queued("zxid"));
   }
+}
+
+TEST_CASE("a finding and its end reach the receiver once, across a leader change", "[simulation]") {
+  world test{", findings_to: ops, receivers: { ops: { url_file: " HOOK_URL_FILE " } }"};
+  hook_server hook{test.ensemble().world(), 0};
+  REQUIRE(test.define_for_queue("/a") == error_code::ok);
+  test.on_rule(&methods::pauseRequest);
+  test.run_for(75s);
+  CHECK(hook.pause_events == texts{"finding_began"});
+  test.ensemble().crash(test.ensemble().leader().value());
+  test.run_for(80s);
+  test.on_rule(&methods::resumeRequest);
+  test.run_for(75s);
+  CHECK(hook.pause_events == texts{"finding_began", "finding_ended"});
 }

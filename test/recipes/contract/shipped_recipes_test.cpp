@@ -173,6 +173,8 @@ TEST_CASE("recipe.trigger") {
       {"describe", reads, R"({"name": "reload"})", fire},
       {"list", reads},
       {"dead_letters", reads, R"({"name": "reload"})"},
+      {"test_receiver", reads, R"({"name": "absent"})"},
+      {"rules_of_token", reads, R"({"token": "3f9a1c0b7d2e4a68"})"},
       {"pause", updates, R"({"name": "reload"})"},
       {"redrive", updates, R"({"name": "reload"})"},
       {"purge", frees, R"({"name": "reload"})"},

@@ -9,6 +9,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/delegation.hpp>
+
 #include "decisions/calls/rights.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/deleting.hpp"
@@ -175,7 +177,8 @@ std::optional<std::string> try_announcing(book& with, const std::string& job,
   std::string problem = "its stored `on_failure` is corrupt; define it again";
   if (!action->triggers.empty()) {
     try {
-      const auto event = describe_failure(with, job, run, owner_identities(*action));
+      const auto reader = troupe::acting_identities(with.tree().policy(), action->owner);
+      const auto event = describe_failure(with, job, run, reader);
       send_action(with, job, *action, event, false);
       return std::nullopt;
     } catch (const troupe::decision_refused& refusal) {

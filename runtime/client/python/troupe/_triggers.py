@@ -16,7 +16,7 @@ Change = Literal["created", "changed", "deleted"]
 
 @dataclasses.dataclass(frozen=True)
 class Trigger:
-    """A rule and its counts. One of `queue`, `topic`, `job` and `webhook` is not empty."""
+    """A rule and its counts. Exactly one of its actions, such as `queue`, is not empty."""
 
     name: str
     path: str
@@ -35,6 +35,7 @@ class Trigger:
     gaps: int
     last_error: str
     owner: str = ""  #: Such as `user:ann`. Empty from a server of release 0.2.0.
+    receiver: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,14 +66,15 @@ class Triggers:
     def define(self, name: str, path: str, *, on: Change | Sequence[Change] = (),
                queue: str | None = None, topic: str | None = None, job: str | None = None,
                webhook: str | None = None, max_attempts: int | None = None,
-               max_per_minute: int | None = None) -> None:
+               max_per_minute: int | None = None, receiver: str | None = None) -> None:
         """Creates or replaces a rule for the znodes that match the pattern `path`.
 
-        Give one of `queue`, `topic`, `job` and `webhook`. Without `on`, every change fires it.
+        Give one of `queue`, `topic`, `job`, `webhook` and `receiver`. Without `on`, every change
+        fires it.
         """
         self._call("define", name=name, path=path, on=[on] if isinstance(on, str) else list(on),
                    queue=queue, topic=topic, job=job, webhook=webhook, max_attempts=max_attempts,
-                   max_per_minute=max_per_minute)
+                   max_per_minute=max_per_minute, **({"receiver": receiver} if receiver else {}))
 
     def describe(self, name: str) -> Trigger:
         """Returns a rule. Raises NoNode if there is none."""

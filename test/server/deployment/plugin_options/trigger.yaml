@@ -45,3 +45,15 @@ components:
       - "*.example.com"
       - a.example.com, b.example.com
   cas: { type: recipe.trigger, mount: /cas, webhook_ca_file: [ a.pem, b.pem ] }
+  receivers:
+    type: recipe.trigger
+    mount: /receivers
+    receivers:
+      ops: { url_file: ops.url, format: slak, shared: maybe }
+      on call: { url_file: a.url }
+      pager: { headers_file: pager.headers }
+  routes:
+    type: recipe.trigger
+    mount: /routes
+    proxy: socks5://gateway:1080
+    findings_to: ops

@@ -159,6 +159,7 @@ def topics():
 def triggers():
     rule = calls_on(name=NAME)
     return [rule("define", path=f"/{NAME}/{SECRET}-input", queue=f"{NAME}-events"),
+            rule("test_receiver"), Call("rules_of_token", {"token": "0" * 16}, admin=True),
             rule("describe"), rule("dead_letters"), Call("list", {}, lists=True)], [
             rule("pause"), rule("resume"), rule("redrive"), rule("purge"), rule("delete")]
 

@@ -22,11 +22,13 @@ ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}],
                 "CheckBackfillResult": [{"evicted_until_ms"}],
                 "ControlResult": [{"followers", "waiting"}],
                 "DescribeTaskResult": [{"masking"}],
+                "DescribeResult": [{"receiver"}],
                 "JobFacts": [{"failing", "job_set", "last_success_ms"}],
                 "Message": [{"alone"}],
                 "RerunResult": [{"followers", "waiting"}],
                 "RunFacts": [{"archived"}, {"repaired_by", "started_by", "waiting"}],
                 "StartRunResult": [{"reused_key", "waiting"}],
+                "Status": [{"receiver"}],
                 "TakeResult": [{"stale"}],
                 "WorkerFacts": [{"features"}]}
 

@@ -1,0 +1,122 @@
+#include "core/chat_format.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include <troupe/base/text.hpp>
+
+#include "core/json_text.hpp"
+
+namespace triggers {
+namespace {
+
+/// Discord accepts 2,000 characters, and Slack splits a message after 4,000. Google Chat accepts a
+/// body of 32,000 bytes, and Teams one of 28 KB, in which each line costs about 100 bytes more.
+constexpr std::size_t max_discord_bytes = 1'980, max_chat_bytes = 3'980, max_chat_lines = 40;
+constexpr int discord_suppress_embeds = 1 << 2;
+constexpr std::string_view zero_width_space = "\xe2\x80\x8b";
+
+std::string chat_headline(const nlohmann::json& event) {
+  if (auto text = text_field(event, "text"); !text.empty()) return text;
+  const auto rule = "Rule " + text_field(event, "rule") + ": ";
+  const auto kind = text_field(event, "event");
+  return kind == "gap" ? rule + "changes may be missing: " + text_field(event, "reason")
+                       : rule + text_field(event, "path") + " was " + kind;
+}
+
+std::string chat_details(const nlohmann::json& event) {
+  const auto tasks = event.find("failed_tasks");
+  if (tasks == event.end() || !tasks->is_array() || tasks->empty())
+    return text_field(event, "advice");
+  auto output = text_field(tasks->front(), "log");
+  if (output.empty()) output = text_field(tasks->front(), "error");
+  output.erase(output.find_last_not_of("\r\n") + 1);
+  return output;
+}
+
+/// Returns each character in a form that can neither mention a user nor end a code block.
+std::vector<std::string> inert_characters(body_format format, std::string_view text) {
+  std::vector<std::string> characters;
+  while (!text.empty()) {
+    const char first = text.front();
+    std::string shown{text.substr(0, std::max<std::size_t>(troupe::decode_utf8(text).bytes, 1))};
+    text.remove_prefix(shown.size());
+    if (format == body_format::slack && (first == '&' || first == '<' || first == '>'))
+      shown = first == '&' ? "&amp;" : first == '<' ? "&lt;" : "&gt;";
+    else if (first == '@' || first == '<' || (first == '`' && text.starts_with('`')))
+      shown += zero_width_space;
+    else if (static_cast<unsigned char>(first) < ' ' && first != '\n')
+      shown = " ";
+    characters.push_back(std::move(shown));
+  }
+  return characters;
+}
+
+/// Returns the end of the characters that fit.
+template <class Iterator>
+Iterator fitting_end(Iterator next, Iterator end, std::size_t max_bytes) {
+  for (std::size_t lines = 1; next != end && next->size() <= max_bytes; ++next) {
+    if (*next == "\n" && ++lines > max_chat_lines) break;
+    max_bytes -= next->size();
+  }
+  return next;
+}
+
+/// The result exceeds `max_bytes` by at most seven.
+std::string chat_text(body_format format, const nlohmann::json& event, std::size_t max_bytes) {
+  std::string text;
+  const auto append = [&text](const std::string& character) { text += character; };
+  const auto headline = inert_characters(format, chat_headline(event));
+  const auto end = fitting_end(headline.begin(), headline.end(), max_bytes / 2);
+  std::for_each(headline.begin(), end, append);
+  if (end != headline.end()) text += "...";
+  const auto details = inert_characters(format, chat_details(event));
+  if (details.empty()) return text;
+  const auto start = fitting_end(details.rbegin(), details.rend(), max_bytes - text.size()).base();
+  text += start == details.begin() ? "\n" : "\n...";
+  std::for_each(start, details.end(), append);
+  return text;
+}
+
+/// Unlike a TextBlock, a TextRun has no Markdown.
+nlohmann::json adaptive_card(const std::string& text) {
+  using nlohmann::json;
+  auto blocks = json::array();
+  for (const auto line : troupe::split(text, "\n")) {
+    if (line.empty()) continue;
+    json run{{"type", "TextRun"}, {"text", line}};
+    if (blocks.empty()) run["weight"] = "Bolder";
+    blocks.push_back(
+        {{"type", "RichTextBlock"}, {"spacing", "None"}, {"inlines", json::array({run})}});
+  }
+  const json card{{"$schema", "http://adaptivecards.io/schemas/adaptive-card.json"},
+                  {"type", "AdaptiveCard"},
+                  {"version", "1.2"},
+                  {"body", blocks}};
+  const json attachment{{"contentType", "application/vnd.microsoft.card.adaptive"},
+                        {"contentUrl", nullptr},
+                        {"content", card}};
+  return {{"type", "message"}, {"attachments", json::array({attachment})}};
+}
+
+}  // namespace
+
+std::string format_event(body_format format, const std::string& event) {
+  if (format == body_format::json) return event;
+  const bool is_discord = format == body_format::discord;
+  const auto text = chat_text(format, nlohmann::json::parse(event, nullptr, false),
+                              is_discord ? max_discord_bytes : max_chat_bytes);
+  if (format == body_format::teams) return json_text(adaptive_card(text));
+  nlohmann::json body;
+  body[is_discord ? "content" : "text"] = "```\n" + text + "\n```";
+  if (is_discord) {
+    body["allowed_mentions"]["parse"] = nlohmann::json::array();
+    body["flags"] = discord_suppress_embeds;
+  }
+  return json_text(body);
+}
+
+}  // namespace triggers
