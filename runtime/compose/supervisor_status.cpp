@@ -52,6 +52,14 @@ role::overview::values agreed_options_of(const planned_component& from) {
     const bool is_set = from.options.has(spec.name);
     agreed.emplace_back(spec.name, is_set ? text_of(from.options.all().at(spec.name)) : "not set");
   }
+  // Members compare only the options that both have, which would hide a missing entry.
+  for (const auto& spec : from.type->options) {
+    const auto group = spec.name.substr(0, spec.name.find('.'));
+    if (!spec.is_agreed || !sdk::is_per_entry(spec)) continue;
+    if (!agreed.empty() && agreed.back().first == group) continue;
+    const auto names = sdk::entry_names(from.options, group);
+    agreed.emplace_back(group, text_of(std::vector<std::string>(names.begin(), names.end())));
+  }
   return agreed;
 }
 
