@@ -40,7 +40,8 @@ void plan_definition(wire::Job::Reader job, call_plan& plan) {
   plan.object.name = string_of(job.getName());
   const auto action = job.getOnFailure();
   plan.announces_failures = action.getWebhook().size() > 0 || action.getQueue().size() > 0 ||
-                            action.getTopic().size() > 0 || action.getJob().size() > 0;
+                            action.getTopic().size() > 0 || action.getJob().size() > 0 ||
+                            action.getReceiver().size() > 0;
 }
 
 /// A job learns of the runs of the jobs that it follows, and takes places in its pools.
