@@ -6,7 +6,7 @@ import json
 from support import programs
 from support.case import main
 from support.pki import Authority
-from support.receiver_case import URL_SECRET, ReceiverCase
+from support.receiver_case import URL_SECRET, ReceiverCase, failing_job
 from support.secure import run_troupe
 from support.servers import wait_until
 from support.webhooks import Receiver
@@ -101,9 +101,9 @@ class Tokens(ReceiverCase):
         self.troupe("create", "/billing")
 
     def define_both(self, token):
-        self.troupe("trigger", "define", "billing-r", "/billing", "--receiver", "billing",
-                    token=token)
-        self.define_job(token)
+        team = self.access.api(token)
+        team.call("triggers", "define", name="billing-r", path="/billing", receiver="billing").ok()
+        team.call("tasks", "define_job", job=failing_job()).ok()
 
     def assert_both_work(self):
         self.troupe("set", "/billing", "1")

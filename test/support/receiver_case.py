@@ -13,6 +13,11 @@ from .webhooks import Receiver
 URL_SECRET = "T0KEN-in-the-url"
 
 
+def failing_job(command="echo no such table; false"):
+    return {"name": "billing-etl", "on_failure": {"receiver": "billing"},
+            "tasks": [{"name": "a", "command": command, "max_attempts": 1}]}
+
+
 class ReceiverCase(unittest.TestCase):
 
     def setUp(self):
@@ -39,10 +44,8 @@ class ReceiverCase(unittest.TestCase):
     def token(self, *words):
         return self.troupe("token", "create", "billing", *words).stdout.strip()
 
-    def define_job(self, token, command="echo no such table; false"):
-        self.troupe("tasks", "define", "-", token=token, stdin=json.dumps({
-            "name": "billing-etl", "on_failure": {"receiver": "billing"},
-            "tasks": [{"name": "a", "command": command, "max_attempts": 1}]}))
+    def define_job(self, token, *command):
+        self.troupe("tasks", "define", "-", token=token, stdin=json.dumps(failing_job(*command)))
 
     def fail_job(self):
         with self.access.background("worker", "--shell") as worker:
