@@ -8,14 +8,14 @@ if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
   enable_testing()
 endif()
 
-set(core_sources core/chat_format.cpp core/endpoint.cpp core/finding_ledger.cpp core/path_pattern.cpp)
+set(parser_sources core/chat_format.cpp core/finding_ledger.cpp core/path_pattern.cpp endpoint.cpp)
 troupe_publish_schema(trigger.capnp schema)
 troupe_add_plugin(
   trigger
   DEFAULT_COMPONENT "triggers: { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }"
   SOURCES announcements.cpp capture.cpp component.cpp dispatcher.cpp finding_relay.cpp methods.cpp
           owner_survey.cpp ownership.cpp proxy_client.cpp receiver_tester.cpp receivers.cpp rule.cpp
-          webhook.cpp webhook_signer.cpp ${core_sources}
+          webhook.cpp webhook_signer.cpp ${parser_sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::triggers
   LIBRARIES nlohmann_json::nlohmann_json OpenSSL::Crypto
@@ -36,7 +36,7 @@ if(TARGET plugin_trigger_tests AND TARGET plugin_queue AND TARGET plugin_topic)
 endif()
 
 if(TROUPE_FUZZ)
-  add_executable(fuzz_trigger_parsers test/fuzz/trigger_parsers_fuzz.cpp ${core_sources}
+  add_executable(fuzz_trigger_parsers test/fuzz/trigger_parsers_fuzz.cpp ${parser_sources}
                                       webhook_signer.cpp)
   target_include_directories(fuzz_trigger_parsers PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
   target_link_libraries(fuzz_trigger_parsers PRIVATE Troupe::client OpenSSL::Crypto PkgConfig::CAPNP

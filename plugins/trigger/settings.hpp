@@ -13,7 +13,7 @@
 #include <troupe/sdk/metrics.hpp>
 
 #include "core/chat_format.hpp"
-#include "core/endpoint.hpp"
+#include "endpoint.hpp"
 #include "webhook_signer.hpp"
 
 namespace triggers {

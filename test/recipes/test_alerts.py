@@ -119,8 +119,9 @@ class SmallSite(ReceiverCase):
     def expect(self, *parts):
         try:
             wait_until(lambda: self.messages(*parts), f"a message with {parts}", 240, 0.5)
-        finally:
-            print(parts, [post.event["text"] for post in self.chat.posts], flush=True)
+        except AssertionError as error:
+            error.add_note("\n".join(post.event["text"] for post in self.chat.posts))
+            raise
 
     def test_each_cause_reaches_the_chat_and_a_followers_console(self):
         wait_until(lambda: not self.troupe("trigger", "test-receiver", "ops", code=None).returncode,

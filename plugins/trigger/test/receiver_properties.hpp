@@ -7,8 +7,8 @@
 #include <troupe/base/text.hpp>
 
 #include "core/chat_format.hpp"
-#include "core/endpoint.hpp"
 #include "core/json_text.hpp"
+#include "endpoint.hpp"
 
 namespace triggers::test {
 

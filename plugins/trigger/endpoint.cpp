@@ -1,4 +1,4 @@
-#include "core/endpoint.hpp"
+#include "endpoint.hpp"
 
 #include <algorithm>
 #include <array>
