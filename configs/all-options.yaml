@@ -1147,3 +1147,21 @@ components:
     # Maximum number of pending events of one rule. Further events are dropped, and reported as a
     # gap. (number, from 1 to 100000000; members must agree)
     max_pending: 100000
+#    receivers:
+#      NAME:
+#        # A file with the URL of a named receiver. (text)
+#        url_file: /etc/troupe/ops.url
+#        # The body that the receiver gets: the event, or a chat message. (one of json, slack,
+#        # discord, teams or google-chat; members must agree)
+#        format: json
+#        # A file with further request headers, such as Authorization, one a line. (text)
+#        # headers_file: /etc/troupe/ops.headers
+#        # Lets every team use the receiver, and not only the one of its name. (true or false;
+#        # members must agree)
+#        shared: false
+    # The HTTP proxy for all receivers and webhooks. The URL may have a user and a password.
+    # (text)
+    # proxy: http://proxy:3128
+    # The receiver that gets each finding when it has lasted a minute, and when it ends. (text;
+    # members must agree)
+    # findings_to: ops

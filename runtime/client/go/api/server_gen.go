@@ -410,6 +410,8 @@ type DescribeSessionParams struct {
 type RevokeTokenParams struct {
 	// A token's id.
 	Token string `json:"token"`
+	// Hands the token's rules to its user, so that they go on.
+	KeepRules *bool `json:"keep_rules,omitempty"`
 }
 
 type Top struct {

@@ -70,6 +70,18 @@ func (c Triggers) Resume(ctx context.Context, p TriggersResumeParams) error {
 	return Do(ctx, c.Caller, c.route("resume", false), p)
 }
 
+// RulesOfToken: Names the rules, also those of jobs' `on_failure`, that were defined with the token
+// of this id. Unless `next` is empty, pass it as `after` to continue. It needs the grant read on /.
+func (c Triggers) RulesOfToken(ctx context.Context, p TriggersRulesOfTokenParams) (TriggersRulesOfTokenResult, error) {
+	return Send[TriggersRulesOfTokenResult](ctx, c.Caller, c.route("rules_of_token", false), p)
+}
+
+// TestReceiver: Has the leader post a sample to a receiver. Until `done`, call it again with
+// `poll`, which waits for the outcome. `error` is empty if the receiver has accepted the sample.
+func (c Triggers) TestReceiver(ctx context.Context, p TriggersTestReceiverParams) (TriggersTestReceiverResult, error) {
+	return Send[TriggersTestReceiverResult](ctx, c.Caller, c.route("test_receiver", false), p)
+}
+
 type TriggersDeadLettersParams struct {
 	After string `json:"after,omitempty"`
 	Name  string `json:"name"`
@@ -100,8 +112,10 @@ type TriggersDefineParams struct {
 	// A pattern for znode paths. `*`, `?` and `[a-z]` match within a name, and `**` any number of
 	// names.
 	Path string `json:"path"`
-	// The action: put the event into this queue. Give one of `queue`, `topic`, `job` and `webhook`.
+	// The action: put the event into this queue. Give exactly one action.
 	Queue string `json:"queue,omitempty"`
+	// The action: post the event to this receiver of the deployment file.
+	Receiver string `json:"receiver,omitempty"`
 	// The action: publish the event to this topic.
 	Topic string `json:"topic,omitempty"`
 	// The action: POST the event to this URL. The mount's `webhook_hosts` must list its host.
@@ -143,8 +157,10 @@ type TriggersDescribeResult struct {
 	Paused string `json:"paused"`
 	// Events that wait for their action.
 	Pending int64 `json:"pending"`
-	// The action: put the event into this queue. Give one of `queue`, `topic`, `job` and `webhook`.
+	// The action: put the event into this queue. Give exactly one action.
 	Queue string `json:"queue"`
+	// The action: post the event to this receiver of the deployment file.
+	Receiver string `json:"receiver"`
 	// The action: publish the event to this topic.
 	Topic string `json:"topic"`
 	// The action: POST the event to this URL. The mount's `webhook_hosts` must list its host.
@@ -185,8 +201,10 @@ type TriggersStatus struct {
 	Paused string `json:"paused"`
 	// Events that wait for their action.
 	Pending int64 `json:"pending"`
-	// The action: put the event into this queue. Give one of `queue`, `topic`, `job` and `webhook`.
+	// The action: put the event into this queue. Give exactly one action.
 	Queue string `json:"queue"`
+	// The action: post the event to this receiver of the deployment file.
+	Receiver string `json:"receiver"`
 	// The action: publish the event to this topic.
 	Topic string `json:"topic"`
 	// The action: POST the event to this URL. The mount's `webhook_hosts` must list its host.
@@ -221,6 +239,29 @@ type TriggersRedriveResult struct {
 
 type TriggersResumeParams struct {
 	Name string `json:"name"`
+}
+
+type TriggersRulesOfTokenParams struct {
+	After string `json:"after,omitempty"`
+	Token string `json:"token"`
+}
+
+type TriggersRulesOfTokenResult struct {
+	Next  string   `json:"next"`
+	Rules []string `json:"rules"`
+}
+
+type TriggersTestReceiverParams struct {
+	Name string `json:"name"`
+	Poll *bool  `json:"poll,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type TriggersTestReceiverResult struct {
+	Answer string `json:"answer"`
+	Done   bool   `json:"done"`
+	Error  string `json:"error"`
 }
 
 type TriggersDefineParamsOn string

@@ -149,12 +149,14 @@ class Server(_api.Calls[_api.CallerT]):
         return _api.route("GET", "/v1/sessions/{id}", OpenSession, {"id": id})
 
     @_api.method
-    def revoke_token(self, *, token: str) -> _api.Request[None]:
+    def revoke_token(self, *, token: str, keep_rules: bool | None = None) -> _api.Request[None]:
         """Revokes a token, and closes its connections. Administrative.
 
         token: A token's id.
+        keep_rules: Hands the token's rules to its user, so that they go on.
         """
-        return _api.route("DELETE", "/v1/tokens/{token}", None, {"token": token})
+        return _api.route("DELETE", "/v1/tokens/{token}", None, {
+            "token": token, "keep_rules": keep_rules})
 
     @_api.method
     def top(self) -> _api.Request[Top]:

@@ -28,7 +28,8 @@ class Triggers(_api.Calls[_api.CallerT]):
     def define(self, *, job: str | None = None, max_attempts: int | None = None,
                max_per_minute: int | None = None, name: str,
                on: Sequence[DefineParamsOn] | None = None, path: str, queue: str | None = None,
-               topic: str | None = None, webhook: str | None = None) -> _api.Request[None]:
+               receiver: str | None = None, topic: str | None = None,
+               webhook: str | None = None) -> _api.Request[None]:
         """Creates or replaces a rule. The rule reads and acts with the caller's identities.
 
         job: The action: start a run of this job, with the event as its parameters.
@@ -39,16 +40,16 @@ class Triggers(_api.Calls[_api.CallerT]):
         on: The changes that fire the rule. Empty: all.
         path: A pattern for znode paths. `*`, `?` and `[a-z]` match within a name, and `**` any
             number of names.
-        queue: The action: put the event into this queue. Give one of `queue`, `topic`, `job` and
-            `webhook`.
+        queue: The action: put the event into this queue. Give exactly one action.
+        receiver: The action: post the event to this receiver of the deployment file.
         topic: The action: publish the event to this topic.
         webhook: The action: POST the event to this URL. The mount's `webhook_hosts` must list its
             host.
         """
         return _api.recipe(self, "define", None, {
             "job": job, "max_attempts": max_attempts, "max_per_minute": max_per_minute,
-            "name": name, "on": on, "path": path, "queue": queue, "topic": topic,
-            "webhook": webhook})
+            "name": name, "on": on, "path": path, "queue": queue, "receiver": receiver,
+            "topic": topic, "webhook": webhook})
 
     @_api.method
     def delete(self, *, name: str, wait_ms: int | None = None) -> _api.Request[None]:
@@ -100,6 +101,27 @@ class Triggers(_api.Calls[_api.CallerT]):
         """
         return _api.recipe(self, "resume", None, {"name": name})
 
+    @_api.method
+    def rules_of_token(self, *, after: str | None = None,
+                       token: str) -> _api.Request[RulesOfTokenResult]:
+        """Names the rules, also those of jobs' `on_failure`, that were defined with the token of
+        this id. Unless `next` is empty, pass it as `after` to continue. It needs the grant read on
+        /.
+        """
+        return _api.recipe(self, "rules_of_token", RulesOfTokenResult, {
+            "after": after, "token": token})
+
+    @_api.method
+    def test_receiver(self, *, name: str, poll: bool | None = None,
+                      wait_ms: int | None = None) -> _api.Request[TestReceiverResult]:
+        """Has the leader post a sample to a receiver. Until `done`, call it again with `poll`,
+        which waits for the outcome. `error` is empty if the receiver has accepted the sample.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "test_receiver", TestReceiverResult, {
+            "name": name, "poll": poll, "wait_ms": wait_ms})
+
 
 DefineParamsOn = Literal["created", "changed", "deleted"]
 DescribeResultOn = Literal["created", "changed", "deleted"]
@@ -137,8 +159,8 @@ class DescribeResult:
         of names.
     paused: Why the rule is paused; empty while it runs.
     pending: Events that wait for their action.
-    queue: The action: put the event into this queue. Give one of `queue`, `topic`, `job` and
-        `webhook`.
+    queue: The action: put the event into this queue. Give exactly one action.
+    receiver: The action: post the event to this receiver of the deployment file.
     topic: The action: publish the event to this topic.
     webhook: The action: POST the event to this URL. The mount's `webhook_hosts` must list its host.
     """
@@ -157,6 +179,7 @@ class DescribeResult:
     paused: str
     pending: int
     queue: str
+    receiver: str = ""
     topic: str
     webhook: str
 
@@ -182,8 +205,8 @@ class Status:
         of names.
     paused: Why the rule is paused; empty while it runs.
     pending: Events that wait for their action.
-    queue: The action: put the event into this queue. Give one of `queue`, `topic`, `job` and
-        `webhook`.
+    queue: The action: put the event into this queue. Give exactly one action.
+    receiver: The action: post the event to this receiver of the deployment file.
     topic: The action: publish the event to this topic.
     webhook: The action: POST the event to this URL. The mount's `webhook_hosts` must list its host.
     """
@@ -202,6 +225,7 @@ class Status:
     paused: str
     pending: int
     queue: str
+    receiver: str = ""
     topic: str
     webhook: str
 
@@ -215,3 +239,16 @@ class PurgeResult:
 class RedriveResult:
     moved: int
     remaining: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class RulesOfTokenResult:
+    next: str
+    rules: list[str]
+
+
+@dataclass(frozen=True, kw_only=True)
+class TestReceiverResult:
+    answer: str
+    done: bool
+    error: str

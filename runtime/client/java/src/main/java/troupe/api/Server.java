@@ -326,8 +326,11 @@ public final class Server {
 
   public static final class RevokeTokenParams {
     private String token;
+    private Boolean keepRules;
     /** Required. A token's id. */
     public RevokeTokenParams token(String value) { token = value; return this; }
+    /** Hands the token's rules to its user, so that they go on. */
+    public RevokeTokenParams keepRules(boolean value) { keepRules = value; return this; }
   }
 
   public record Top(List<TopClient> clients, long member, List<TopMount> mounts, boolean privileged,

@@ -75,6 +75,22 @@ public final class Triggers {
     route("resume", false).send(caller, params, Empty.class);
   }
 
+  /**
+   * Names the rules, also those of jobs' `on_failure`, that were defined with the token of this id.
+   * Unless `next` is empty, pass it as `after` to continue. It needs the grant read on /.
+   */
+  public RulesOfTokenResult rulesOfToken(RulesOfTokenParams params) {
+    return route("rules_of_token", false).send(caller, params, RulesOfTokenResult.class);
+  }
+
+  /**
+   * Has the leader post a sample to a receiver. Until `done`, call it again with `poll`, which
+   * waits for the outcome. `error` is empty if the receiver has accepted the sample.
+   */
+  public TestReceiverResult testReceiver(TestReceiverParams params) {
+    return route("test_receiver", false).send(caller, params, TestReceiverResult.class);
+  }
+
   public static final class DeadLettersParams {
     private String after;
     private String name;
@@ -96,6 +112,7 @@ public final class Triggers {
     private List<DefineParamsOn> on;
     private String path;
     private String queue;
+    private String receiver;
     private String topic;
     private String webhook;
     /** The action: start a run of this job, with the event as its parameters. */
@@ -115,10 +132,10 @@ public final class Triggers {
      * number of names.
      */
     public DefineParams path(String value) { path = value; return this; }
-    /**
-     * The action: put the event into this queue. Give one of `queue`, `topic`, `job` and `webhook`.
-     */
+    /** The action: put the event into this queue. Give exactly one action. */
     public DefineParams queue(String value) { queue = value; return this; }
+    /** The action: post the event to this receiver of the deployment file. */
+    public DefineParams receiver(String value) { receiver = value; return this; }
     /** The action: publish the event to this topic. */
     public DefineParams topic(String value) { topic = value; return this; }
     /** The action: POST the event to this URL. The mount's `webhook_hosts` must list its host. */
@@ -154,16 +171,25 @@ public final class Triggers {
    *   number of names.
    * @param paused Why the rule is paused; empty while it runs.
    * @param pending Events that wait for their action.
-   * @param queue The action: put the event into this queue. Give one of `queue`, `topic`, `job` and
-   *   `webhook`.
+   * @param queue The action: put the event into this queue. Give exactly one action.
+   * @param receiver The action: post the event to this receiver of the deployment file.
    * @param topic The action: publish the event to this topic.
    * @param webhook The action: POST the event to this URL. The mount's `webhook_hosts` must list
    *   its host.
    */
   public record DescribeResult(long dead, long done, long dropped, long gaps, String job,
       String lastError, long maxAttempts, long maxPerMinute, String name, List<DescribeResultOn> on,
-      String owner, String path, String paused, long pending, String queue, String topic,
-      String webhook) {}
+      String owner, String path, String paused, long pending, String queue, String receiver,
+      String topic, String webhook) {
+    /** Leaves the components of later releases empty. */
+    public DescribeResult(long dead, long done, long dropped, long gaps, String job,
+        String lastError, long maxAttempts, long maxPerMinute, String name,
+        List<DescribeResultOn> on, String owner, String path, String paused, long pending,
+        String queue, String topic, String webhook) {
+      this(dead, done, dropped, gaps, job, lastError, maxAttempts, maxPerMinute, name, on, owner,
+          path, paused, pending, queue, "", topic, webhook);
+    }
+  }
 
   public static final class ListParams {
     private String after;
@@ -186,15 +212,24 @@ public final class Triggers {
    *   number of names.
    * @param paused Why the rule is paused; empty while it runs.
    * @param pending Events that wait for their action.
-   * @param queue The action: put the event into this queue. Give one of `queue`, `topic`, `job` and
-   *   `webhook`.
+   * @param queue The action: put the event into this queue. Give exactly one action.
+   * @param receiver The action: post the event to this receiver of the deployment file.
    * @param topic The action: publish the event to this topic.
    * @param webhook The action: POST the event to this URL. The mount's `webhook_hosts` must list
    *   its host.
    */
   public record Status(long dead, long done, long dropped, long gaps, String job, String lastError,
       long maxAttempts, long maxPerMinute, String name, List<StatusOn> on, String owner,
-      String path, String paused, long pending, String queue, String topic, String webhook) {}
+      String path, String paused, long pending, String queue, String receiver, String topic,
+      String webhook) {
+    /** Leaves the components of later releases empty. */
+    public Status(long dead, long done, long dropped, long gaps, String job, String lastError,
+        long maxAttempts, long maxPerMinute, String name, List<StatusOn> on, String owner,
+        String path, String paused, long pending, String queue, String topic, String webhook) {
+      this(dead, done, dropped, gaps, job, lastError, maxAttempts, maxPerMinute, name, on, owner,
+          path, paused, pending, queue, "", topic, webhook);
+    }
+  }
 
   public static final class PauseParams {
     private String name;
@@ -231,6 +266,29 @@ public final class Triggers {
     /** Required. */
     public ResumeParams name(String value) { name = value; return this; }
   }
+
+  public static final class RulesOfTokenParams {
+    private String after;
+    private String token;
+    public RulesOfTokenParams after(String value) { after = value; return this; }
+    /** Required. */
+    public RulesOfTokenParams token(String value) { token = value; return this; }
+  }
+
+  public record RulesOfTokenResult(String next, List<String> rules) {}
+
+  public static final class TestReceiverParams {
+    private String name;
+    private Boolean poll;
+    private Long waitMs;
+    /** Required. */
+    public TestReceiverParams name(String value) { name = value; return this; }
+    public TestReceiverParams poll(boolean value) { poll = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public TestReceiverParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record TestReceiverResult(String answer, boolean done, String error) {}
 
   public enum DefineParamsOn { CREATED, CHANGED, DELETED, UNRECOGNIZED }
 
