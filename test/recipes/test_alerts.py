@@ -10,7 +10,7 @@ from support.browser import shared_browser
 from support.case import main
 from support.pki import Authority
 from support.ports import free_port
-from support.receiver_case import ReceiverCase
+from support.receiver_case import ReceiverCase, failing_job
 from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.secure import environment, run_troupe
 from support.servers import wait_until
@@ -26,8 +26,8 @@ class Findings(ReceiverCase):
 
     def test_paused_and_failing_rules_are_named_until_they_work(self):
         self.start(receivers={"billing": {"url_file": self.url_file}})
-        token = self.token()
-        self.define_job(token)
+        token, job_file = self.token(), self.file("job.yaml", json.dumps(failing_job()))
+        self.troupe("tasks", "apply", job_file, token=token)
         self.troupe("token", "revoke", token)
         self.receiver.answer = lambda event: 500
         self.troupe("trigger", "define", "hook", "/a", "--receiver", "billing", "--max-attempts", 0)
@@ -36,7 +36,7 @@ class Findings(ReceiverCase):
         self.assertRegex(self.wait_for_finding("paused rules"), "billing-etl .*revoked")
         self.receiver.answer = lambda event: 200
         self.troupe("trigger", "resume", "hook")
-        self.define_job(self.token())
+        self.troupe("tasks", "apply", job_file, token=self.token())
         wait_until(lambda: "rules" not in self.troupe("doctor", code=None).stdout, "their end",
                    poll_s=0.5)
         self.assertNotIn("billing-etl", self.troupe("trigger", "list").stdout)
