@@ -284,6 +284,7 @@ void execute_plan(const apply_plan& plan,
     if (source->job.on_failure == scheduler::failure_action{}) continue;
     try {
       door.define(wish.mount, job_bytes(stored.at(source->job.name)));
+      tell_terminal(at, "the `on_failure` of " + source->job.name + " now acts with your login");
     } catch (const call_refused& refusal) {
       at.err << harmless(source->place() +
                          ": warning: `on_failure` keeps its earlier login: " + refusal.what())

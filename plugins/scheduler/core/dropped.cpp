@@ -62,7 +62,8 @@ std::string why_dropped(const dropped_range& what) {
           ? "the clock stepped forward by " + std::to_string(what.step_seconds) + " s, to " +
                 run_of(what.noticed) + ", and "
           : "it was noticed only at " + run_of(what.noticed) +
-                ", for example because there was no leader or the job was paused, and ";
+                ", for example because there was no leader, the job was paused or its quota was "
+                "full, and ";
   const auto active = "another run was active, most recently " + what.active + ", ";
   switch (what.why) {
   case drop_reason::missed_but_newest:
