@@ -29,7 +29,7 @@ struct Rule {
   # Failed actions after which an event becomes a dead letter; 0: no limit.
   maxPerMinute @8 :UInt32 = 10000;
   # More actions in a minute count as a loop, and pause the rule; 0: no limit.
-  receiver @9 :Text;
+  receiver @9 :Text $Recipe.addedIn(5);
   # The action: post the event to this receiver of the deployment file.
 }
 
