@@ -83,8 +83,9 @@ struct fanned_out : begun {
   void check_indexes_are_empty() {
     // After a deletion, the job's own timer waits for the end of `cancel_grace`.
     decide([](book& with) {
-      auto& trigger = *with.trigger("j");
-      if (trigger.stopping_until > with.elapsed()) arm(with, timer_of("j"), 0, trigger.timer);
+      auto* trigger = with.trigger("j");
+      if (trigger != nullptr && trigger->stopping_until > with.elapsed())
+        arm(with, timer_of("j"), 0, trigger->timer);
     });
     for (const auto* folder : {"ready", "timers", "inbox/w"})
       CHECK(node_names(std::string{"/tasks/eu/"} + folder).empty());
