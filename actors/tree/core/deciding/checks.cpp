@@ -7,6 +7,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/quarantine_path.hpp>
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
@@ -40,7 +41,7 @@ std::optional<std::string> system_denial(const check_context& in, mount_guard::w
   if (path == access_path && what == mount_guard::write::kind::create && in.who != policy_writer())
     return policy.denial(in.who, permission_create, path);
   if (in.who && std::ranges::count(*in.who, "super", &identity::scheme) != 0) return std::nullopt;
-  if (path == quarantine_path) return std::string{};
+  if (path == quarantine_path || path == restores_path) return std::string{};
   if (!is_at_or_below(path, quota_root) || !policy.requires_admin() || policy.is_admin(in.who))
     return std::nullopt;
   return policy.describe(in.who) + " is not an administrator, and only administrators change " +

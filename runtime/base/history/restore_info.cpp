@@ -1,0 +1,64 @@
+#include <troupe/base/restore_info.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+namespace troupe {
+namespace {
+
+/// Removes `key` and the number behind it from the front of `line`.
+template <class Number>
+bool take_restore_field(std::string_view& line, std::string_view key, Number& to, int base = 10) {
+  if (!line.starts_with(key)) return false;
+  const auto [end, error] = std::from_chars(line.begin() + key.size(), line.end(), to, base);
+  line = {end, line.end()};
+  return error == std::errc{};
+}
+
+/// A later release may append fields.
+std::optional<restore_info> decode_restore_line(std::string_view line) {
+  restore_info found;
+  unsigned run_missed = 0;
+  const bool is_valid = take_restore_field(line, "epoch=", found.epoch) &&
+                        take_restore_field(line, " source_zxid=0x", found.source_zxid.value, 16) &&
+                        take_restore_field(line, " source_time_ms=", found.source_time.ms) &&
+                        take_restore_field(line, " time_ms=", found.time.ms) &&
+                        take_restore_field(line, " run_missed=", run_missed);
+  if (!is_valid || !(line.empty() || line.starts_with(' '))) return std::nullopt;
+  found.run_missed = run_missed != 0;
+  return found;
+}
+
+std::string encode_restore_line(const restore_info& restore) {
+  return "epoch=" + std::to_string(restore.epoch) +
+         " source_zxid=" + to_string(restore.source_zxid) +
+         " source_time_ms=" + std::to_string(restore.source_time.ms) +
+         " time_ms=" + std::to_string(restore.time.ms) +
+         " run_missed=" + (restore.run_missed ? "1\n" : "0\n");
+}
+
+}  // namespace
+
+std::vector<restore_info> decode_restores(std::string_view text) {
+  std::vector<restore_info> all;
+  while (!text.empty()) {
+    const auto line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+    const auto found = decode_restore_line(line);
+    if (found && found->epoch > (all.empty() ? 0 : all.back().epoch)) all.push_back(*found);
+  }
+  return all;
+}
+
+std::string append_restore(std::string_view text, const restore_info& newest) {
+  auto all = decode_restores(text);
+  std::erase_if(all, [&](const restore_info& listed) { return listed.epoch >= newest.epoch; });
+  all.push_back(newest);
+  std::string encoded;
+  for (auto i = all.size() - std::min(all.size(), max_listed_restores); i < all.size(); ++i)
+    encoded += encode_restore_line(all[i]);
+  return encoded;
+}
+
+}  // namespace troupe
