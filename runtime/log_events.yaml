@@ -97,6 +97,14 @@ sections:
     recipe_timer_failed:
       meaning: The handler of a recipe's timer or batch failed; it runs again after 10 s.
       action: Follow `reason`.
+    recipe_upgrade_failed:
+      meaning: A step of a recipe's data upgrade failed, and changed nothing. The leader retries it.
+      action: Repair the znode that `reason` names, or install a fixed plugin.
+    recipe_upgrade_finished:
+      meaning: All data of `mount` has the layout of `data_version`.
+    recipe_upgrade_started:
+      meaning: >-
+        The [data version](../extend/upgrading-a-recipe.md) of `mount` has risen, so older plugins no longer run on it.
   Start, stop and components:
     component_failed:
       meaning: A component cannot continue.

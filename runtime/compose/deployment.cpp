@@ -5,6 +5,7 @@
 #include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/mount_board.hpp>
 #include <troupe/version.hpp>
 
 namespace troupe::compose {
@@ -13,7 +14,7 @@ deployment::deployment(const plan& what, std::vector<place> places, observer own
     : info_{server_id{what.node_id}, what.data_dir, std::string{version},
             std::make_shared<sdk::fault_board>(server_id{what.node_id},
                                                places.front().ports->disk),
-            std::make_shared<sdk::ensemble_clock>()},
+            std::make_shared<sdk::ensemble_clock>(), std::make_shared<sdk::mount_board>()},
       supervisor_(sdk::spawn_pinned<supervisor>(*places.front().unit, what, places, info_, archive_,
                                                 std::move(owner))) {
   if (what.log_level) sdk::log::set_level(*what.log_level);

@@ -37,6 +37,13 @@ sdk::component_instance construct(const sdk::component_type& type,
   return type.factory(context);
 }
 
+std::map<std::string, std::string> mount_types_of(const plan& deployed) {
+  std::map<std::string, std::string> types;
+  for (const auto& planned : deployed.components)
+    if (const auto mount = mount_of(planned); !mount.empty()) types[mount] = planned.type->name;
+  return types;
+}
+
 }  // namespace
 
 supervisor::supervisor(caf::actor_config& config, sdk::reactor_unit& home, const plan& what,
@@ -118,6 +125,7 @@ supervisor::member& supervisor::named(const std::string& component) {
 
 void supervisor::start_all() {
   measure_deployment();
+  info_.mounts->set_own(mount_types_of(plan_));
   members_.resize(plan_.components.size());
   for (std::size_t i = 0; i < members_.size(); ++i) {
     members_[i].number = next_number_++;
@@ -328,6 +336,7 @@ void supervisor::adopt(const reload_steps& steps) {
   if (steps.next.log_level != plan_.log_level) log::set_level(*steps.next.log_level);
   members_ = std::move(next);
   const auto former = std::exchange(plan_, steps.next);
+  info_.mounts->set_own(mount_types_of(plan_));
   for (std::size_t i = 0; i < members_.size(); ++i) {
     auto& planned = plan_.components[i];
     auto& target = members_[i];

@@ -172,7 +172,8 @@ private:
   sdk::timer deadline_;
   observe::metric_registry metrics_;
   sdk::gauge uptime_;
-  member_board reports_{info_.server, *places_.front().ports, *metrics_.with_labels({}), [this] {
+  member_board reports_{info_.server, *places_.front().ports, *metrics_.with_labels({}),
+                        *info_.mounts, [this] {
                           collect([this](const auto& all) { reports_.on(overview(0, all)); });
                         }};
   client_board clients_{info_.server, *places_.front().ports};

@@ -24,6 +24,7 @@ struct sim_client::state {
   bool leading = false;
   session_id session;
   identities caller;
+  std::shared_ptr<const sdk::mount_board> mounts;
   std::uint64_t last_token = 0;
   std::map<std::uint64_t, std::function<void(const write_answer&)>> writes;
   std::map<std::uint64_t, std::function<void(const read_answer&)>> reads;
@@ -116,6 +117,7 @@ sdk::component_type sim_client::type(std::string name) {
           .needs = {{"coordinator", {coordinator::name, coordinator::version}},
                     {"broadcast", {broadcast::name, broadcast::version}}},
           .factory = [known = state_](sdk::component_context& context) {
+            known->mounts = context.deployment.mounts;
             return sdk::component_instance{sdk::spawn_pinned<user>(context.unit, context, known)};
           }};
 }
@@ -123,6 +125,8 @@ sdk::component_type sim_client::type(std::string name) {
 bool sim_client::connected() const { return state_->usable() && state_->serving; }
 
 bool sim_client::leads() const { return connected() && state_->leading; }
+
+std::shared_ptr<const sdk::mount_board> sim_client::mounts() const { return state_->mounts; }
 
 // ---------------------------------------------------------------- sessions
 

@@ -57,6 +57,7 @@ struct sim_ensemble::state {
   struct member {
     std::unique_ptr<sim_client> client;
     std::vector<std::unique_ptr<sim_deployment>> files;  ///< A process may still use an older one.
+    sim_ensemble_options installed;
     sim_server* server = nullptr;
     bool isolated = false;
     std::optional<monotonic_time> heals;  ///< when a fault of `disturb` ends
@@ -66,6 +67,7 @@ struct sim_ensemble::state {
       : options(std::move(wanted)), world(seed, options.network) {
     for (std::uint32_t i = 1; i <= options.members; ++i) {
       member one;
+      one.installed = options;
       one.client = std::make_unique<sim_client>(
           [this](const std::function<bool()>& done) { return run(done, settling_limit); });
       write_file(one, deployment_of(i, options));
@@ -84,7 +86,7 @@ struct sim_ensemble::state {
     of.files.push_back(std::make_unique<sim_deployment>(std::move(yaml), [&](sdk::catalog& types) {
       types.add(of.client->type());
       if (options.host) types.add(host.type());
-      if (options.add) options.add(types);
+      if (of.installed.add) of.installed.add(types);
     }));
   }
 
@@ -237,7 +239,7 @@ std::optional<sim_host::answer> sim_ensemble::call(const sim_call& what, nanosec
 
 std::optional<reload_report> sim_ensemble::reload(std::uint32_t member,
                                                   const std::string& components) {
-  auto edited = state_->options;
+  auto edited = state_->at(member).installed;
   edited.components = components;
   auto& target = state_->at(member);
   state_->write_file(target, deployment_of(member, edited));
@@ -247,6 +249,14 @@ std::optional<reload_report> sim_ensemble::reload(std::uint32_t member,
                         [result](reload_report report) { *result = std::move(report); });
   (void)run_until([&] { return result->has_value() || !target.server->running(); });
   return *result;
+}
+
+void sim_ensemble::install(std::uint32_t member, const sim_ensemble_options& release) {
+  auto& target = state_->at(member);
+  target.installed.components = release.components;
+  target.installed.add = release.add;
+  target.installed.plugins = release.plugins;
+  state_->write_file(target, deployment_of(member, target.installed));
 }
 
 void sim_ensemble::crash(std::uint32_t member) { state_->at(member).server->crash(); }

@@ -16,6 +16,16 @@ namespace {
 
 using backup::json;
 
+json data_version_json(const recipe_row& row) {
+  auto offered = json::object();
+  for (const auto& [member, version] : row.offered)
+    offered[std::to_string(member.value)] = version;
+  return {{"stored", row.data_version ? json(*row.data_version) : json{}},
+          {"offered", offered},
+          {"upgrade", row.upgrade.empty() ? json{} : json(row.upgrade)},
+          {"obstacle", row.obstacle.empty() ? json{} : json(row.obstacle)}};
+}
+
 json recipe_json(const recipe_row& row, bool knows_quarantines) {
   auto versions = json::object();
   for (const auto& [member, version] : row.versions)
@@ -36,7 +46,8 @@ json recipe_json(const recipe_row& row, bool knows_quarantines) {
           {"versions", versions},
           {"bytes", row.bytes ? json(*row.bytes) : json{}},
           {"max_bytes", row.max_bytes ? json(*row.max_bytes) : json{}},
-          {"quarantines", quarantines}};
+          {"quarantines", quarantines},
+          {"data_version", data_version_json(row)}};
 }
 
 std::vector<std::string> recipe_cells(const recipe_row& row, bool knows_quarantines) {
@@ -70,12 +81,16 @@ int list_member_recipes(standalone_workplace& at) {
     known.push_back({mount.path, mount.component, mount.type});
   auto recipes = json::array();
   std::vector<std::vector<std::string>> cells;
+  std::string data_versions;
   for (const auto& row : recipe_rows(state, std::move(known))) {
     recipes.push_back(recipe_json(row, !state.quarantines_gap));
     cells.push_back(recipe_cells(row, !state.quarantines_gap));
+    if (const auto line = data_version_line(row); !line.empty())
+      data_versions += harmless(line) + "\n";
   }
   std::ostringstream text;
   text_printer{text}.lines("", {"mount", "name", "type", "plugin", "stored", "quarantines"}, cells);
+  if (!data_versions.empty()) text << "\n" << data_versions;
   at.show.record(backup::json_line({{"recipes", recipes}}), text.str());
   return exit_ok;
 }
@@ -130,7 +145,7 @@ void declare_recipe(command_host& host) {
   auto& group =
       *host.root.add_subcommand("recipe", "List the mounted recipes, or end a quarantine");
   group.require_subcommand();
-  group.add_subcommand("list", "Show each mount's plugin versions, size and quarantines")
+  group.add_subcommand("list", "Show each mount's plugin and data versions, size and quarantines")
       ->example("recipe list")
       ->callback([take = host.take_standalone] { take(list_member_recipes); });
 

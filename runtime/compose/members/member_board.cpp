@@ -1,7 +1,9 @@
 #include "runtime/compose/members/member_board.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
+#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -24,24 +26,40 @@ constexpr milliseconds poll_interval{1000}, poll_wait{300};
 /// The last report of a member that has yet to answer a poll counts within these limits.
 constexpr milliseconds max_poll_silence{5000}, max_polled_report_age{120'000};
 
+bool is_version_offer(const member_report::values::value_type& fact) {
+  return fact.first == "data_version_supported" || fact.first == "data_version_offered";
+}
+
+sdk::mount_offer mount_offer_of(const member_report::component& recipe) {
+  sdk::mount_offer offer{recipe.type, recipe.ready};
+  for (const auto& [name, text] : recipe.status) {
+    const auto* const end = text.data() + text.size();
+    if (name == "data_version_supported") std::from_chars(text.data(), end, offer.supported);
+    if (name == "data_version_offered") std::from_chars(text.data(), end, offer.offered);
+  }
+  return offer;
+}
+
 member_report compared_part(member_report report) {
   report.status.clear();
   for (auto& component : report.components) {
-    component.ready = component.answered = false;
+    component.ready = component.ready && !component.mount.empty();
+    component.answered = false;
     component.restarts = 0;
-    component.status.clear();
+    std::erase_if(component.status, std::not_fn(is_version_offer));
   }
   return report;
 }
 
-/// An overview lacks the hash of a recipe that was too busy to answer.
-void keep_schema_hashes(member_report& report, const member_report& previous) {
+/// An overview lacks the hash and the data versions of a recipe that was too busy to answer.
+void keep_recipe_facts(member_report& report, const member_report& previous) {
   for (auto& component : report.components) {
     if (component.mount.empty() || component.answered) continue;
     const auto same =
         std::ranges::find(previous.components, component.mount, &member_report::component::mount);
-    if (same != previous.components.end() && same->type == component.type)
-      component.schema_hash = same->schema_hash;
+    if (same == previous.components.end() || same->type != component.type) continue;
+    component.schema_hash = same->schema_hash;
+    std::ranges::copy_if(same->status, std::back_inserter(component.status), is_version_offer);
   }
 }
 
@@ -57,8 +75,8 @@ difference_keys keys_of(const std::vector<member_difference>& differences) {
 }  // namespace
 
 member_board::member_board(server_id self, sdk::ports& ports, sdk::metrics& metrics,
-                           std::function<void()> request_overview)
-    : self_(self), ports_(ports), request_overview_(std::move(request_overview)),
+                           sdk::mount_board& mounts, std::function<void()> request_overview)
+    : self_(self), ports_(ports), mounts_(mounts), request_overview_(std::move(request_overview)),
       known_{{self, {}}}, exchanges_{{self, {}}} {
   for (const auto kind : difference_kinds) {
     gauges_[kind] = metrics.gauge("troupe_member_differences",
@@ -85,7 +103,7 @@ void member_board::on(const role::overview::report& overview) {
   collecting_ = false;
   auto report = report_from(overview);
   const auto& previous = known_.at(self_).report;
-  if (previous) keep_schema_hashes(report, *previous);
+  if (previous) keep_recipe_facts(report, *previous);
   const bool changed = !previous || compared_part(*previous) != compared_part(report);
   for (auto& [member, state] : exchanges_) {
     if ((std::exchange(state.report_due, false) || changed) && state.takes_reports)
@@ -113,6 +131,7 @@ void member_board::on(const role::members::links& message) {
     if (!link.older_release.empty()) known = {link.older_release};
     if (link.number != 0) deployment_changed();
   }
+  publish_mounts();
   compare();
   answer_if_complete();
 }
@@ -202,9 +221,25 @@ void member_board::store(server_id member, member_report report) {
   state.reported_at = ports_.clock.now();
   state.awaited = false;
   state.polled_at.reset();
+  state.has_reported = true;
+  publish_mounts();
   compare();
   answer_if_complete();
   if (!awaits_poll()) end_poll();
+}
+
+void member_board::publish_mounts() {
+  sdk::mount_board::members all;
+  for (const auto& [member, known] : known_) {
+    if (member == self_) continue;
+    auto& entry = all[member];
+    if (!known.report) continue;
+    const auto& state = exchanges_.at(member);
+    entry.is_current = state.link != 0 && state.has_reported && !known.report->truncated;
+    for (const auto& component : known.report->components)
+      if (!component.mount.empty()) entry.mounts[component.mount] = mount_offer_of(component);
+  }
+  mounts_.set_others(std::move(all));
 }
 
 void member_board::compare() {

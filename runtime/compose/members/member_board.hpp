@@ -11,6 +11,7 @@
 #include <troupe/roles/members.hpp>
 #include <troupe/roles/overview.hpp>
 #include <troupe/sdk/metrics.hpp>
+#include <troupe/sdk/mount_board.hpp>
 #include <troupe/sdk/ports.hpp>
 
 #include "runtime/compose/health/combine.hpp"
@@ -25,7 +26,7 @@ namespace troupe::compose {
 class member_board {
 public:
   /// `request_overview` leads to one call of `on(overview)`, perhaps before it returns.
-  member_board(server_id self, sdk::ports& ports, sdk::metrics& metrics,
+  member_board(server_id self, sdk::ports& ports, sdk::metrics& metrics, sdk::mount_board& mounts,
                std::function<void()> request_overview);
 
   /// A component has become ready, or the deployment has changed.
@@ -54,11 +55,13 @@ private:
     monotonic_time reported_at = {};
     /// When `poll` first asked for the report that is still missing.
     std::optional<monotonic_time> polled_at = {};
+    bool has_reported = false;  ///< On the present link.
   };
 
   void refresh();
   void store(server_id member, member_report report);
   void compare();
+  void publish_mounts();
   void answer_if_complete();
   void answer();
   [[nodiscard]] bool awaits_poll() const;
@@ -68,6 +71,7 @@ private:
 
   const server_id self_;
   sdk::ports& ports_;
+  sdk::mount_board& mounts_;
   const std::function<void()> request_overview_;
   role::members::carrier carrier_;  ///< Empty on a single server.
   /// These two have the same keys: this server and the other current members.

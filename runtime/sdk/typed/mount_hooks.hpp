@@ -11,6 +11,8 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "runtime/sdk/versions/mount_versions.hpp"
+
 namespace troupe::sdk::typed {
 
 /// Lets a txn read what a guard sees.
@@ -51,11 +53,13 @@ private:
 /// The tree finds a recipe's code by the guard of its mount.
 class mount_hooks final : public mount_guard {
 public:
-  mount_hooks(std::shared_ptr<const recipe::handlers> handlers, std::string mount)
-      : handlers_(std::move(handlers)), mount_(std::move(mount)) {}
+  mount_hooks(std::shared_ptr<const recipe::handlers> handlers,
+              std::shared_ptr<const versions::mount_versions> rules)
+      : handlers_(std::move(handlers)), versions_(std::move(rules)), mount_(versions_->mount()) {}
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
+    versions_->admit(tree);
     read_only_tree view{tree};
     txn in{view, mount_};
     if (handlers_->deletion_observer)
@@ -70,6 +74,7 @@ public:
 
   bool receive(decision_tree& tree, const recipe_message& message) const override {
     if (!handlers_->message_handler) return false;
+    versions_->admit(tree);
     detail::mount_tree inside{tree, mount_};
     txn in{inside, mount_, {}, message.sender};
     in.run_for_caller([&] { handlers_->message_handler(in, message); }, true);
@@ -82,6 +87,7 @@ public:
 
 private:
   const std::shared_ptr<const recipe::handlers> handlers_;
+  const std::shared_ptr<const versions::mount_versions> versions_;
   const std::string mount_;
 };
 

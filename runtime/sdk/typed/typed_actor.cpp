@@ -67,6 +67,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
                          const blob& schema, const blob& console_page,
                          std::shared_ptr<const recipe::handlers> defined)
     : recipe_actor(config, home, context, schema, console_page), handlers_(std::move(defined)),
+      versions_(std::make_shared<const versions::mount_versions>(context, handlers_->upgrades)),
       tree_(context.wire<role::tree::actor>("tree")),
       remembered_bytes_(context.options.bytes("remembered_bytes")),
       private_root_(mount() + "/.sdk") {
@@ -82,7 +83,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
     serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
   if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
       handlers_->deletion_observer)
-    guard(std::make_shared<mount_hooks>(handlers_, mount()));
+    guard(std::make_shared<mount_hooks>(handlers_, versions_));
 }
 
 caf::behavior typed_actor::make_behavior() {
@@ -112,13 +113,14 @@ void typed_actor::decide_call(const leader::open_call& open) {
       method->method.name,
       [keep = handlers_, method, call = open.preferred_attempt(), may_wait = open.progress.may_wait,
        kept_results = open.progress.keeps_results, note = open.progress.note, top = mount(),
-       remembered = remembered_bytes_, gate = gate()](decision_tree& tree) {
+       remembered = remembered_bytes_, rules = versions_, gate = gate()](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
         in.set_previous_note(note);
         call_record record{tree, top, method->method, call};
         auto earlier = record.recall();
         if (!earlier) earlier = legacy_calls::recall(in, record.options_id());
         if (earlier) return run_result{.results = *earlier, .recalled = true};
+        rules->admit_call(tree);
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired,
                       "the caller's session has ended; open a new one");
@@ -149,6 +151,7 @@ void typed_actor::on_cancel(std::uint64_t attempt) { runner_->cancel(attempt); }
 
 void typed_actor::on_leader(bool leading) {
   runner_.reset();
+  upgrader_.reset();
   timers_.reset();
   sessions_.reset();
   changes_.reset();
@@ -163,6 +166,7 @@ void typed_actor::on_leader(bool leading) {
   runner_.emplace(driver.calls(), driver.responder(), actor, [this](const leader::open_call& call) {
     go_on_with(call.progress.runner, [&] { decide_call(call); });
   });
+  upgrader_.emplace(actor, versions_, [this](auto then) { read_data_version(std::move(then)); });
   timers_.emplace(actor, handlers_, gate());
   sessions_.emplace(actor);
   if (handlers_->change_handler) {
@@ -195,6 +199,16 @@ void typed_actor::start_tasks() {
     tasks_.push_back(start(actor));
 }
 
+void typed_actor::read_data_version(versions::upgrader::on_reading then) {
+  using reading = versions::upgrader::reading;
+  transact(
+      "read data version",
+      [path = versions_->path()](decision_tree& tree) {
+        return reading{versions::read_version(tree, path), tree.levels()};
+      },
+      [next = std::move(then)](const decided<reading>& outcome) { next(outcome.value); });
+}
+
 void typed_actor::on_change(const recipe_change& change) {
   if (whole_tree_) whole_tree_->changed();
   if (!is_at_or_below(change.path, mount())) return;
@@ -208,6 +222,8 @@ void typed_actor::on_change(const recipe_change& change) {
 }
 
 void typed_actor::add_facts(std::vector<std::pair<std::string, std::string>>& facts) {
+  versions_->add_facts(facts);
+  if (upgrader_) upgrader_->add_facts(facts);
   if (handlers_->status) handlers_->status(facts);
   for (const auto& [kind, count] : handlers_->findings)
     health::add_finding(facts, kind,
@@ -238,6 +254,7 @@ void typed_actor::on_quarantine_change() {
 }
 
 void typed_actor::on_private_change(const recipe_change& change) {
+  if (upgrader_ && change.path == versions_->path()) upgrader_->changed();
   const auto parent = parent_path(change.path);
   const auto folder = parent.substr(std::min(parent.size(), private_root_.size()));
   if (timers_ && folder == "/timers" && change.kind == event_kind::node_created)
@@ -274,7 +291,9 @@ void typed_actor::take_changes(role::tree::changes& page) {
 void typed_actor::decide(std::string name, work what, completion then) {
   transact(
       name,
-      [name, body = std::move(what), top = mount(), gate = gate()](decision_tree& tree) {
+      [name, body = std::move(what), top = mount(), rules = versions_,
+       gate = gate()](decision_tree& tree) {
+        rules->admit(tree);
         // The error is temporary, so that a task keeps its work and tries again.
         if (const auto denied = gate->check({handler_kind::hook, name, {}, {}, true}))
           throw decision_refused{error_code::throttled, denied->reason};

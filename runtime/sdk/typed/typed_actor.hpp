@@ -18,6 +18,7 @@
 #include "runtime/sdk/typed/session_watcher.hpp"
 #include "runtime/sdk/typed/timer_driver.hpp"
 #include "runtime/sdk/typed/tree_follower.hpp"
+#include "runtime/sdk/versions/upgrader.hpp"
 
 namespace troupe::sdk::typed {
 
@@ -48,6 +49,7 @@ private:
   void decide_call(const leader::open_call& open);
   /// Tasks run plugin code outside decisions too, so they start only when the quarantine allows it.
   void start_tasks();
+  void read_data_version(versions::upgrader::on_reading then);
   void on_private_change(const recipe_change& change);
   /// Returns the token of the answer.
   std::uint64_t read_changes(const std::set<std::string>& subtrees, std::optional<zxid> after);
@@ -65,10 +67,12 @@ private:
   wall_time elapsed_now() override { return sdk::elapsed_now(context()); }
 
   const std::shared_ptr<const recipe::handlers> handlers_;
+  const std::shared_ptr<const versions::mount_versions> versions_;
   const role::tree::actor tree_;
   const std::uint64_t remembered_bytes_;
   const std::string private_root_;
   std::optional<call_runner> runner_;
+  std::optional<versions::upgrader> upgrader_;
   std::optional<timer_driver> timers_;
   std::optional<session_watcher> sessions_;
   std::optional<change_follower> changes_;

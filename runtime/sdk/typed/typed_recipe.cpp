@@ -10,6 +10,7 @@
 #include "runtime/sdk/typed/private_znodes.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 #include "runtime/sdk/typed/typed_actor.hpp"
+#include "runtime/sdk/versions/mount_versions.hpp"
 
 namespace troupe::sdk {
 namespace {
@@ -34,7 +35,13 @@ std::shared_ptr<const recipe::handlers> handlers_of(const recipe_description& de
     in.remove(typed::remembered_keys(in) / key.substr(key.rfind('/') + 1));
   });
   description.define(defined);
-  return std::make_shared<const recipe::handlers>(defined.take());
+  const auto steps = std::make_shared<std::vector<upgrade_step>>();
+  defined.on_batch(versions::upgrade_batch, [steps](txn& in, const std::string&) {
+    return versions::continue_upgrade(in, *steps);
+  });
+  auto all = std::make_shared<const recipe::handlers>(defined.take());
+  *steps = all->upgrades;
+  return all;
 }
 
 }  // namespace
@@ -192,6 +199,14 @@ component_type recipe_type(recipe_description description, blob schema, blob con
           "allow_downgrade.")
           .by_default(std::int64_t{8} << 20)
           .between(1024, std::int64_t{1} << 30));
+  type.options.push_back(
+      option_spec::integer("max_data_version",
+                           "Holds the mount's data version during an upgrade of the plugin, so "
+                           "that the previous plugin can return. It does not lower a version that "
+                           "has been reached.")
+          .not_required()
+          .for_example("1")
+          .between(1, 1'000'000));
   // Handlers read their options once, so only a restart of the recipe applies a new value.
   for (auto& option : description.options)
     option.is_reloadable = false;

@@ -26,10 +26,31 @@ void add_member(recipe_row& row, const member_state& member, bool leads) {
   if (row.plugin.empty()) row.plugin = recipe->plugin;
   row.versions[member.id] =
       recipe->plugin.empty() ? member.version : text_in(member.report->plugins, recipe->plugin);
+  if (recipe->ready)
+    row.offered[member.id] = number_in(recipe->status, "data_version_offered").value_or(1);
+  if (leads) {
+    row.data_version = number_in(recipe->status, "data_version_stored");
+    row.upgrade = text_in(recipe->status, "data_upgrade");
+    row.obstacle = text_in(recipe->status, "data_upgrade_obstacle");
+  }
   const auto* const tree = member.component("tree");
   if (tree == nullptr || (row.bytes && !leads)) return;
   row.bytes = number_in(tree->status, "mount_bytes:" + row.mount);
   row.max_bytes = number_in(tree->status, "mount_max_bytes:" + row.mount);
+}
+
+std::string versions_by_member(const std::map<server_id, std::string>& versions) {
+  std::map<std::string, std::string> members_by_version;
+  for (const auto& [member, version] : versions) {
+    auto& members = members_by_version[version];
+    members += (members.empty() ? "" : ", ") + std::to_string(member.value);
+  }
+  if (members_by_version.empty()) return "unknown";
+  if (members_by_version.size() == 1) return members_by_version.begin()->first;
+  std::string text;
+  for (const auto& [version, members] : members_by_version)
+    text += (text.empty() ? "" : ", ") + version + " (" + members + ")";
+  return text;
 }
 
 }  // namespace
@@ -55,18 +76,21 @@ std::vector<recipe_row> recipe_rows(const ensemble_state& state, std::vector<rec
   return rows;
 }
 
-std::string versions_text(const recipe_row& row) {
-  std::map<std::string, std::string> members_by_version;
-  for (const auto& [member, version] : row.versions) {
-    auto& members = members_by_version[version];
-    members += (members.empty() ? "" : ", ") + std::to_string(member.value);
+std::string versions_text(const recipe_row& row) { return versions_by_member(row.versions); }
+
+std::string data_version_line(const recipe_row& row) {
+  std::map<server_id, std::string> offers;
+  auto highest = row.data_version.value_or(1);
+  for (const auto& [member, version] : row.offered) {
+    offers[member] = std::to_string(version);
+    highest = std::max(highest, version);
   }
-  if (members_by_version.empty()) return "unknown";
-  if (members_by_version.size() == 1) return members_by_version.begin()->first;
-  std::string text;
-  for (const auto& [version, members] : members_by_version)
-    text += (text.empty() ? "" : ", ") + version + " (" + members + ")";
-  return text;
+  if (highest == 1 && row.upgrade.empty()) return {};
+  return row.mount + ": data version " +
+         (row.data_version ? std::to_string(*row.data_version) : "unknown") +
+         "; offered: " + versions_by_member(offers) +
+         (row.upgrade.empty() ? "" : "; upgrade " + row.upgrade) +
+         (row.obstacle.empty() ? "" : ": " + row.obstacle);
 }
 
 std::string quarantines_text(const recipe_row& row) {

@@ -19,6 +19,7 @@ namespace troupe::sdk {
 
 class ensemble_clock;
 class fault_board;
+class mount_board;
 
 /// Facts about the whole deployment that some components report.
 struct deployment_info {
@@ -29,6 +30,8 @@ struct deployment_info {
   std::shared_ptr<fault_board> faults = {};
   /// See <troupe/sdk/ensemble_clock.hpp>. Null only in tests that make a component by hand.
   std::shared_ptr<ensemble_clock> time = {};
+  /// See <troupe/sdk/mount_board.hpp>. Null only in tests that make a component by hand.
+  std::shared_ptr<mount_board> mounts = {};
 };
 
 /// Everything that a component is made from. The references outlive the component.

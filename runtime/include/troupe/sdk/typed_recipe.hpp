@@ -31,6 +31,13 @@ using change = role::tree::tree_change;
 /// What a step of a batch returns.
 enum class progress : std::uint8_t { more, done };
 
+/// Converts a part of a mount's data. It gets the empty position first, and returns the next
+/// position, or the empty one when all is converted.
+using upgrade_step = std::function<std::string(txn&, const std::string& position)>;
+/// Returns the step that runs `convert` for each child of the mount, or of `parent`.
+upgrade_step for_each_child(std::function<void(txn&, const znode& child)> convert,
+                            std::function<znode(txn&)> parent = {});
+
 namespace detail {
 
 /// Finds the one method of `interface` that takes these parameters.
@@ -45,6 +52,8 @@ recipe_method method_of(request_function<Client, Params, Results> /*method*/) {
 std::shared_ptr<capnp::MessageReader> open_message(const blob& bytes);
 /// The same with a copy of the bytes.
 std::shared_ptr<capnp::MessageReader> open_message(std::string_view bytes);
+void update_message(txn& in, const znode& node,
+                    const std::function<void(capnp::AnyPointer::Builder)>& edit);
 
 }  // namespace detail
 
@@ -74,7 +83,16 @@ std::optional<record<Struct>> read_record(txn& in, const znode& node) {
   return record<Struct>{std::move(message)};
 }
 
-/// Stores the record that `fill` builds, and creates the znode if it is missing.
+/// Lets `edit` change the record in a znode, which begins empty if it is missing. All other fields
+/// keep their values, including those that only a later release of the recipe knows. Refuses the
+/// call if the znode holds something else.
+template <class Struct, class Edit>
+void update_record(txn& in, const znode& node, Edit&& edit) {
+  detail::update_message(in, node,
+                         [&](capnp::AnyPointer::Builder root) { edit(root.getAs<Struct>()); });
+}
+
+/// Stores the new record that `fill` builds. To change a record, use `update_record`.
 template <class Struct, class Fill>
 void write_record(txn& in, const znode& node, Fill&& fill) {
   in.put(node, write_params<Struct>(std::forward<Fill>(fill)).view());
@@ -114,6 +132,11 @@ public:
   /// quota on `MOUNT/NAME` counts `private_data()/*/NAME`, and refuses every handler that adds
   /// data.
   void support_quotas(std::vector<object_parts> parts) { handlers_.parts = std::move(parts); }
+
+  /// Declares a layout of the stored data that earlier releases would misread. Declare each version
+  /// from 2 on, in order. When all members offer it, the mount's version rises and `step` runs as a
+  /// batch. A plugin without this version then no longer runs on the mount.
+  void data_version(std::uint32_t version, upgrade_step step = {});
 
   /// Serves a method with `handler(txn&, Params::Reader, Results::Builder)`. If the parameters
   /// begin with `call :Recipe.CallOptions`, the call may wait. A retry of a call that changed
@@ -230,6 +253,7 @@ public:
     std::vector<std::pair<health::recipe_finding, gauge>> findings = {};
     std::vector<std::string> object_kinds = {};
     std::optional<std::vector<object_parts>> parts = {};
+    std::vector<upgrade_step> upgrades = {};  ///< To version 2, 3 and so on.
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 

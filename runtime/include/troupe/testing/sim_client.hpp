@@ -10,6 +10,7 @@
 
 #include <troupe/roles/coordinator.hpp>
 #include <troupe/sdk/component_type.hpp>
+#include <troupe/sdk/mount_board.hpp>
 
 namespace troupe::testing {
 
@@ -36,6 +37,8 @@ public:
   [[nodiscard]] bool connected() const;
   /// Its server leads, or is alone.
   [[nodiscard]] bool leads() const;
+  /// The mounts and data versions that its server's latest process knows. Null before the first.
+  [[nodiscard]] std::shared_ptr<const sdk::mount_board> mounts() const;
 
   /// Opens a session, which ends with the client's process or when this says so. False if there is
   /// none for a minute.

@@ -80,6 +80,11 @@ public:
   /// @throws std::invalid_argument with all errors of the deployment.
   std::optional<reload_report> reload(std::uint32_t member, const std::string& components);
 
+  /// Gives this member other `components`, types and `plugins` from its next start on, such as
+  /// another release of a recipe.
+  /// @throws std::invalid_argument with all errors of the deployment.
+  void install(std::uint32_t member, const sim_ensemble_options& release);
+
   /// The power of this member goes; it is started again by `restart`, or when faults end.
   void crash(std::uint32_t member);
   void restart(std::uint32_t member);

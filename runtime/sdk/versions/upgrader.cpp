@@ -1,0 +1,131 @@
+#include "runtime/sdk/versions/upgrader.hpp"
+
+#include <utility>
+
+#include <troupe/base/check.hpp>
+#include <troupe/sdk/log.hpp>
+#include <troupe/sdk/removable_metrics.hpp>
+
+namespace troupe::sdk::versions {
+namespace {
+
+constexpr milliseconds offer_poll_interval{500};
+/// A batch without progress for this long has stalled. A failed step waits as long.
+constexpr milliseconds step_retry_delay{5000};
+
+constexpr const char* failed_step_advice =
+    "repair the znode that the error names, or install a fixed plugin; the upgrade then continues";
+
+void add_outdated_finding(recipe::status_facts& facts, const std::vector<server_id>& members) {
+  std::string ids;
+  for (const auto member : members)
+    ids += (ids.empty() ? "" : ", ") + std::to_string(member.value);
+  health::add_finding(facts,
+                      {.name = "recipe_outdated",
+                       .subject = "members whose plugin is too old for its data",
+                       .advice = "install the newer plugin on member " + ids +
+                                 ", and restart one member at a time"},
+                      members.size());
+}
+
+}  // namespace
+
+upgrader::upgrader(leader_context& actor, std::shared_ptr<const mount_versions> versions,
+                   std::function<void(on_reading)> read)
+    : actor_(actor), versions_(std::move(versions)), read_(std::move(read)) {
+  this->read();
+}
+
+/// Changes and outcomes arrive in one order, so a read in flight has seen this change. A step is
+/// followed by a read.
+void upgrader::changed() {
+  if (!is_deciding_) read();
+}
+
+void upgrader::read() {
+  TROUPE_CHECK(!is_deciding_, "an upgrader has one decision in flight");
+  is_deciding_ = true;
+  next_.reset();
+  read_([this](const reading* found) {
+    is_deciding_ = false;
+    if (found == nullptr) return later(offer_poll_interval, [this] { read(); });
+    if (latest_ && latest_->stored != found->stored) failure_.clear();
+    latest_ = *found;
+    versions_->publish(found->stored.number);
+    review();
+  });
+}
+
+void upgrader::review() {
+  const auto number = latest_->stored.number;
+  if (number > versions_->supported()) return;
+  if (latest_->stored.position)
+    return later(step_retry_delay, [this, number] { run_step(number); });
+  if (number >= versions_->offered()) return;
+  if (obstacle().empty()) return run_step(number + 1);
+  failure_.clear();
+  later(offer_poll_interval, [this] { read(); });
+}
+
+void upgrader::run_step(std::uint32_t target) {
+  TROUPE_CHECK(!is_deciding_, "an upgrader has one decision in flight");
+  is_deciding_ = true;
+  actor_.decide(
+      upgrade_batch, [rules = versions_, target](txn& in) { rules->upgrade(in, target); },
+      [this, target](error_code error, const std::string& reason) {
+        is_deciding_ = false;
+        if (error == error_code::ok) {
+          failure_.clear();
+          return read();
+        }
+        if (!is_temporary(error))
+          step_failed(target, reason.empty() ? std::string{to_string(error)} : reason);
+        later(step_retry_delay, [this] { read(); });
+      });
+}
+
+void upgrader::step_failed(std::uint32_t target, const std::string& reason) {
+  if (!std::exchange(failure_, reason).empty()) return;
+  log::error("recipe_upgrade_failed", {{"mount", versions_->mount()},
+                                       {"data_version", target},
+                                       {"reason", reason},
+                                       {"do", failed_step_advice}});
+}
+
+void upgrader::later(nanoseconds delay, std::function<void()> action) {
+  next_ = actor_.start_timer(delay, [this, due = std::move(action)] {
+    const auto running = std::move(next_);
+    due();
+  });
+}
+
+/// A server below feature level 5 would run its plugin on any data version.
+std::string upgrader::obstacle() const {
+  auto text = versions_->obstacle(latest_->stored.number);
+  if (!text.empty() || latest_->levels.level >= feature_level::v0_5) return text;
+  return level_refusal("a data version", feature_level::v0_5, latest_->levels);
+}
+
+void upgrader::add_facts(recipe::status_facts& facts) const {
+  if (!latest_) return;
+  const auto& stored = latest_->stored;
+  facts.emplace_back("data_version_stored", std::to_string(stored.number));
+  if (stored.number == 1 && versions_->supported() == 1) return;
+  if (!failure_.empty()) {
+    facts.emplace_back("data_upgrade", "failed");
+    facts.emplace_back(std::string{finding_detail_prefix} + "recipe_upgrade_failed", failure_);
+  } else if (stored.position) {
+    facts.emplace_back("data_upgrade", "running");
+  } else if (stored.number < versions_->supported()) {
+    facts.emplace_back("data_upgrade", "waiting");
+    facts.emplace_back("data_upgrade_obstacle", obstacle());
+  }
+  health::add_finding(facts,
+                      {.name = "recipe_upgrade_failed",
+                       .subject = "upgrade steps that fail",
+                       .advice = failed_step_advice},
+                      failure_.empty() ? 0 : 1);
+  add_outdated_finding(facts, versions_->outdated_members(stored.number));
+}
+
+}  // namespace troupe::sdk::versions

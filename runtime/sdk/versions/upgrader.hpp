@@ -1,0 +1,51 @@
+/// Raises the data version of a mount while its server leads.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "runtime/sdk/versions/mount_versions.hpp"
+
+namespace troupe::sdk::versions {
+
+/// Starts each upgrade, whose further steps are a batch. If that batch stalls, because a step fails
+/// or its timer was dropped, the upgrader runs the step itself, and reports its error. Exists for
+/// one term as leader.
+class upgrader {
+public:
+  struct reading {
+    stored_version stored;
+    level_status levels;
+  };
+  /// Gets null after an error.
+  using on_reading = std::function<void(const reading*)>;
+
+  /// `read` runs a decision that even an outdated plugin may make.
+  upgrader(leader_context& actor, std::shared_ptr<const mount_versions> versions,
+           std::function<void(on_reading)> read);
+
+  /// The version's znode has changed.
+  void changed();
+  void add_facts(recipe::status_facts& facts) const;
+
+private:
+  void read();
+  void review();
+  void run_step(std::uint32_t target);
+  void step_failed(std::uint32_t target, const std::string& reason);
+  void later(nanoseconds delay, std::function<void()> action);
+  [[nodiscard]] std::string obstacle() const;
+
+  leader_context& actor_;
+  const std::shared_ptr<const mount_versions> versions_;
+  const std::function<void(on_reading)> read_;
+  std::optional<reading> latest_;
+  bool is_deciding_ = false;  ///< A decision is in flight, and `next_` does not run.
+  std::string failure_;       ///< The error of the step at the present position, or empty.
+  timer next_;
+};
+
+}  // namespace troupe::sdk::versions
