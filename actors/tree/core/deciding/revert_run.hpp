@@ -23,7 +23,7 @@ inline constexpr std::string_view counter_child_name = "troupe-undo";
 [[nodiscard]] std::optional<write_result>
 check_revert(const check_context& in, const revert_op& revert, feature_level level);
 
-/// Drafts the steps without regard to ACLs, and appends their changes. Quotas, guards and the
+/// Drafts the steps without regard to ACLs and quotas, and appends their changes. Guards and the
 /// limit of a transaction apply. After an error, the result has the path of the failed step.
 [[nodiscard]] write_result draft_revert(const check_context& in, revert_op& revert,
                                         std::vector<txn_change>& into);
