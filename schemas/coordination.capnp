@@ -261,7 +261,7 @@ struct StreamWish {
     # and then the client lists it page by page, and follows what came after the first page.
     contents @2 :Void;
     # With what was committed after this zxid, at whatever server that was seen; `overrun` if it is
-    # not kept any more, `behind` if the whole deployment has not got so far.
+    # not kept any more, or is not in the deployment's history, as after a restore.
     after @3 :UInt64;
   }
   withoutData @4 :Bool;

@@ -15,6 +15,10 @@ const mirror::node* mirror::find(const std::string& path) const {
   return found == nodes_.end() ? nullptr : &found->second;
 }
 
+bool mirror::is_stale() const noexcept {
+  return !stream_->is_open() || stream_->through() == zxid{};
+}
+
 void mirror::follow() {
   stream_receiver told;
   told.on_changes = [this](change_batch&& batch) -> kj::Promise<void> {

@@ -29,6 +29,7 @@ public:
 
   /// What the application has taken; the rest is on its way to it.
   [[nodiscard]] zxid through() const noexcept { return taking_ ? taken_ : through_; }
+  [[nodiscard]] bool is_open() const noexcept { return port_ && port_->is_accepted; }
 
   void opened(codec::connection& by) override {
     connection_ = &by;
@@ -60,6 +61,7 @@ private:
       if (const auto to = of.lock()) to->end(std::move(how));
     }
     const std::weak_ptr<follower> of;
+    bool is_accepted = false;
   };
   struct waiting {
     change_batch batch;
@@ -88,6 +90,7 @@ private:
     }
     auto& made = std::get<codec::opened_stream>(result);
     hold_ = kj::mv(made.hold);
+    if (port_) port_->is_accepted = true;
     // The first changes may have come before.
     if (what_.from != stream_wish::beginning::contents) told_through(made.at);
   }
@@ -181,5 +184,6 @@ stream::stream(session& of, stream_wish what, stream_receiver told)
 }
 stream::~stream() noexcept = default;
 zxid stream::through() const noexcept { return follower_->through(); }
+bool stream::is_open() const noexcept { return follower_->is_open(); }
 
 }  // namespace troupe::client

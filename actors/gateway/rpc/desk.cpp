@@ -463,6 +463,7 @@ public:
 
   void done(std::unique_ptr<pending_batch>) override {
     auto* const error = std::get_if<problem>(&result.outcomes.front().what);
+    if (error && error->what == problem::kind::behind) error->what = problem::kind::overrun;
     if (error && (error->what != problem::kind::of_tree || error->error != error_code::no_node))
       return sink_->refused(std::move(*error));
     const auto* const by = desk_.members_.find(session_);

@@ -20,6 +20,7 @@ type Mirror struct {
 
 	mutex   sync.RWMutex
 	znodes  subtree
+	isStale bool
 	failure error // The error that has ended the updates.
 }
 
@@ -65,6 +66,14 @@ func (m *Mirror) Snapshot() (map[string]MirroredZnode, error) {
 		znodes[path] = znode
 	}
 	return znodes, nil
+}
+
+// Stale reports whether the copy gets no updates: during an outage or a new read, and after its end.
+func (m *Mirror) Stale() bool {
+	hasEnded := m.Err() != nil
+	m.mutex.RLock()
+	defer m.mutex.RUnlock()
+	return hasEnded || m.isStale
 }
 
 // Close ends the updates. It does not wait for a running onChange; Done does.
@@ -117,7 +126,14 @@ func (m *Mirror) follow(events []Event) {
 func (m *Mirror) publish(update subtreeUpdate) []Event {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
+	m.isStale = false
 	return m.znodes.commit(update, *m.watch.after)
+}
+
+func (m *Mirror) markStale() {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	m.isStale = true
 }
 
 // nextUpdate waits for a transaction. The update is nil if the subtree must be read again.
@@ -133,6 +149,7 @@ func (m *Mirror) nextUpdate() (subtreeUpdate, error) {
 
 // read starts a new watch, and returns the update that leads to its contents.
 func (m *Mirror) read() (subtreeUpdate, error) {
+	m.markStale()
 	if m.watch != nil {
 		m.watch.Close()
 	}
@@ -140,7 +157,7 @@ func (m *Mirror) read() (subtreeUpdate, error) {
 	if err != nil {
 		return nil, m.explain(err)
 	}
-	m.watch = watch
+	m.watch, watch.onBreak = watch, m.markStale
 	update := subtreeUpdate{}
 	for path := range m.znodes {
 		update[path] = nil

@@ -45,6 +45,7 @@ type Watch struct {
 	stream  *bufio.Reader      // nil between two connections.
 	hangUp  context.CancelFunc // Closes the stream.
 	login   string             // The Authorization header of the stream.
+	onBreak func()             // Runs when the stream fails. May be nil.
 }
 
 // String omits the credentials, which fmt would otherwise print.
@@ -112,6 +113,9 @@ func (w *Watch) receive() (err error) {
 	defer func() {
 		if err != nil {
 			w.hangUp()
+			if w.onBreak != nil {
+				w.onBreak()
+			}
 			if w.stream = nil; w.ended() != nil {
 				err = w.ended()
 			}

@@ -93,7 +93,7 @@ TEST_CASE("client streams: who is slow makes the server wait, who is wrong hears
                         {"/s", stream_wish::beginning::after, zxid{1'000'000'000'000}},
                         world.receiver()};
   REQUIRE(world.sim.run_until([&] { return world.end.has_value(); }, 30s));
-  CHECK(world.end->why.what != client::fault::none);
+  CHECK(world.end->overrun);
   world.end.reset();
   client::stream last{*world.session, {"/s"}, world.receiver()};
   const auto closed = world.session->close().eagerlyEvaluate(nullptr);
@@ -170,6 +170,16 @@ TEST_CASE("client mirror: it shows the tree, whichever server crashes") {
     CHECK(told >= 60);
     CHECK(copy.why_ended().what == client::fault::none);
   }
+}
+
+TEST_CASE("client mirror: it is stale unless a stream updates it") {
+  stream_world world{9};
+  client::mirror copy{*world.session, "/m"};
+  CHECK(copy.is_stale());
+  REQUIRE(world.sim.run_until([&] { return !copy.is_stale(); }, 60s));
+  CHECK(copy.through() != zxid{});
+  const auto closed = world.session->close().eagerlyEvaluate(nullptr);
+  CHECK(world.sim.run_until([&] { return copy.is_stale(); }, 60s));
 }
 
 TEST_CASE("client mirror: it has what is opened to its session") {

@@ -138,7 +138,7 @@ TEST_CASE("native streams: who was away goes on from a zxid, also behind a resta
   REQUIRE_FALSE(again.refused);
   hears(world, follow(world, again, after("/a", seen)), {"changed /a 2.", "changed /a 3."});
   CHECK(follow(world, again, after("/a", ~std::uint64_t{0} >> 1)).refused ==
-        api::ErrorCode::BEHIND);
+        api::ErrorCode::OVERRUN);
 }
 
 namespace {

@@ -91,6 +91,8 @@ public:
 
   /// Up to which everything was told: where another stream may begin. Zero: not yet.
   [[nodiscard]] zxid through() const noexcept;
+  /// Whether a server has accepted the stream, and its connection still stands.
+  [[nodiscard]] bool is_open() const noexcept;
 
 private:
   class follower;
@@ -117,6 +119,8 @@ public:
   [[nodiscard]] const std::map<std::string, node>& nodes() const noexcept { return nodes_; }
   /// The state that the copy shows. Zero: there is none yet.
   [[nodiscard]] zxid through() const noexcept { return through_; }
+  /// Whether the copy gets no updates now: during an outage or a new read, and after its end.
+  [[nodiscard]] bool is_stale() const noexcept;
   /// Why the copy is not kept any more, if it is not.
   [[nodiscard]] const problem& why_ended() const noexcept { return why_ended_; }
 

@@ -57,6 +57,14 @@ class Mirror:
             self._check()
             return dict(self._znodes)
 
+    @property
+    def stale(self) -> bool:
+        """Whether the copy gets no updates: during an outage or a new read, and after its end."""
+        watch = self._watch
+        with self._mutex():
+            return (watch is None or not watch._is_mirrored or self._origin.is_inherited
+                    or self._closed.is_set() or self._sessions.closed.is_set())
+
     def close(self) -> None:
         """Ends the updates. It does not wait for a running `on_change`."""
         self._transport.connections.cancel(self._closed)
@@ -108,7 +116,9 @@ class Mirror:
             log.exception("on_change of %s has failed", self._runner.subject)
 
     def _publish(self, update: Update) -> list[Event]:
+        assert self._watch is not None
         with self._mutex():
+            self._watch._is_mirrored = True
             return commit(self._znodes, update, self._position())
 
     def _position(self) -> int:

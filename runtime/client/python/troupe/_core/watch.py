@@ -73,6 +73,7 @@ class _Receiver:
         self._events: collections.deque[Event] = collections.deque()  # Received, not yet yielded.
         self._closed = closed
         self._stream: _Stream | None = None
+        self._is_mirrored = False  # A mirror has published a transaction of this stream.
 
     def __del__(self) -> None:
         self._drop_stream()
@@ -113,6 +114,7 @@ class _Receiver:
                 await attempts.failed(stream.exchange, error)
 
     def _drop_stream(self) -> None:
+        self._is_mirrored = False
         stream, self._stream = self._stream, None
         if stream is not None:
             stream.exchange.close()

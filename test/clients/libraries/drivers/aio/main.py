@@ -67,6 +67,9 @@ class Command:
             commands[target].held.guard(),
             {"op": "create", "path": path, "data": data, "sequential": True})
 
+    async def stale(self, target):
+        return commands[target].copy.stale
+
     async def snapshot(self, target):
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}

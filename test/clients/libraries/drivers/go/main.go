@@ -104,6 +104,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return nil, c.watch(ctx, client)
 	case "mirror":
 		return nil, c.mirror(ctx, client)
+	case "stale":
+		return c.target.copy.Load().Stale(), nil
 	case "snapshot":
 		znodes, err := c.target.copy.Load().Snapshot()
 		texts := fields{}

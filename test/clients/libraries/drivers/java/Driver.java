@@ -88,6 +88,9 @@ public final class Driver {
       case "leader" -> {
         return client.leader(text("path")).orElse("");
       }
+      case "stale" -> {
+        return target().copy.isStale();
+      }
       case "snapshot" -> {
         var texts = MAPPER.createObjectNode();
         target().copy.snapshot().forEach((path, znode) -> texts.put(path, znode.text()));

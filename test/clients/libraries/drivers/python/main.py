@@ -66,6 +66,9 @@ class Command:
         self.client.transaction(commands[target].held.guard(),
                                 {"op": "create", "path": path, "data": data, "sequential": True})
 
+    def stale(self, target):
+        return commands[target].copy.stale
+
     def snapshot(self, target):
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}

@@ -61,6 +61,11 @@ public final class Mirror implements AutoCloseable {
     }
   }
 
+  /** Whether the copy gets no updates: during an outage or a new read, and after its end. */
+  public boolean isStale() {
+    return end.get() != null || transport.closed.isSet() || !watch.isMirrored;
+  }
+
   /** Ends the updates. It does not wait for a running listener. */
   @Override
   public void close() {
@@ -105,6 +110,7 @@ public final class Mirror implements AutoCloseable {
 
   private List<Watch.Event> publish(SortedMap<String, Znode> update) {
     synchronized (contents) {
+      watch.isMirrored = true;
       return contents.commit(update, watch.position());
     }
   }

@@ -37,6 +37,7 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
   private final Queue<Event> received = new ArrayDeque<>();
   private Long after; // The newest transaction whose events were all received.
   private Connection connection; // Null after a failure.
+  volatile boolean isMirrored; // A mirror has published a transaction of this connection.
 
   /**
    * A change. The type is created, data_changed, acl_changed, deleted, or skipped for a subtree
@@ -108,6 +109,7 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
 
   @Override
   public void close() {
+    isMirrored = false;
     closed.set();
   }
 
@@ -149,6 +151,7 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
         return readTransaction();
       } catch (IOException | TroupeException error) {
         connection = null;
+        isMirrored = false;
         exchange.abort();
         if (retries == null) retries = transport.new Retries(request, closed, transport.timeout);
         retries.failed(exchange, error);
