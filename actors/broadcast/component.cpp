@@ -129,8 +129,8 @@ sdk::component_type local_type() {
       // ZooKeeper clients compare zxids as signed numbers, so epochs must stay below 2^31.
       sdk::option_spec::integer(
           "min_epoch",
-          "The server starts in this epoch or a later one. After a restore, set it above every "
-          "epoch used before, so that zxids and fencing tokens of locks keep growing.")
+          "The server starts in this epoch or a later one. If that skips epochs, `troupe run` "
+          "restores the data directory from itself, as `troupe backup restore` does.")
           .by_default(1)
           .between(1, 2'000'000'000),
       max_level_option(), downgrade_option()};

@@ -15,6 +15,7 @@
 #include "actors/broadcast/core/empty_write.hpp"
 #include "actors/broadcast/level_start.hpp"
 #include "actors/broadcast/member_requests.hpp"
+#include "runtime/internal/restore_epoch.hpp"
 
 namespace troupe::broadcast {
 
@@ -26,13 +27,6 @@ namespace {
 /// What nobody waits for is logged with what comes next, or after so long. Who takes turns at a
 /// lock comes again much sooner, and who looks at the tree hardly notices.
 constexpr nanoseconds longest_linger = std::chrono::milliseconds{1};
-
-/// The superseded members may have begun epochs that this directory has not seen. As in a restore,
-/// the gap exceeds their number, and zxids stay positive for ZooKeeper's clients.
-std::uint32_t superseding_epoch(std::uint32_t stored) {
-  constexpr std::uint32_t gap = 10'000, max_epoch = 2'000'000'000;
-  return std::min(stored, max_epoch - gap) + gap;
-}
 
 std::uint64_t superseded_ensemble(const sdk::option_values& options) {
   return options.has("supersede") ? parse_ensemble_id(options.text("supersede")).value_or(0) : 0;
@@ -197,7 +191,9 @@ bool local_actor::may_run_alone(const storage::recovery::end& end) {
   }
   if (judged.action == history_action::warn)
     log::warning("leaving_ensemble", {{"path", found.path}, {"do", judged.reason}});
-  if (!records_origin) return true;
+  if (!found.is_member && origin.supersedes == supersede_) return true;
+  // The other members may have begun epochs that this directory has not seen.
+  min_epoch_ = std::max(min_epoch_, internal::restore_epoch(stored.accepted, clock_.wall()));
   if (found.is_member || origin.kind != origin_kind::restored) {
     const auto source = found.ensemble != 0 ? found.ensemble : supersede_;
     origin = {origin_kind::recovered, clock_.wall(), end.last, source};
@@ -216,8 +212,7 @@ void local_actor::take_epoch() {
     return;
   }
   phase_ = phase::taking_epoch;
-  const auto after_gap = supersede_ != 0 ? superseding_epoch(recovered_end_.epochs.accepted) : 0;
-  const auto next = std::max({newest + 1, min_epoch_, after_gap});
+  const auto next = std::max(newest + 1, min_epoch_);
   epochs_ = {next, next};
   // Durable before the first zxid of the epoch exists, so that no two starts share one.
   storage_.send(storage::write_epochs{epochs_});

@@ -69,7 +69,7 @@ private:
   const bool leave_ensemble_;      ///< The operator allows this server to take a member's history.
   const std::uint64_t supersede_;  ///< The ensemble that this history replaces, or 0.
   const level_offer offer_;
-  const std::uint32_t min_epoch_;  ///< No new epoch is lower; at least 1.
+  std::uint32_t min_epoch_;  ///< No new epoch is lower; at least 1.
   const std::uint32_t epoch_limit_;
   const sdk::gauge in_flight_, leading_now_, writable_;  ///< counter at which a new epoch is taken
 

@@ -28,6 +28,7 @@
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/base/exit_deadline.hpp"
+#include "runtime/cli/backup/restore_at_start.hpp"
 #include "runtime/cli/block_cache.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/port_conflict.hpp"
@@ -238,6 +239,7 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again,
     report(plan, refused);
     return exit_failure;
   }
+  backup::restore_at_start(plan);
   embed::report_plugin_crashes();
   std::set_terminate(report_uncaught_exception);
   // Before any thread exists, so that all inherit the mask and only the reactor takes the signals.

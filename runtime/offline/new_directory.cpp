@@ -86,6 +86,8 @@ std::optional<failure> write_history(sdk::disk& disk, const directory_plan& plan
   return {};
 }
 
+}  // namespace
+
 std::optional<failure> fill_directory(sdk::disk& disk, sdk::entropy& entropy,
                                       const directory_plan& plan, const chunk_source& next_chunk) {
   const auto instance = entropy.number();
@@ -103,8 +105,6 @@ std::optional<failure> fill_directory(sdk::disk& disk, sdk::entropy& entropy,
     return failure{bad->message};
   return {};
 }
-
-}  // namespace
 
 bool has_file(sdk::disk& disk, const std::string& name) {
   if (disk.open(name, sdk::disk::mode::read)) return true;

@@ -51,6 +51,11 @@ bool has_identity(const machine_ports& machine, const std::string& path);
 /// Fails if `path` holds a server's files. Other files, such as a key, may be there.
 std::optional<failure> check_unused(const machine_ports& machine, const std::string& path);
 
+/// Writes the marker `creating`, the history, and then `identity`. The caller holds the lock, and
+/// removes the marker.
+std::optional<failure> fill_directory(sdk::disk& disk, sdk::entropy& entropy,
+                                      const directory_plan& plan, const chunk_source& next_chunk);
+
 /// Fills `path`, which is created if necessary and must pass `check_unused`. The file `identity`
 /// comes last: after a crash a server refuses the directory, and another call begins again. A
 /// failure removes what was written.

@@ -1,24 +1,34 @@
 // `troupe inspect`: verifies and describes a data directory.
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 #include <ostream>
+#include <vector>
+
+#include <troupe/base/history_origin.hpp>
+#include <troupe/commands/times.hpp>
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/history/transaction_text.hpp"
 #include "runtime/cli/shell/words.hpp"
+#include "runtime/internal/numbers.hpp"
 #include "runtime/offline/inspection.hpp"
+#include "runtime/offline/restore_source.hpp"
 
 namespace troupe::cli::backup {
 namespace {
 
 struct inspect_options {
   std::string directory;
+  std::vector<std::string> others;  ///< To compare with `directory`.
   std::string key_file;
   bool transactions = false;
   std::string from, to;  ///< Zxids; empty for the log's start and end.
   std::uint32_t top = 10;
   std::uint32_t depth = 3;
+
+  [[nodiscard]] bool wants_log() const { return transactions || !from.empty() || !to.empty(); }
 };
 
 void print_transaction(printer& show, const txn& decided, bool is_committed) {
@@ -57,6 +67,19 @@ int print_transactions(const offline::stored_history& history, const inspect_opt
   return exit_ok;
 }
 
+/// Adds what an operator needs to choose among survivors. `rank` sorts as text, and in the order of
+/// an election: a longer log of an older epoch ends with transactions that were never committed.
+void add_survivor_fields(json& object, const offline::stored_history& history,
+                         const offline::stored_tree& stored) {
+  const auto ensemble = offline::ensemble_in(history.disk());
+  const auto time = offline::last_write_time(stored);
+  object["ensemble"] = ensemble != 0 ? json(ensemble_id_text(ensemble)) : json(nullptr);
+  object["last_time"] = time.ms > 0 ? json(utc_text(time.ms)) : json(nullptr);
+  object["rank"] =
+      internal::hex_number(std::max(history.epochs().current, stored.last().epoch()), 8) + "-" +
+      internal::hex_number(stored.last().value, 16);
+}
+
 int print_directory(const offline::stored_history& history, const inspect_options& options,
                     standalone_workplace& at) {
   const auto tree = value_or_throw(offline::stored_tree::load(history));
@@ -76,6 +99,7 @@ int print_directory(const offline::stored_history& history, const inspect_option
                {"ephemerals", state.ephemeral_count()},
                {"sessions", state.sessions().size()},
                {"valid", check.corruption.empty()}};
+  add_survivor_fields(summary, history, tree);
 
   auto snapshots = json::array(), subtrees = json::array();
   for (const auto& snapshot : history.snapshots()) {
@@ -104,19 +128,58 @@ int print_directory(const offline::stored_history& history, const inspect_option
   return check.corruption.empty() ? exit_ok : exit_failure;
 }
 
-int inspect_directory(const inspect_options& options, standalone_workplace& at) {
+result<offline::stored_history> open_stopped(const std::string& directory,
+                                             const std::string& key_file) {
   std::error_code ignored;
-  if (std::filesystem::is_regular_file(options.directory, ignored))
-    throw_failure({options.directory + " is a file; check a backup with 'troupe backup verify'"});
-  if (offline::is_in_use(options.directory)) {
-    throw_failure({"a server is using " + options.directory +
-                   ", so its files are changing; stop the server, or use 'troupe backup save'"});
+  if (std::filesystem::is_regular_file(directory, ignored))
+    return failure{directory + " is a file; check a backup with 'troupe backup verify'"};
+  if (auto bad = offline::check_stopped(directory)) return *bad;
+  return offline::stored_history::open(directory, value_or_throw(offline::read_keys(key_file)));
+}
+
+std::optional<failure> add_survivor(json& rows, const std::string& directory,
+                                    const std::string& key_file) {
+  const auto history = open_stopped(directory, key_file);
+  if (!history) return history.error();
+  const auto stored = offline::stored_tree::load(*history);
+  if (!stored) return stored.error();
+  json row{{"data_dir", directory}, {"server", history->identity().server.value}};
+  add_survivor_fields(row, *history, *stored);
+  rows.push_back(std::move(row));
+  return {};
+}
+
+int compare_directories(const inspect_options& options, standalone_workplace& at) {
+  auto directories = options.others;
+  directories.insert(directories.begin(), options.directory);
+  auto rows = json::array();
+  for (const auto& directory : directories) {
+    if (const auto bad = add_survivor(rows, directory, options.key_file))
+      at.err << "troupe: " << harmless(directory + " is left out: " + bad->message) << '\n';
   }
-  const auto history = value_or_throw(offline::stored_history::open(
-      options.directory, value_or_throw(offline::read_keys(options.key_file))));
-  const bool wants_log = options.transactions || !options.from.empty() || !options.to.empty();
-  return wants_log ? print_transactions(history, options, at)
-                   : print_directory(history, options, at);
+  if (rows.empty()) return exit_failure;
+  const json* newest = &rows.front();
+  bool is_one_ensemble = true;
+  for (const auto& row : rows) {
+    is_one_ensemble = is_one_ensemble && row.at("ensemble") == newest->at("ensemble");
+    if (value_text(row.at("rank")) > value_text(newest->at("rank"))) newest = &row;
+  }
+  auto summary = json::object();
+  summary["newest"] = newest->at("data_dir");
+  const auto text = summary_text(summary) + table_text("Directories", rows);
+  summary["directories"] = rows;
+  at.show.record(json_line(summary), text);
+  if (!is_one_ensemble)
+    at.err << "troupe: warning: the directories belong to different ensembles, so each can have "
+              "writes that the others lack\n";
+  return rows.size() == directories.size() ? exit_ok : exit_failure;
+}
+
+int inspect_directory(const inspect_options& options, standalone_workplace& at) {
+  if (!options.others.empty()) return compare_directories(options, at);
+  const auto history = value_or_throw(open_stopped(options.directory, options.key_file));
+  return options.wants_log() ? print_transactions(history, options, at)
+                             : print_directory(history, options, at);
 }
 
 std::string zxid_argument_problem(const std::string& word) {
@@ -132,6 +195,9 @@ void declare_inspect(command_spec& program, const runners& run) {
   command.example("inspect /var/lib/troupe");
   add_file_name(command, "DIR", options->directory, "The data directory; it is only read")
       ->required();
+  command.add_option("OTHER", options->others, "Compare DIR with these, and name the newest");
+  command.footer(
+      "Among the survivors of an ensemble, the one with the highest rank is the newest.");
   add_key_file(command, options->key_file);
   command.add_option("--top", options->top, "Show at most this many of the largest subtrees")
       ->between(0, 1'000'000)
@@ -150,6 +216,8 @@ void declare_inspect(command_spec& program, const runners& run) {
       ->type_name("ZXID")
       ->check(zxid_argument_problem);
   command.callback([options, run] {
+    if (options->wants_log() && !options->others.empty())
+      throw usage_error("--transactions, --from and --to need a single directory");
     const auto to = read_zxid(options->to);
     if (to && *to < read_zxid(options->from).value_or(zxid{}))
       throw usage_error("--to", "this zxid is before --from; swap the two values");

@@ -1,14 +1,19 @@
 // `troupe backup restore`.
+#include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <ostream>
 
 #include <troupe/commands/times.hpp>
+#include <troupe/sdk/log.hpp>
 
 #include "runtime/cli/backup/commands.hpp"
+#include "runtime/cli/backup/restore_at_start.hpp"
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/supersede_option.hpp"
-#include "runtime/offline/backup_file.hpp"
+#include "runtime/internal/restore_epoch.hpp"
+#include "runtime/offline/restore.hpp"
 
 namespace troupe::cli::backup {
 namespace {
@@ -36,6 +41,49 @@ void adopt_deployment(const compose::plan& deployment, offline::restore_options&
   if (options.key_file.empty()) options.key_file = *options.directory_key_file;
 }
 
+std::uint32_t next_min_epoch(const restore_info& record) {
+  return std::min(record.epoch + internal::restore_epoch_gap, internal::max_restore_epoch);
+}
+
+std::string consequences_text(const offline::restore_report& report, bool keeps_sessions) {
+  const auto& record = report.record;
+  const auto since = record.source_time.ms > 0 ? utc_text(record.source_time.ms) : "the start";
+  std::string text =
+      "\nAny write between " + since + " and " + utc_text(record.time.ms) +
+      " is lost. As a result:\n"
+      "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
+      "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
+      "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n";
+  text += record.run_missed
+              ? "  - Missed fire times start, even if they have run before (--run-missed).\n"
+              : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
+  text += keeps_sessions ? "The source's sessions survive.\n" : "No session can resume.\n";
+  if (!report.kept.empty()) text += "The replaced data is in " + harmless(report.kept) + ".\n";
+  text += record.epoch > internal::clock_epoch(record.time)
+              ? "The epoch is ahead of the clock. A further restore"
+              : "Within the next minutes, a further restore";
+  return text + " into an empty directory needs --min-epoch " +
+         std::to_string(next_min_epoch(record)) +
+         ".\nNext, start this server. In an ensemble, start the others with empty data "
+         "directories.\n";
+}
+
+void print_restore(const offline::restore_report& report, const offline::restore_options& options,
+                   standalone_workplace& at) {
+  json summary{{"data_dir", options.directory}, {"server", report.server.value}};
+  add_backup_source(summary, report.source);
+  summary["znodes"] = report.source.znodes;
+  summary["epoch"] = report.record.epoch;
+  summary["encrypted"] = !options.directory_key_file.value_or(options.key_file).empty();
+  const auto text = summary_text(summary);
+  summary["lost_from"] = utc_text(report.record.source_time.ms);
+  summary["lost_until"] = utc_text(report.record.time.ms);
+  summary["next_min_epoch"] = next_min_epoch(report.record);
+  if (!report.kept.empty()) summary["kept"] = report.kept;
+  at.show.record(json_line(summary), text);
+  at.err << consequences_text(report, !options.from_directory.empty());
+}
+
 int run_restore(restore_request request, const runners& run, standalone_workplace& at) {
   auto& options = request.options;
   if (request.id != 0) options.server = server_id{request.id};
@@ -48,18 +96,14 @@ int run_restore(restore_request request, const runners& run, standalone_workplac
   }
   options.supersedes = parse_ensemble_id(request.supersede).value_or(0);
   options.now = wall_time{wall_clock_ms()};
-  const auto restored = value_or_throw(offline::restore_backup(options));
-  json summary{{"data_dir", options.directory}, {"server", options.server.value}};
-  add_backup_source(summary, restored.backup);
-  summary["znodes"] = restored.backup.znodes;
-  summary["epoch"] = restored.epoch;
-  summary["encrypted"] = !options.directory_key_file.value_or(options.key_file).empty();
-  print_summary(at.show, summary);
+  print_restore(value_or_throw(offline::restore(options)), options, at);
   return exit_ok;
 }
 
 void check_restore_request(const restore_request& request) {
   const auto& deployment = request.deployment;
+  if (request.options.file.empty() == request.options.from_directory.empty())
+    throw usage_error("name one source: a backup FILE, or a directory with --from-data-dir");
   if (deployment.path.empty() && request.options.directory.empty())
     throw usage_error(
         "name the server's deployment file with --config, or its data directory with --data-dir");
@@ -71,26 +115,60 @@ void check_restore_request(const restore_request& request) {
 
 }  // namespace
 
+void restore_at_start(const compose::plan& deployment) {
+  const auto* const local = deployment.find_type("broadcast.local");
+  if (local == nullptr || deployment.find_type("storage.wal") == nullptr) return;
+  offline::restore_options options;
+  adopt_deployment(deployment, options);
+  options.from_directory = options.directory;
+  options.min_epoch = static_cast<std::uint32_t>(local->options.integer("min_epoch"));
+  if (local->options.has("supersede"))
+    options.supersedes = parse_ensemble_id(local->options.text("supersede")).value_or(0);
+  options.now = wall_time{wall_clock_ms()};
+  const auto verdict =
+      offline::recovery_at_start(options, local->options.boolean("leave_ensemble"));
+  if (!verdict) return;
+  const auto report = offline::restore(options);
+  if (!report) return sdk::log::warning("restore_skipped", {{"reason", report.error().message}});
+  if (verdict->action == history_action::warn)
+    sdk::log::warning("leaving_ensemble", {{"path", options.directory}, {"do", verdict->reason}});
+  sdk::log::info("restore_finished", {{"epoch", report->record.epoch},
+                                      {"lost_from", utc_text(report->record.source_time.ms)},
+                                      {"next_min_epoch", next_min_epoch(report->record)},
+                                      {"kept", report->kept}});
+}
+
 void declare_restore(command_spec& parent, const runners& run) {
   const auto request = std::make_shared<restore_request>();
   auto& options = request->options;
-  auto& restore = *parent.add_subcommand("restore", "Create a data directory from a backup");
+  auto& restore = *parent.add_subcommand(
+      "restore", "Restore a data directory from a backup, a survivor or a copy");
   restore.example("backup restore monday.backup --config /etc/troupe/troupe.yaml");
-  add_file_name(restore, "FILE", options.file, "The backup")->required();
+  restore.example(
+      "backup restore --from-data-dir /var/lib/troupe --config /etc/troupe/troupe.yaml");
+  add_file_name(restore, "FILE", options.file, "The backup");
+  add_file_name(restore, "--from-data-dir", options.from_directory,
+                "Instead of FILE: a stopped server's data directory, or a copy; implies --replace")
+      ->type_name("DIR");
+  restore.add_flag("--replace", options.replace,
+                   "Move the server's present data into the subdirectory before-restore-TIME");
+  restore.add_flag("--run-missed", options.run_missed,
+                   "For a planned move: start missed fire times instead of holding them");
   add_file_name(restore, "--config", request->deployment.path,
                 "The server's deployment file or zoo.cfg, which names its directory, id and key")
       ->type_name("FILE");
   add_deployment_options(restore, request->deployment);
   add_file_name(restore, "--data-dir", options.directory,
-                "Instead of --config: the server's node.data_dir, new or empty")
+                "Instead of --config: the server's node.data_dir")
       ->type_name("DIR");
-  restore.add_option("--id", request->id, "The server's node.id (default: that of --config, or 1)")
+  restore
+      .add_option("--id", request->id,
+                  "The server's node.id (default: that of --config or the directory, or 1)")
       ->between(1, 254);
   restore
       .add_option("--min-epoch", options.min_epoch,
-                  "The minimum epoch of the restored data; by default, the epoch grows by " +
-                      std::to_string(offline::restore_epoch_gap))
-      ->between(1, offline::max_restore_epoch);
+                  "The minimum epoch of the restored data; an earlier restore prints the value")
+      ->between(1, internal::max_restore_epoch);
   add_supersede(restore, request->supersede);
   add_key_file(restore, options.key_file);
   restore.footer(

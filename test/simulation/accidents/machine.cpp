@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "runtime/offline/backup_file.hpp"
+#include "runtime/offline/restore.hpp"
 #include "runtime/offline/zookeeper/import.hpp"
 
 namespace troupe::test::accidents {
@@ -115,7 +115,7 @@ std::string machine::restore(testing::sim_disk& disk, const std::filesystem::pat
   options.server = id();
   options.now = server_.clock().wall();
   options.machine = ports(disk);
-  const auto restored = offline::restore_backup(options);
+  const auto restored = offline::restore(options);
   return restored ? "" : restored.error().message;
 }
 
