@@ -36,6 +36,7 @@ void encode_leased(const message& from, LeasedMessage::Builder to) {
   if (!from.group.empty()) to.setGroup(from.group);
   if (!from.reason.empty()) to.setReason(from.reason);
   to.setDeliveries(from.deliveries);
+  to.setLosses(from.losses);
   to.setPutAtMs(from.put_at_ms);
   to.setExpiresAtMs(from.expires_at_ms);
   to.setShowsData(from.delivery.shows_data);
@@ -49,7 +50,8 @@ message decode_leased(LeasedMessage::Reader from, bool with_data) {
           .deliveries = from.getDeliveries(),
           .put_at_ms = from.getPutAtMs(),
           .expires_at_ms = from.getExpiresAtMs(),
-          .delivery = {.shows_data = from.getShowsData()}};
+          .delivery = {.shows_data = from.getShowsData()},
+          .losses = from.getLosses()};
 }
 
 }  // namespace

@@ -22,7 +22,8 @@ std::optional<message> decode_message(const troupe::blob& record) {
                      stored.getToken(),
                      troupe::session_id{stored.getSession()},
                      false,
-                     decode_delivery(stored.getDelivery())};
+                     decode_delivery(stored.getDelivery()),
+                     stored.getLosses()};
     });
   } catch (const sdk::bad_call&) {
     return std::nullopt;
@@ -45,6 +46,7 @@ void write_message(sdk::txn& txn, const sdk::znode& node, const message& stored,
     if (!stored.reason.empty()) record.setReason(stored.reason);
     if (!stored.timer.empty()) record.setTimer(stored.timer);
     record.setDeliveries(stored.deliveries);
+    record.setLosses(stored.losses);
     record.setPutAtMs(stored.put_at_ms);
     record.setDueAtMs(stored.due_at_ms);
     record.setExpiresAtMs(stored.expires_at_ms);

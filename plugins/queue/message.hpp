@@ -35,15 +35,21 @@ struct message {
   troupe::session_id session = {};  ///< If set, its end returns the message.
   bool is_corrupt = false;  ///< Its znode holds no valid record, and `data` is what it holds.
   delivery_info delivery = {};
+  std::uint8_t losses = 0;  ///< The deliveries that ended with a reason of `is_loss`, up to 2.
 };
 
-/// These two reasons are part of the format: they mark a message that is next taken alone. The
-/// leaders of all releases write them, so the mark needs no feature level.
+/// These two reasons are part of the format. The leaders of all releases write them.
 inline constexpr std::string_view timeout_reason = "the visibility timeout has passed";
 inline constexpr std::string_view session_end_reason = "the consumer's session has ended";
 
+[[nodiscard]] inline bool is_loss(std::string_view reason) {
+  return reason == timeout_reason || reason == session_end_reason;
+}
+
+/// One loss usually comes from a restart of the consumer, and not from the message. Leaders before
+/// release 0.5.0 do not count, so the messages that they return are always taken alone.
 [[nodiscard]] inline bool is_taken_alone(const message& ready) {
-  return ready.reason == timeout_reason || ready.reason == session_end_reason;
+  return is_loss(ready.reason) && ready.losses != 1;
 }
 
 /// Returns nothing if the record is corrupt.

@@ -215,6 +215,7 @@ void redrive(sdk::txn& txn, const settings& options, Queues::RedriveParams::Read
     auto revived = queue.find(state::dead, id).value();
     queue.remove(state::dead, revived);
     revived.deliveries = 0;
+    revived.losses = 0;
     revived.expires_at_ms = 0;
     revived.reason.clear();
     queue.enqueue(revived);

@@ -34,7 +34,7 @@ struct Message {
   # Why the last delivery has failed.
   alone @7 :Bool;
   # The consumer should hold no other message while handling this one, and `take` returns it by
-  # itself. Either a timeout or the end of a session has ended the previous delivery, so the message
+  # itself. Either timeouts or ends of sessions have returned the message at least twice, so it
   # may crash the consumer, or this is its last retry.
 }
 
@@ -191,6 +191,8 @@ struct StoredMessage {
   session @10 :UInt64;
   delivery @11 :StoredDelivery;
   # Set while the message is in flight, except by release 0.2.0.
+  losses @12 :UInt8;
+  # How many deliveries a timeout or the end of a session has ended, up to 2. Zero before 0.5.0.
 }
 
 struct StoredDelivery {
@@ -221,6 +223,7 @@ struct LeasedMessage {
   putAtMs @5 :Int64;
   expiresAtMs @6 :Int64;
   showsData @7 :Bool;
+  losses @8 :UInt8;
 }
 
 struct StoredTerms {

@@ -349,6 +349,7 @@ void queue_store::remove(state from, const message& found) {
 
 bool queue_store::give_back(message held, std::string_view reason, std::int64_t delay_ms) {
   if (!held.is_corrupt) held.reason = reason;
+  if (is_loss(reason) && held.losses < 2) ++held.losses;
   held.token = 0;
   held.session = {};
   note({.failed = 1}, std::exchange(held.delivery, {}).consumer);

@@ -26,7 +26,7 @@ class BatchCase(MessagingCase):
 
 class Takes(BatchCase):
 
-    def test_a_take_carries_acknowledgements_and_marks_an_abandoned_message(self):
+    def test_a_take_carries_acknowledgements_and_batches_a_message_after_one_loss(self):
         self.queue.put_many(["a", "b", "c"])
         first = self.call("take", max=2).ok().json
         self.assertEqual(first["stale"], [])
@@ -35,8 +35,8 @@ class Takes(BatchCase):
         wait_until(lambda: self.counts() == {"ready": 2, "in_flight": 1}, "the timeout")
         second = self.call("take", max=2, acks=[b, a]).ok().json
         self.assertEqual([(message["data"], message["alone"]) for message in second["messages"]],
-                         [("b", True)])
-        self.assertEqual((second["stale"], self.counts()), ([b], {"ready": 1, "in_flight": 1}))
+                         [("b", False), ("c", False)])
+        self.assertEqual((second["stale"], self.counts()), ([b], {"in_flight": 2}))
 
 
 class FeatureLevel3(BatchCase):

@@ -83,10 +83,11 @@ class Consume(MessagingCase):
         self.assertEqual([message.reason for message in self.queue.peek()],
                          ["the consumer was stopped"] * 2)
 
-    def test_a_message_that_has_timed_out_runs_alone(self):
+    def test_a_message_that_has_timed_out_twice_runs_alone(self):
         self.queue.put_many(["suspect", "b", "c"])
-        self.queue.take(visibility=0.001)
-        self.await_in_flight(0)
+        for _ in range(2):
+            self.queue.take(visibility=0.001)
+            self.await_in_flight(0)
         consumer = self.consume("--concurrency", "3")
         self.assertEqual(self.started(consumer), ["suspect"])
         self.assertEqual(self.ready(), [(b"b", 0), (b"c", 0)])

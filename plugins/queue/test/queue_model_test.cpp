@@ -102,7 +102,7 @@ private:
   void time_out() {
     const auto shortened = some_receipts();
     const auto stale = settle(shortened, [&](const std::string& data) {
-      messages_[data] = {messages_[data].deliveries, true};
+      messages_[data] = {messages_[data].deliveries, ++losses_[data] > 1};
     });
     REQUIRE(test_.extend_many(shortened, 1) == stale);
     test_.run_for(500ms);
@@ -113,7 +113,7 @@ private:
     test_.session(member);
     REQUIRE(test_.ensemble().client(member).close());
     for (auto& [data, known] : messages_)
-      if (known.holder == member) known = {known.deliveries, true};
+      if (known.holder == member) known = {known.deliveries, ++losses_[data] > 1};
     test_.run_for(1s);
   }
 
@@ -182,7 +182,8 @@ private:
   troupe::prng random_;
   std::uint64_t puts_ = 0;
   std::map<std::string, entry> messages_;  ///< By their data, which sorts in the order of the puts.
-  texts receipts_;                         ///< All that takes have returned.
+  std::map<std::string, int> losses_;
+  texts receipts_;                     ///< All that takes have returned.
 };
 
 }  // namespace

@@ -70,7 +70,7 @@ TEST_CASE("a take acknowledges first, reports stale receipts, and then does not 
 
 TEST_CASE("a message that crashes its consumers takes no neighbour to the dead letters",
           "[simulation]") {
-  world test{each_layout(), ", max_deliveries: 3"};
+  world test{each_layout(), ", max_deliveries: 4"};
   for (const auto* data : {"a", "poison", "b"})
     test.put(data);
   const bool by_timeout = GENERATE(false, true);
@@ -79,8 +79,10 @@ TEST_CASE("a message that crashes its consumers takes no neighbour to the dead l
     test.run_for(2s);
   };
   const auto take = [&] { return test.take_many(10, {test.session(1)}, by_timeout ? 1000 : 0); };
-  REQUIRE(take().size() == 3);
-  crash();
+  for (int losses = 0; losses < 2; ++losses) {
+    REQUIRE(take().size() == 3);
+    crash();
+  }
   test.put("c");
   for (const bool is_poison : {false, true, true, false, false}) {
     const auto receipts = take();

@@ -148,11 +148,13 @@ class Consumers(ConsumerCase):
 
             queue = self.client.queue(name)
             queue.put_many(["poison", "neighbour"])
+            queue.take(visibility=0.001)
+            wait_until(lambda: self.counts(name) == {"ready": 2}, "the first timeout")
             poison = queue.take(visibility=LONG_VISIBILITY_MS / 1000)
             consumer = self.consume(driver, name, RENEWAL_MS, concurrency=3, prefetch=3)
             self.expect_started(consumer, "neighbour")
             poison.extend(0.001)
-            wait_until(lambda: any(held["deliveries"] == 2 for held
+            wait_until(lambda: any(held["deliveries"] == 3 for held
                                    in self.call("in_flight", name)["deliveries"]), "the timeout")
             queue.put("later")
             expect_no_start(in_flight=2, ready=1)
