@@ -80,6 +80,26 @@ class Semantics(ApiCase):
                          (400, "bad_request"))
         self.assertEqual(self.api.get(self.tree).body, b"data")
 
+    def test_a_poller_sees_a_recreated_znode(self):
+        api, cached = self.api, {"If-None-Match": '"0"'}
+        api.put(self.tree).ok()
+        api.put(f"{self.tree}/steady").ok()
+        for names in (["leader"], ["n-0000000001"], ["parent", "parent/leader"]):
+            routes = [f"{self.tree}/{name}" for name in names]
+            for route in routes:
+                api.put(route, b"old").ok()
+            for route in reversed(routes):
+                api.delete(route).ok()
+            for route in routes:
+                api.put(route, b"new").ok()
+            found = api.get(routes[-1], cached)
+            self.assertEqual((found.status, found.headers["ETag"], found.body),
+                             (200, '"0"', b"new"))
+            pinned = f"{routes[-1]}?czxid={found.headers['Troupe-Czxid']}"
+            self.assertEqual(api.get(pinned, cached).status, 304)
+            self.assertEqual(api.get(routes[-1], {"If-None-Match": "*"}).status, 304)
+        self.assertEqual(api.get(f"{self.tree}/steady", cached).status, 304)
+
     def test_the_czxid_tells_a_recreated_znode_apart(self):
         api, tree, first = self.api, self.tree, {"If-Match": '"0"'}
         old = api.put(tree).json["stat"]["czxid"]

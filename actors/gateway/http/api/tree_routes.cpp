@@ -95,7 +95,8 @@ api_plan plan_children(const api_request& request, const std::string& path) {
 api_plan plan_get_data(const api_request& request, const std::string& path) {
   allow_parameters(request, {"children", "stat", "acl", "consistency", "czxid"});
   return {
-      role::api::read{get_data_op{path, false}, wants_linearizable(request)},
+      role::api::read{get_data_op{path, false, request.headers.if_none_match.has_value()},
+                      wants_linearizable(request)},
       [path, versions = request.headers.if_match, czxid = expected_czxid(request),
        cached = request.headers.if_none_match](const role::api::reply& reply) {
         const auto& node = std::get<read_result>(reply.value);
@@ -108,7 +109,10 @@ api_plan plan_get_data(const api_request& request, const std::string& path) {
         api_response response{200, {}, "application/octet-stream"};
         response.headers.reserve(3);  // With Troupe-Zxid.
         response.headers.emplace_back("ETag", etag_of(node.stat.version));
-        if (cached && lists_etag(*cached, response.headers.back().second)) {
+        // A znode that was created again repeats the versions of the deleted one.
+        const bool is_same_znode = czxid.has_value() || node.number == 1;
+        if (cached && (is_same_znode || *cached == "*") &&
+            lists_etag(*cached, response.headers.back().second)) {
           response.status = 304;
         } else {
           response.source = node.data;

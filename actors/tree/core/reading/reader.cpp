@@ -49,6 +49,9 @@ public:
     auto result = data_at(op.path);
     if (result.error == error_code::ok && op.watch && !watch(op.path, watch_data))
       result = watch_refusal();
+    if (op.asks_if_first && result.error == error_code::ok &&
+        !state_.deleted().may_contain(op.path, *state_.find(op.path), state_.nodes()))
+      result.number = 1;
     return result;
   }
 

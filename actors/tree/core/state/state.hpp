@@ -14,6 +14,7 @@
 #include "actors/tree/core/policy/authorizer.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/child_order.hpp"
+#include "actors/tree/core/state/deleted_paths.hpp"
 #include "actors/tree/core/state/level_record.hpp"
 #include "actors/tree/core/state/mount_table.hpp"
 #include "actors/tree/core/state/node_store.hpp"
@@ -98,6 +99,7 @@ public:
   [[nodiscard]] const child_order::names& ordered_children(const node& parent) const {
     return order_.of(nodes_, parent);
   }
+  [[nodiscard]] const deleted_paths& deleted() const noexcept { return deleted_; }
   /// Containers and TTL nodes, in no order.
   [[nodiscard]] const auto& reapable() const noexcept { return reapable_; }
 
@@ -161,6 +163,7 @@ private:
   change_observer* listings_ = nullptr;    ///< lists being made, if any; sees only what vanishes
   std::uint8_t snapshot_mark_ = 0;         ///< of new nodes: number of the last snapshot, mod 256
   std::uint8_t unfinished_snapshots_ = 0;  ///< since the last that came to its end
+  deleted_paths deleted_;
 };
 
 }  // namespace troupe::tree

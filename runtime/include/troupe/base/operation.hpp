@@ -289,6 +289,9 @@ struct exists_op {
 struct get_data_op {
   std::string path;
   bool watch = false;
+  /// The result's `number` is 1 if the server knows that no earlier znode has had this path. The
+  /// native protocol cannot carry it.
+  bool asks_if_first = false;
 };
 struct get_acl_op {
   std::string path;
