@@ -21,6 +21,9 @@ sections:
     local_admin_unknown:
       meaning: The machine has no user with the name `user` from `local_admins`. The gateway ignores that entry.
       action: Correct the name, or write the user's id.
+    read_too_large:
+      meaning: A multi-read or a list of children has exceeded its [limit](limits.md#data), and the client has got SYSTEMERROR.
+      action: Make the client read less at once. For ClickHouse's multi-reads, you can also raise `clients.max_held_bytes`.
     read_only_ended:
       meaning: This member closed its read-only connections, because a leader is back or is replacing its tree.
     read_only_started:

@@ -341,6 +341,22 @@ class ReplicatedInsert(KeeperCase):
 
 class Deployments(unittest.TestCase):
 
+    def test_a_multi_read_may_take_half_of_the_ports_memory(self):
+        server = self.enterContext(servers.Troupe(options={
+            "clients.keeper_extensions": "true", "clients.max_held_bytes": "140MiB"}))
+        client = wire.Wire.open(server.address)
+        self.addCleanup(client.drop)
+        client.ok(keeper.FLAGS)
+        client.ok(create("/row", bytes(1_000_000)))
+        client.ok(exists("/watched", True))
+        # The event arrives while the reply is unsent.
+        tickets, packets = zip(*map(client.encode, (
+            keeper.multi_read(*[get_data("/row")] * 75), create("/watched"))))
+        client.send_bytes(b"".join(packets))
+        self.assertEqual([error for error, _ in client.wait(tickets[0]).value], [0] * 74 + [-1])
+        self.assertEqual(client.wait(tickets[1]).err, 0)
+        servers.wait_until(lambda: "read_too_large" in server.log(), "the log line")
+
     def test_without_the_option_there_are_no_flags(self):
         server = self.enterContext(servers.Troupe())
         client = wire.Wire.open(server.address)

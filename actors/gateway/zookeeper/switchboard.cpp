@@ -417,6 +417,7 @@ void switchboard::deliver(role::tree::read_reply& item) {
       resume_read_only(*to, item.result);
     else
       to->read_done(item.sequence, item.zxid, item.result, now_);
+    large_reads_.check(item.result, to->peer(), now_);
     mark(*to);
     // One batch may hold large answers for many.
     if (to->held() > to->counted_held + large_growth) count_held(*to);

@@ -25,6 +25,7 @@
 #include "actors/gateway/sessions/session_core.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 #include "actors/gateway/zookeeper/core/read_only_mode.hpp"
+#include "actors/gateway/zookeeper/large_read_log.hpp"
 #include "actors/gateway/zookeeper/words/admin_command.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
 #include "actors/gateway/zookeeper/words/reports.hpp"
@@ -246,6 +247,7 @@ private:
   gateway_counters counters_;
   gateways::admin_use_log admin_uses_;
   gateways::client_ahead_log clients_ahead_;
+  large_read_log large_reads_;
   std::uint64_t trace_mask_ = 306;  ///< ZooKeeper's default; it can be read and set, no more
 
   gateway_turn turn_;  ///< Without the core's part.

@@ -295,6 +295,8 @@ private:
   std::size_t outstanding_reads_ = 0;
   std::size_t outstanding_listings_ = 0;
   std::size_t expected_reply_bytes_;  ///< of a read, as those before it were
+  /// The unsent output after Keeper's last multi-read, which can exceed the limit for events.
+  std::size_t multi_read_bytes_ = 0;
   std::size_t outstanding_bytes_ = 0;
 
   outbox output_;

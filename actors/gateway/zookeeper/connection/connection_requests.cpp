@@ -130,6 +130,9 @@ void connection::send_to_tree(slot&& reply, operation&& asked) {
     reply.more->layout = std::move(asked.layout);
   }
   if (auto* op = std::get_if<write_op>(&asked.op)) return write(std::move(reply), std::move(*op));
+  // ClickHouse reads a whole block of rows at once, and does not retry with fewer.
+  if (auto* reads = std::get_if<multi_read_op>(&std::get<read_op>(asked.op)); reads && reply.keeper)
+    reads->max_bytes = limits_.held_bytes / 2;
   read(std::move(reply), std::move(std::get<read_op>(asked.op)));
 }
 
@@ -249,6 +252,7 @@ void connection::read_done(std::uint64_t sequence, zxid at, const read_result& r
   } else {
     encode_read(output_.end(), to, reply.more ? reply.more->items : no_items, result);
   }
+  if (reply.keeper && reply.op == opcode::multi_read) multi_read_bytes_ = output_.size();
   expected_reply_bytes_ =
       std::max(output_.size() + static_cast<std::size_t>(output_.missing()) - output_before,
                expected_reply_bytes_ - expected_reply_bytes_ / 8);
@@ -313,7 +317,8 @@ void connection::event(std::string_view frame) {
   // A burst is not yet a client that does not read.
   if (output_.size() > limits_.unsent_event_bytes) host_.flush(*this);
   if (phase_ != phase::serving) return;
-  if (output_.size() > limits_.unsent_event_bytes) {
+  if (output_.size() <= limits_.unsent_event_bytes) multi_read_bytes_ = 0;
+  if (output_.size() > limits_.unsent_event_bytes + multi_read_bytes_) {
     return abort("the client does not read its events fast enough: the unsent output exceeds "
                  "max_unsent_event_bytes (" +
                      std::to_string(limits_.unsent_event_bytes) +

@@ -115,9 +115,11 @@ public:
 
   read_result operator()(const multi_read_op& op) {
     read_result result;
+    const auto limit =
+        std::clamp<std::uint64_t>(op.max_bytes, most_multi_read_bytes, most_list_bytes);
     std::uint64_t bytes = 0;
     for (const auto& item : op.items) {
-      if (bytes > most_multi_read_bytes) {
+      if (bytes > limit) {
         result.items.emplace_back().error = error_code::system_error;
         continue;
       }

@@ -320,6 +320,8 @@ using multi_read_item = std::variant<get_data_op, get_children_op, exists_op>;
 /// Every item succeeds or fails by itself; watch flags are ignored.
 struct multi_read_op {
   std::vector<multi_read_item> items;
+  /// Raises the tree's limit for the size of all results. The native protocol cannot carry it.
+  std::uint64_t max_bytes = 0;
 };
 /// Re-registration after a reconnect.
 struct set_watches_op {
