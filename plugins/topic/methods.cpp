@@ -284,7 +284,7 @@ void configure(sdk::txn& txn, const settings& options, Topics::ConfigureParams::
   const auto checked = [&](const char* option, std::int64_t value, std::int64_t limit) {
     if (value < 0)
       sdk::txn::refuse(error_code::bad_arguments,
-                       "a retention limit cannot be negative; use 0 for the mount's limit");
+                       "a retention limit cannot be negative; use 0 for the default");
     sdk::txn::check_limit(option, static_cast<std::uint64_t>(value),
                           static_cast<std::uint64_t>(limit), topic.root());
     return value;

@@ -27,7 +27,7 @@ struct Page {
 }
 
 struct Retention {
-  # The oldest messages are deleted as soon as one limit is exceeded. Zero: the mount's limit.
+  # The oldest messages are deleted as soon as one limit is exceeded. Zero: the default.
 
   maxMessages @0 :Int64;
   maxBytes @1 :Int64;
@@ -138,4 +138,6 @@ struct StoredTopic {
   retention @4 :Retention;
   timer @5 :Text;
   timerAtMs @6 :Int64;
+  defaults @7 :Retention;
+  # Stands in for the zeros of `retention`. Set if the topic was created under a hard quota.
 }

@@ -28,6 +28,18 @@ std::optional<std::int64_t> parse_cursor(std::string_view text) {
   return offset;
 }
 
+/// A topic keeps consumed messages, so it must leave room for its team's other objects.
+retention retention_within(const troupe::quota_capacity& quota) {
+  constexpr std::int64_t message_overhead_bytes = 256;
+  const auto quarter = [](std::optional<std::int64_t> limit) -> std::int64_t {
+    return limit ? std::max<std::int64_t>(*limit / 4, 1) : 0;
+  };
+  auto messages = quota.znodes;
+  if (quota.bytes && quota.counts_overhead)
+    messages = std::min(messages.value_or(INT64_MAX), *quota.bytes / message_overhead_bytes);
+  return {quarter(messages), quarter(quota.bytes), 0};
+}
+
 }  // namespace
 
 sdk::znode contents_of(sdk::txn& txn, const std::string& generation) {
@@ -46,9 +58,11 @@ bool topic_store::load(const troupe::blob& record) {
         stored.getFirstOffset() > stored.getNextOffset())
       return false;
     const auto own = stored.getRetention();
+    const auto defaults = stored.getDefaults();
     timer_ = stored.getTimer();  // The last access that can throw.
     timer_at_ms_ = stored.getTimerAtMs();
     own_ = {own.getMaxMessages(), own.getMaxBytes(), own.getMaxAgeMs()};
+    defaults_ = {defaults.getMaxMessages(), defaults.getMaxBytes(), 0};
     generation_ = stored.getGeneration();
     first_ = stored.getFirstOffset();
     next_ = stored.getNextOffset();
@@ -81,13 +95,13 @@ sdk::znode topic_store::message_node(std::int64_t offset) const {
   return contents() / "messages" / sdk::sortable_name(static_cast<std::uint64_t>(offset), 19);
 }
 
-retention topic_store::limits() const noexcept {
-  const auto lower = [](std::int64_t own, std::int64_t mount) {
-    return own == 0 ? mount : std::min(own, mount);
+retention topic_store::limits_with(const retention& defaults) const noexcept {
+  const auto limit = [&](std::int64_t retention::* field) {
+    const auto chosen = own_.*field != 0 ? own_.*field : defaults.*field;
+    return chosen == 0 ? options_.limits.*field : std::min(chosen, options_.limits.*field);
   };
-  const auto& mount = options_.limits;
-  return {lower(own_.max_messages, mount.max_messages), lower(own_.max_bytes, mount.max_bytes),
-          lower(own_.max_age_ms, mount.max_age_ms)};
+  return {limit(&retention::max_messages), limit(&retention::max_bytes),
+          limit(&retention::max_age_ms)};
 }
 
 void topic_store::require_valid() const {
@@ -114,6 +128,7 @@ void topic_store::ensure_exists() {
       ++generation_;
     txn_.put(contents(), txn_.has_level(troupe::feature_level::v0_4) ? name_ : "");
     txn_.create(contents() / "messages");
+    defaults_ = retention_within(txn_.quota_at(root_));
     save();
   }
   txn_.ensure(root_);
@@ -139,19 +154,21 @@ bool topic_store::erase() {
 std::int64_t topic_store::append(std::string_view data) {
   sdk::txn::check_limit("max_message_bytes", data.size(), options_.max_message_bytes, root_);
   sdk::txn::check_limit("the retention's max_bytes", data.size(),
-                        static_cast<std::uint64_t>(limits().max_bytes), root_);
+                        static_cast<std::uint64_t>(limits_with({}).max_bytes), root_);
   txn_.require_room();
   txn_.create(message_node(next_), data);
   txn_.count(options_.published);
   bytes_ += static_cast<std::int64_t>(data.size());
+  ++appended_;
   return next_++;
 }
 
 std::optional<troupe::wall_time> topic_store::trim() {
-  const auto allowed = limits();
   const auto now = txn_.elapsed();
   for (int trimmed = 0; first_ < next_; ++trimmed) {
     if (trimmed == max_trimmed) return now;
+    // A default must not delete a message before any consumer could read it.
+    const auto allowed = next_ - first_ > appended_ ? limits() : limits_with({});
     const auto oldest = message(first_).stat;
     const auto expiry = txn_.elapsed_at(oldest.czxid, {oldest.ctime_ms}).ms + allowed.max_age_ms;
     if (next_ - first_ <= allowed.max_messages && bytes_ <= allowed.max_bytes && expiry > now.ms)
@@ -182,6 +199,8 @@ void topic_store::save() {
     own.setMaxMessages(own_.max_messages);
     own.setMaxBytes(own_.max_bytes);
     own.setMaxAgeMs(own_.max_age_ms);
+    if (defaults_.max_messages != 0) record.getDefaults().setMaxMessages(defaults_.max_messages);
+    if (defaults_.max_bytes != 0) record.getDefaults().setMaxBytes(defaults_.max_bytes);
     record.setTimer(timer_);
     record.setTimerAtMs(timer_at_ms_);
   });

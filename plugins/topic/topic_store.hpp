@@ -55,8 +55,8 @@ public:
   [[nodiscard]] std::int64_t first() const noexcept { return first_; }
   [[nodiscard]] std::int64_t next() const noexcept { return next_; }
   [[nodiscard]] std::int64_t bytes() const noexcept { return bytes_; }
-  /// The topic's own limits where it has lower ones, otherwise the mount's.
-  [[nodiscard]] retention limits() const noexcept;
+  /// The topic's own limits, or else its defaults, but at most the mount's.
+  [[nodiscard]] retention limits() const noexcept { return limits_with(defaults_); }
 
   /// Refuses the call if the header is corrupt.
   void require_valid() const;
@@ -98,6 +98,7 @@ private:
   [[nodiscard]] bool load(const troupe::blob& record);
   /// For a corrupt header. Returns zero unless the generation is certain.
   [[nodiscard]] std::uint64_t recover_generation();
+  [[nodiscard]] retention limits_with(const retention& defaults) const noexcept;
   [[nodiscard]] sdk::znode contents() const;
   [[nodiscard]] sdk::znode message_node(std::int64_t offset) const;
   /// Returns when the next message must be deleted, if there is one.
@@ -111,6 +112,8 @@ private:
   std::uint64_t generation_ = 0;  ///< The zxid of the topic's creation.
   std::int64_t first_ = 0, next_ = 0, bytes_ = 0;
   retention own_;
+  retention defaults_;         ///< They fit the quota that the topic had at its creation.
+  std::int64_t appended_ = 0;  ///< Messages of this transaction.
   std::string timer_;
   std::int64_t timer_at_ms_ = 0;
 };

@@ -52,6 +52,7 @@ public:
   void send(const recipe_message& message) override { tree_.send(message); }
   void spare_reserve() noexcept override { tree_.spare_reserve(); }
   void respect_quotas() noexcept override { tree_.respect_quotas(); }
+  quota_capacity quota_at(std::string_view path) override { return tree_.quota_at(path); }
   bool is_quota_full(std::string_view path) override { return tree_.is_quota_full(path); }
   bool has_room(std::string_view path, std::size_t bytes) override {
     return tree_.has_room(path, bytes);

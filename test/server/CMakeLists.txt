@@ -132,7 +132,7 @@ troupe_process_test(server:many_children limits/test_many_children.py 240 TIER l
 troupe_process_test(server:mount_budgets limits/test_mount_budgets.py 120)
 troupe_process_test(server:many_watches limits/test_many_watches.py 60 BUSY)
 troupe_process_test(server:quotas limits/test_quotas.py 180 TIER long
-                    SPLIT default test_queues test_locks test_jobs
+                    SPLIT default test_queues test_locks test_jobs Teams
                                   test_old_logs_give_way_within_a_quota
                                   test_logs_of_newest_runs_do_not_stop_a_team)
 troupe_process_test(server:session_end limits/test_session_end.py 60)

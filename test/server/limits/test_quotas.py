@@ -315,6 +315,50 @@ class Recipes(QuotaCase):
         self.call("tasks", "control", job="tight", action="delete_job")
 
 
+class Teams(QuotaCase):
+
+    def setUp(self):
+        self.start({"tree.max_bytes": "16MiB"})
+        self.access.enable()
+        self.assertEqual(self.apply("teams: { shop: { quota: 64KiB } }"), "")
+        token = self.access.troupe("token", "create", "shop").stdout.strip()
+        self.api = self.access.api(token).session(timeout_ms=40_000)
+
+    def apply(self, text):
+        return self.access.troupe("auth", "apply", "-", stdin=text).stderr
+
+    def retention(self, topic):
+        limits = self.call("topics", "stats", topic=topic)["retention"]
+        return limits["max_messages"], limits["max_bytes"]
+
+    def test_a_new_topic_leaves_room_for_its_team(self):
+        for _ in range(30):
+            self.call("topics", "publish", topic="shop-large", data=DATA)
+            self.call("topics", "publish", topic="shop-small", messages=[{"data": "x"}] * 20)
+        self.api.acquire("/troupe/locks/shop-l").ok()
+        self.call("topics", "configure", topic="shop-large", max_age_ms=60_000)
+        self.assertEqual(self.retention("shop-large"), (64, 16 << 10))
+        self.call("topics", "publish", topic="shop-large", data="x" * 20_000)
+        self.assertEqual(self.call("topics", "stats", topic="shop-large")["bytes"], 20_000)
+
+    def test_a_refusal_names_the_largest_object_to_its_readers(self):
+        self.call("topics", "configure", topic="shop-log", max_bytes=1 << 20)
+        for topic, size in (("shop-a", SIZE), ("shop-log", 50_000), ("shop-z", SIZE)):
+            self.call("topics", "publish", topic=topic, data="x" * size)
+        guest = self.access.api(self.access.add_user("guest", "read,write /troupe/locks/shop-l"))
+        for api, advice in ((self.api, "/troupe/topics/shop-log takes the most"),
+                            (guest.session(), "consume or delete")):
+            refused = api.acquire("/troupe/locks/shop-l", data="x" * 20_000)
+            self.assertRegex(refused.json["detail"], f"^the quota of shop allows .*; {advice}")
+
+    def test_quotas_beyond_the_tree_get_a_warning(self):
+        self.assertEqual(self.apply("teams: { a: { quota: 10MiB } }"), "")
+        self.assertIn("but the tree holds 16777216", self.apply("teams: { b: { quota: 10MiB } }"))
+        self.assertEqual(self.apply("teams: { b: { quota: 1MiB } }"), "")
+        self.assertIn("more than the whole tree",
+                      self.access.troupe("quota-set", "/c*", "-B", "2GiB").stderr)
+
+
 class Upgrades(QuotaCase):
 
     def test_a_topic_from_a_lower_level_is_counted_after_the_upgrade(self):

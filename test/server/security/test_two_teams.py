@@ -404,6 +404,8 @@ class TwoTeams(unittest.TestCase):
 
     def test_9_team_a_gets_no_error_beside_team_bs_floods_and_full_quotas(self):
         self.ensemble.wait()
+        # The default retention of a topic that is created under a quota would not fill it.
+        self.access.api().call("topics", "configure", topic="beta-t").ok()
         patterns = ["/beta*", "/troupe/queues/beta*", "/troupe/topics/beta*"]
         for pattern in patterns:
             self.access.troupe("quota-set", pattern, "--hard-bytes", QUOTA_BYTES)

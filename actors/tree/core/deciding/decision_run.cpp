@@ -89,6 +89,7 @@ bool decision_run::is_open(session_id session) {
 
 bool decision_run::allows(std::string_view path, std::int32_t wanted, const identities& who) {
   spend(1);
+  if (!caller_) caller_ = who;
   const auto view = look(path);
   return view.exists &&
          pending_.access().allows({who, wanted, path}, view.acl, pending_.permissions());
@@ -96,6 +97,7 @@ bool decision_run::allows(std::string_view path, std::int32_t wanted, const iden
 
 bool decision_run::allows_object(std::string_view object, std::string_view node,
                                  std::int32_t wanted, const identities& who) {
+  if (!caller_) caller_ = who;
   const auto& access = pending_.access();
   if (node.empty()) return object.empty() || access.allows({who, wanted, object});
   // A list filters its entries by their ACLs alone, which copies nothing.
@@ -147,6 +149,27 @@ bool decision_run::fits_quotas(std::string_view path, std::size_t bytes) const {
     fits = fits && !(is_checked && find_quota_excess(quota, more, nothing_free));
   });
   return fits;
+}
+
+quota_capacity decision_run::quota_at(std::string_view path) {
+  quota_capacity found;
+  if (!options_.enforce_quota) return found;
+  double max_share = 0;
+  pending_.for_each_quota(path, {}, [&](const quota_table::entry& quota, bool is_checked) {
+    const auto lowers = [&](std::optional<std::int64_t>& lowest, std::int64_t limit,
+                            std::int64_t used) {
+      if (!is_checked || limit < 0) return false;
+      const auto share = static_cast<double>(used + 1) / (static_cast<double>(limit) + 1);
+      if (share > max_share) found.fullest = quota.description();
+      max_share = std::max(max_share, share);
+      lowest = std::min(limit, lowest.value_or(limit));
+      return lowest == limit;
+    };
+    if (lowers(found.bytes, quota.limits.bytes_hard, quota.shared->usage.bytes))
+      found.counts_overhead = !quota.limits.is_plain();
+    lowers(found.znodes, quota.limits.count_hard, quota.shared->usage.count);
+  });
+  return found;
 }
 
 bool decision_run::has_room(std::string_view path, std::size_t bytes) {

@@ -68,6 +68,7 @@ public:
   void spare_reserve() noexcept override { spares_reserve_ = respects_quotas_ = true; }
   void respect_quotas() noexcept override { respects_quotas_ = true; }
   bool is_quota_full(std::string_view path) override { return !fits_quotas(path, 1); }
+  quota_capacity quota_at(std::string_view path) override;
   bool has_room(std::string_view path, std::size_t bytes) override;
   retry_access* retries() noexcept override { return services_ ? &services_->retries : nullptr; }
   level_status levels() override {
@@ -82,6 +83,8 @@ public:
   [[nodiscard]] std::size_t accesses() const noexcept { return accesses_; }
   /// Whether the budget was ever exceeded, whatever became of the exception.
   [[nodiscard]] bool exceeded() const noexcept { return exceeded_; }
+  /// The first identities whose permissions the decision has checked. May be null.
+  [[nodiscard]] const identities& caller() const noexcept { return caller_; }
   [[nodiscard]] bool lingers() const noexcept { return lingers_; }
   [[nodiscard]] bool spares_reserve() const noexcept { return spares_reserve_; }
   [[nodiscard]] bool respects_quotas() const noexcept { return respects_quotas_; }
@@ -100,6 +103,7 @@ private:
   const decision_services* const services_;  ///< May be null.
   /// Knows only committed nodes, so the draft's own changes cannot make it stale.
   node_finder finder_;
+  identities caller_;
   std::size_t accesses_ = 0, bytes_ = 0, acl_checks_ = 0;
   bool exceeded_ = false, lingers_ = false, spares_reserve_ = false, respects_quotas_ = false;
 };

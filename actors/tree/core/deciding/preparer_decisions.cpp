@@ -51,7 +51,7 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
                     "the recipe's handler continued after it had exceeded its budget of accesses "
                     "or bytes; change the handler so that it does not catch decision_over_budget");
     if (const auto over = overlay_.growth().exceeded_quota(view.respects_quotas()))
-      throw over->refusal();
+      throw over->refusal(committed_, view.caller(), view.now());
     using enum size_budget::writer;
     if (const auto over = find_excess(request, view.spares_reserve() ? client : recipe))
       throw decision_refused{error_code::not_read_only, over->message(),

@@ -1,8 +1,11 @@
 #include "actors/tree/core/deciding/size_budget.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <troupe/base/check.hpp>
+
+#include "actors/tree/core/state/largest_object.hpp"
 
 namespace troupe::tree {
 namespace {
@@ -16,16 +19,39 @@ bool exceeds_budget(std::int64_t bytes, std::uint64_t limit, size_budget::writer
   return limit != 0 && bytes > static_cast<std::int64_t>(allowed);
 }
 
+/// A quota can cover the objects of several users.
+bool may_see_object(const state& committed, const std::string& path, const identities& caller) {
+  const auto& access = committed.access();
+  known_permissions known;
+  for (const auto* const checked : {committed.find(parent_path(path)), committed.find(path)}) {
+    if (checked != nullptr &&
+        !access.passes_acl(*committed.acl_of(*checked).list, permission_read, caller, known))
+      return false;
+  }
+  return access.policy().grants(caller, permission_read, path);
+}
+
 }  // namespace
 
-decision_refused quota_excess::refusal() const {
-  const std::string subject{quota->subject};
-  const auto& group = quota->limits.group;
+decision_refused quota_excess::refusal(const state& committed, const identities& caller,
+                                       wall_time now) const {
+  auto& account = *quota->shared;
+  const bool is_recent = account.largest_at && std::abs(now.ms - account.largest_at->ms) < 1000;
+  if (!is_recent && !quota->limits.is_plain()) {
+    account.largest =
+        largest_object(committed, *quota, of_bytes ? &quota_usage::bytes : &quota_usage::count);
+    account.largest_at = now;
+  }
+  const bool names_object = !quota->limits.is_plain() && !account.largest.empty() &&
+                            may_see_object(committed, account.largest, caller);
+  const auto advice = names_object ? account.largest + " takes the most, so make it keep less"
+                                   : std::string{"consume or delete data"};
   return {error_code::quota_exceeded,
-          (group.empty() ? "the quota on " + subject : "the quota of " + group) + " allows " +
-              std::to_string(limit) + (of_bytes ? " bytes" : " znodes") + ", and this call needs " +
-              std::to_string(size) + "; consume or delete data, or raise the quota",
-          {subject, static_cast<std::uint64_t>(limit), static_cast<std::uint64_t>(size)}};
+          quota->description() + " allows " + std::to_string(limit) +
+              (of_bytes ? " bytes" : " znodes") + ", and this call needs " + std::to_string(size) +
+              "; " + advice + ", or raise the quota",
+          {std::string{quota->subject}, static_cast<std::uint64_t>(limit),
+           static_cast<std::uint64_t>(size)}};
 }
 
 void tree_growth::add(const quota_table::entry& quota, bool is_checked, bool is_marked,

@@ -32,7 +32,9 @@ struct quota_excess {
   bool of_bytes = false;
   std::int64_t limit = 0, size = 0;
 
-  [[nodiscard]] decision_refused refusal() const;
+  /// Names the quota, and its largest object if `caller` may see that.
+  [[nodiscard]] decision_refused refusal(const state& committed, const identities& caller,
+                                         wall_time now) const;
 };
 /// A growth up to `free` passes even a full quota.
 [[nodiscard]] inline std::optional<quota_excess>

@@ -14,6 +14,7 @@
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "actors/tree/core/policy/plan_warnings.hpp"
 #include "actors/tree/core/policy/records.hpp"
 #include "actors/tree/core/state/acl_schemes.hpp"
 
@@ -427,6 +428,7 @@ private:
       warnings_.emplace_back("grants are not enforced until you run `troupe auth enable`");
     if (!quotas_.empty() && !scope_.enforces_quotas)
       warnings_.emplace_back("quotas are not enforced; set `enforce_quota: true` on tree.znode");
+    if (auto warning = overcommit_warning(scope_, plan_)) warnings_.push_back(*std::move(warning));
     plan_.answer = document_json(
         {{"problems", problems_}, {"changes", changes}, {"id", plan_.id}, {"warnings", warnings_}});
     return std::move(plan_);

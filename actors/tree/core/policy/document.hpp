@@ -20,6 +20,7 @@ struct document_scope {
   const quota_table& quotas;
   const mount_table& mounts;
   bool enforces_quotas = false;
+  std::uint64_t max_tree_bytes = 0;  ///< Zero: no limit.
 };
 
 /// The changes that make the state equal to a document.

@@ -46,6 +46,9 @@ const char* quota_warning(const check_context& in, const quota_table::entry& quo
   }
   if (!quota.limits.is_hard())
     return "it has only soft limits, which refuse nothing; set --hard-bytes or --hard-nodes";
+  if (in.options.max_bytes != 0 && std::cmp_greater(quota.limits.bytes_hard, in.options.max_bytes))
+    return "it allows more than the whole tree holds, so it protects no other user; lower it, or "
+           "raise max_bytes of tree.znode";
   if (mount != nullptr && !mount->limits.marks_new_work && !quota.covers(mount->path + "/"))
     return "it may miss data, because the recipe does not declare where it keeps them "
            "(support_quotas); also limit the whole mount, with a quota or max_mount_bytes";

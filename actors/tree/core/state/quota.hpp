@@ -73,6 +73,9 @@ public:
   struct account {
     quota_usage usage;
     quota_usage in_flight;  ///< Of decisions. Only the leader's `size_budget` changes it.
+    /// The last result of `largest_object`, so that a flood of refusals costs few searches.
+    std::string largest = {};
+    std::optional<wall_time> largest_at = {};
   };
   struct entry {
     quota_usage usage;
@@ -84,6 +87,10 @@ public:
     std::string_view stem = {};  ///< `subject` without the `*` of a pattern.
     entry* outer = nullptr;      ///< The next quota whose stem is a prefix of this one.
 
+    [[nodiscard]] std::string description() const {
+      return limits.group.empty() ? "the quota on " + std::string{subject}
+                                  : "the quota of " + limits.group;
+    }
     [[nodiscard]] bool covers(std::string_view path) const noexcept {
       return limits.pattern ? path.starts_with(stem) : is_at_or_below(path, stem);
     }

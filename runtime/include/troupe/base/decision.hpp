@@ -163,6 +163,14 @@ struct recipe_message {
   std::vector<std::function<void()>>* after_commit = nullptr;
 };
 
+/// The lowest hard limits among the quotas that are enforced at a path.
+struct quota_capacity {
+  std::optional<std::int64_t> bytes = {};
+  std::optional<std::int64_t> znodes = {};
+  bool counts_overhead = false;  ///< `bytes` also counts each znode's path and bookkeeping.
+  std::string fullest = {};  ///< Names the fullest quota, as in "the quota of billing". Or empty.
+};
+
 /// What a decision is given: the tree to look at and to change.
 class decision_tree : public tree_view {
 public:
@@ -215,6 +223,8 @@ public:
   }
   /// Whether a hard quota would refuse new work at `path`. A wrapping view must forward it.
   [[nodiscard]] virtual bool is_quota_full(std::string_view /*path*/) { return false; }
+  /// For defaults that must fit the quotas of `path`. A wrapping view must forward it.
+  [[nodiscard]] virtual quota_capacity quota_at(std::string_view /*path*/) { return {}; }
   /// The retry store. Null on a tree for tests.
   [[nodiscard]] virtual retry_access* retries() noexcept { return nullptr; }
   /// A wrapper that forwards only `retries`, as in release 0.3.0, reports at most that level.

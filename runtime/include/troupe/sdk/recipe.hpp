@@ -291,6 +291,7 @@ public:
   void send(const recipe_message& message) override { whole_.send(message); }
   void spare_reserve() noexcept override { whole_.spare_reserve(); }
   void respect_quotas() noexcept override { whole_.respect_quotas(); }
+  quota_capacity quota_at(std::string_view path) override { return whole_.quota_at(path); }
   bool is_quota_full(std::string_view path) override { return whole_.is_quota_full(path); }
   bool has_room(std::string_view path, std::size_t bytes) override {
     return whole_.has_room(path, bytes);

@@ -132,6 +132,10 @@ public:
   [[nodiscard]] bool has_room(const znode& object, std::size_t bytes) {
     return tree_.has_room(object.path(), bytes);
   }
+  /// The hard limits that apply to `object`, for defaults that must fit them.
+  [[nodiscard]] quota_capacity quota_at(const znode& object) {
+    return tree_.quota_at(object.path());
+  }
   /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);
