@@ -258,7 +258,10 @@ void lock_actor::submit_decision(call_tracker::decision decision) {
           });
         } else {
           auto reason = refusal_of(reply.error, reply.why);
-          reason.mount_is_full = is_tree_full(reply) && !reply.about.path.empty();
+          if (is_tree_full(reply) || reply.error == error_code::quota_exceeded) {
+            reason.no_room = reply.error;
+            reason.limit = reply.about;
+          }
           reason.quarantined = reply.error == error_code::quarantined;
           reason.outcome_unknown = unknown;
           tracker_.failed(ticket, std::move(reason));
@@ -278,7 +281,7 @@ void lock_actor::answer_call(const call_tracker::answer& one) {
     if (why->kind == refusal_kind::not_leader)
       return refuse(one.call, error_code::not_leader, why->why);
     if (why->kind == refusal_kind::no_auth) return refuse(one.call, error_code::no_auth, why->why);
-    if (why->mount_is_full) return refuse(one.call, error_code::not_read_only, why->why);
+    if (why->no_room != error_code::ok) return refuse(one.call, why->no_room, why->why, why->limit);
     if (call.retried && may_pass(*why))
       return refuse_finally(one.call, call.of, *call.retried, *why);
     return answer(one.call, write_refused(call.of, *why));

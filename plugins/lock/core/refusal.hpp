@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/decision.hpp>
 #include <troupe/base/result.hpp>
 
 namespace locks {
@@ -33,7 +34,9 @@ std::string_view to_string(refusal_kind kind) noexcept;
 struct refusal {
   refusal_kind kind = refusal_kind::failed;
   std::string why;
-  bool mount_is_full = false;  ///< The mount has reached `max_mount_bytes`.
+  /// The error of a full tree, mount or quota, which `limit` describes.
+  troupe::error_code no_room = troupe::error_code::ok;
+  troupe::refusal_facts limit = {};
   bool quarantined = false;    ///< The decision did not run, so the caller keeps what it holds.
   bool outcome_unknown = false;  ///< The decision may have committed.
 };

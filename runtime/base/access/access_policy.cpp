@@ -337,7 +337,9 @@ std::string charged_client(const identities& caller) {
 }
 
 std::string_view denial_of(const write_result& result) noexcept {
-  const bool has_reason = result.error == error_code::no_auth && !result.path.starts_with('/');
+  const bool has_reason =
+      (result.error == error_code::no_auth || result.error == error_code::quota_exceeded) &&
+      !result.path.starts_with('/');
   return has_reason ? result.path : std::string_view{};
 }
 

@@ -31,8 +31,7 @@ write_op single(multi_item item) {
       item);
 }
 
-/// Reports a refused write. The error of a quota has no details, so this asks for the hard quotas
-/// that cover `path`.
+/// Reports a refused write. After the error of a quota, it lists all hard quotas that cover `path`.
 int write_refused(workplace& at, const std::string& path, error_code error) {
   const auto code = refused(at, path, error);
   if (error != error_code::quota_exceeded) return code;

@@ -55,8 +55,8 @@ class Recipes(QuotaCase):
 
     def assert_refused(self, component, method, /, **parameters):
         refused = self.api.call(component, method, **parameters)
-        self.assertGreaterEqual(refused.status, 400, refused.body)
-        self.assertIn("quota", refused.json["detail"])
+        self.assertEqual(refused.outcome, (507, "quota_exceeded"), refused.body)
+        self.assertIn("the quota on /troupe/", refused.json["detail"])
         return refused
 
     def assert_empties(self, pattern):
@@ -159,7 +159,7 @@ class Recipes(QuotaCase):
 
     def test_a_waiting_call_gets_only_a_few_permits(self):
         self.wait_at_a_full_quota(8).ok()
-        self.assertIn("quota", self.wait_at_a_full_quota(9).json["detail"])
+        self.assertEqual(self.wait_at_a_full_quota(9).outcome, (507, "quota_exceeded"))
 
     def test_double_barriers(self):
         for name, parties in (("full-two", 2), ("full-three", 3)):
@@ -350,6 +350,21 @@ class Teams(QuotaCase):
                             (guest.session(), "consume or delete")):
             refused = api.acquire("/troupe/locks/shop-l", data="x" * 20_000)
             self.assertRegex(refused.json["detail"], f"^the quota of shop allows .*; {advice}")
+
+    def test_every_kind_of_write_names_the_quota(self):
+        large = "x" * 60_000
+        self.api.put("/tree/shop", large).ok()
+        writes = (self.api.put("/tree/shop/a", large),
+                  self.api.put("/tree/shop/a", large, {"If-None-Match": "*"}),
+                  self.api.txn({"op": "create", "path": "/shop/a", "data": large}))
+        claim = self.api.acquire("/troupe/locks/shop-l", data=large)
+        for refused in (*writes, claim):
+            self.assertEqual(refused.outcome, (507, "quota_exceeded"))
+            self.assertRegex(refused.json["detail"], "^the quota of shop allows 65536 .*; /shop ")
+        self.assertEqual({refused.json["path"] for refused in writes}, {"/shop/a"})
+        self.assertEqual(claim.json["limit"], 65536)
+        self.assertIn("the quota of shop",
+                      self.access.troupe("create", "/shop/a", large, code=3).stderr)
 
     def test_quotas_beyond_the_tree_get_a_warning(self):
         self.assertEqual(self.apply("teams: { a: { quota: 10MiB } }"), "")

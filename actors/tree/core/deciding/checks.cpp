@@ -198,10 +198,12 @@ error_code check_quotas(const check_context& in, std::string_view path, std::str
     return fits ? error_code::ok : error_code::quota_exceeded;
   }
   std::int64_t overshoot = 0;
+  quota_excess exceeded;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
     if (!is_checked) return;
     const auto over = find_quota_excess(quota, counted_by(quota, path, more));
     if (!over) return;
+    exceeded = *over;
     // Where a claim costs more than its data, the overshoot is measured in empty znodes.
     const auto unit = over->of_bytes && !quota.limits.is_plain() ? state::node_bytes : 1;
     overshoot = std::max(overshoot, (over->size - over->limit + unit - 1) / unit);
@@ -209,7 +211,11 @@ error_code check_quotas(const check_context& in, std::string_view path, std::str
   if (overshoot == 0) return error_code::ok;
   constexpr std::int64_t max_claim_bytes = 64;
   const bool is_claim = kind == node_kind::ephemeral && more.bytes <= max_claim_bytes;
-  return check_finishes_work(in, path, is_claim, overshoot);
+  const auto error = check_finishes_work(in, path, is_claim, overshoot);
+  // An older member would show the text as a path.
+  if (error == error_code::quota_exceeded && in.committed.level().current() >= feature_level::v0_5)
+    in.pending.denial() = exceeded.refusal(in.committed, in.who, in.pending.draft_time()).what();
+  return error;
 }
 
 void charge_decision(const check_context& in, std::string_view path, std::string_view data,

@@ -382,7 +382,8 @@ verdict preparer::refuse(const write_request& request, outcome error, std::size_
                                : i == failed_at ? error
                                                 : error_code::runtime_inconsistency;
   }
-  if (error == error_code::no_auth && failed_at < refusal.results.size())
+  const bool has_reason = error == error_code::no_auth || error == error_code::quota_exceeded;
+  if (has_reason && failed_at < refusal.results.size())
     refusal.results[failed_at].path = overlay_.denial();
   return refusal;
 }

@@ -87,8 +87,8 @@ error_code script_run::run(std::vector<script_step>& steps, std::size_t depth) {
     // A choice whose steps failed has said so already.
     if (results_.empty() || results_.back().error == error_code::ok) {
       refused_.error = error;
-      if (error == error_code::no_auth && !in_.pending.denial().empty())
-        refused_.path = in_.pending.denial();
+      const bool has_reason = error == error_code::no_auth || error == error_code::quota_exceeded;
+      if (has_reason && !in_.pending.denial().empty()) refused_.path = in_.pending.denial();
       results_.push_back(std::move(refused_));
     }
     return error;

@@ -63,7 +63,8 @@ void require_quota(book& with, const std::string& job) {
   const auto path = with.paths().job(job);
   if (!with.tree().is_quota_full(path)) return;
   refuse(error_code::quota_exceeded,
-         "a quota of " + path + " is full; delete runs, or raise the quota (see `troupe quota`)");
+         "a quota of " + path + " is full; delete runs, or raise " +
+             with.tree().quota_at(path).fullest + " (see `troupe quota`)");
 }
 
 bool is_full(book& with, const std::string& job) {

@@ -286,9 +286,9 @@ private:
   std::unordered_map<identity, owner, identity_hash> owners_;
 };
 
-/// Returns the reason that the tree gives for `no_auth`, from `access_policy::denial`. It is empty
-/// for other results, and for an ACL's refusal unless the mode is `on`. A gateway passes it to the
-/// client and to the audit log.
+/// Returns the reason that the tree gives for `no_auth`, from `access_policy::denial`, or for a
+/// write's `quota_exceeded`. It is empty for other results, and for an ACL's refusal unless the
+/// mode is `on`. A gateway passes it to the client and to the audit log.
 std::string_view denial_of(const write_result& result) noexcept;
 std::string_view denial_of(const read_result& result) noexcept;
 
