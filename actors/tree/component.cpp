@@ -63,9 +63,10 @@ std::vector<sdk::option_spec> options() {
       sdk::option_spec::integer(
           "reap_max_per_minute",
           "Maximum number of containers and TTL znodes that are deleted per minute, but at least "
-          "one per reap_interval.")
+          "one per reap_interval. Without it, each round deletes all that are due.")
           .counted_in("nodes")
-          .by_default(10'000)
+          .not_required()
+          .for_example("10000")
           .between(1, 100'000'000),
       sdk::option_spec::duration(
           "container_never_used",

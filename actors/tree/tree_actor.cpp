@@ -26,8 +26,9 @@ level_status offer_in(const role::tree::prepare& batch) {
   return {batch.support == member_support::all ? feature_level::v0_3 : feature_level::v0_2};
 }
 
-/// How many nodes one round of reaping may remove.
+/// How many nodes one round of reaping may remove. Zero: all.
 std::size_t reap_limit(const sdk::option_values& values) {
+  if (!values.has("reap_max_per_minute")) return 0;
   const auto interval = values.duration("reap_interval");
   const auto per_minute = values.integer("reap_max_per_minute");
   const double share = std::chrono::duration<double>(interval) / std::chrono::minutes{1};
@@ -179,7 +180,8 @@ void tree_actor::lead(role::tree::lead& message) {
   // A single server waits for its first write, so that a start alone closes no way back.
   if (message.ensemble) record_level(time_.now());
   if (message.offer.level != feature_level::none) flush_policy();  // Gateways show the level.
-  schedule_reap();
+  reaped_through_ = {};
+  schedule_reap(reap_interval_);
   schedule_session_end();
 }
 
@@ -289,20 +291,26 @@ void tree_actor::check_clocks() {
   if (publisher_.revive_tokens()) flush_policy();
 }
 
-void tree_actor::schedule_reap() {
-  reap_timer_ =
-      timers_.after(reap_interval_, [me = self<handle<reap_tick>>()] { me.send(reap_tick{}); });
+void tree_actor::schedule_reap(nanoseconds delay) {
+  reap_timer_ = timers_.after(delay, [me = self<handle<reap_tick>>()] { me.send(reap_tick{}); });
 }
 
 void tree_actor::reap() {
   if (!tree_.preparing().leading()) return;
+  // A round without a limit has slices, and only one of them is in flight.
+  constexpr std::size_t slice = 4000;
+  constexpr milliseconds slice_pause{50};
+  if (tree_.committed().applied() < reaped_through_) return schedule_reap(slice_pause);
   role::tree::prepared found;
   found.epoch = tree_.preparing().epoch();
   found.unasked = true;
-  for (auto& decided : tree_.reap(time_.now(), reap_limit_))
+  for (auto& decided : tree_.reap(time_.now(), reap_limit_ == 0 ? slice : reap_limit_)) {
+    reaped_through_ = decided.zxid;
     found.proposals.push_back(propose(std::move(decided)));
+  }
+  const bool has_more = reap_limit_ == 0 && found.proposals.size() > slice / 2;
   if (!found.proposals.empty()) send_prepared(std::move(found));
-  schedule_reap();
+  schedule_reap(has_more ? nanoseconds{slice_pause} : reap_interval_);
 }
 
 /// A timer runs after the sockets have had their turn; a message to this actor would not.

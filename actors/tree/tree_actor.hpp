@@ -83,7 +83,7 @@ private:
                                          const member_ruling* ruling);
   void check_clocks();
   void reap();
-  void schedule_reap();
+  void schedule_reap(nanoseconds delay);
   void schedule_session_end();
   void continue_session_end();
   role::tree::proposal propose(txn&& decided);
@@ -135,6 +135,7 @@ private:
   role::tree::session_listener sessions_;
   std::map<std::uint32_t, role::tree::lane> lanes_;
   sdk::timer reap_timer_;
+  zxid reaped_through_;  ///< The last deletion that the reaper has proposed in this term.
   sdk::timer list_timer_;
   sdk::timer session_end_timer_;
 

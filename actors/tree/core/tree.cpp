@@ -24,8 +24,12 @@ std::vector<txn> tree::reap(wall_time now, std::size_t limit) {
   if (!preparer_.leading()) return decided;
   const auto elapsed = now - preparer_.steps().offset();
   state_.retries().advance(preparer_.epoch(), elapsed);
-  for (const auto& path : reapable_paths(state_, options_, elapsed, limit))
+  // A mount may be due for ever, and must not use up the limit.
+  const auto candidates = limit + state_.mounts().all().size();
+  for (const auto& path : reapable_paths(state_, options_, elapsed, candidates)) {
+    if (decided.size() == limit) break;
     if (auto one = preparer_.reap(path, now)) decided.push_back(*std::move(one));
+  }
   return decided;
 }
 

@@ -19,13 +19,20 @@ bool may_go(const state& committed, const node& which, const tree_options& optio
 
 std::vector<std::string> reapable_paths(const state& committed, const tree_options& options,
                                         wall_time now, std::size_t limit) {
-  std::vector<std::string> paths;
+  const auto& nodes = committed.nodes();
+  std::vector<const node*> due;
   for (const node* which : committed.reapable())
-    if (may_go(committed, *which, options, now))
-      paths.push_back(committed.nodes().path_of(*which));
-  // The set has no order of its own; what leaves here must have one.
-  std::sort(paths.begin(), paths.end());
-  if (paths.size() > limit) paths.resize(limit);
+    if (may_go(committed, *which, options, now)) due.push_back(which);
+  // The oldest go first, so that a busy subtree starves no other. The order must be total.
+  const auto is_older = [&](const node* left, const node* right) {
+    if (left->czxid != right->czxid) return left->czxid < right->czxid;
+    if (left->name() != right->name()) return left->name() < right->name();
+    return nodes.path_of(*left) < nodes.path_of(*right);
+  };
+  std::vector<std::string> paths(std::min(limit, due.size()));
+  std::partial_sort(due.begin(), due.begin() + std::ssize(paths), due.end(), is_older);
+  for (std::size_t i = 0; i < paths.size(); ++i)
+    paths[i] = nodes.path_of(*due[i]);
   return paths;
 }
 

@@ -10,7 +10,7 @@
 
 namespace troupe::tree {
 
-/// Paths of nodes without children that may go now, sorted, at most `limit`: containers that had a
+/// Paths of nodes without children that may go now, the oldest `limit`: containers that had a
 /// child once (or that never had one for long enough, if so chosen), and TTL nodes whose data is
 /// older than their time to live. Only candidates: what is in flight is checked by prepare.
 /// `now` is elapsed time.
