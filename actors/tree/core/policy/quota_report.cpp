@@ -144,4 +144,24 @@ void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                       is_enforced ? 0 : hard.size());
 }
 
+void add_acl_finding(const state& committed, const tree_options& options, bool leads,
+                     std::vector<std::pair<std::string, std::string>>& facts) {
+  const quota_table::entry* largest = nullptr;
+  if (leads && options.enforce_quota && options.max_bytes != 0 &&
+      committed.acls().bytes() > options.max_bytes / 8) {
+    for (const auto& [subject, quota] : committed.quotas().all())
+      if (!quota.limits.is_plain() && quota.limits.is_hard() &&
+          (largest == nullptr || quota.acl_bytes > largest->acl_bytes))
+        largest = &quota;
+  }
+  health::add_finding(facts,
+                      {"quota_acls_full", "so many distinct ACLs that it refuses some new ones",
+                       "let znodes share their ACLs, delete znodes, or raise tree.max_bytes"},
+                      largest == nullptr ? 0 : committed.acls().size());
+  if (largest == nullptr || !is_open_quota(committed, *largest)) return;
+  const std::string subject{largest->subject};
+  health::add_objects(facts, "quota_acls_full",
+                      {{std::string{largest->stem}, subject + " has the most"}});
+}
+
 }  // namespace troupe::tree

@@ -22,4 +22,8 @@ namespace troupe::tree {
 void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts);
 
+/// The same for the memory of ACLs.
+void add_acl_finding(const state& committed, const tree_options& options, bool leads,
+                     std::vector<std::pair<std::string, std::string>>& facts);
+
 }  // namespace troupe::tree

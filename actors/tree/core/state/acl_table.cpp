@@ -14,12 +14,12 @@ std::uint64_t mix(std::uint64_t seed, std::string_view text) noexcept {
   return fast_hash(text, seed);
 }
 
+}  // namespace
+
 std::uint64_t memory_of(const acl& list) noexcept {
   constexpr std::size_t table_entry_bytes = 160;
   return table_entry_bytes + bytes_of(list) + list.size() * sizeof(acl::value_type);
 }
-
-}  // namespace
 
 std::uint64_t hash_of(const acl& list) noexcept {
   std::uint64_t hash = list.size();

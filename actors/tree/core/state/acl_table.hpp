@@ -15,6 +15,8 @@ using acl_pointer = std::shared_ptr<const acl>;
 
 /// A content hash that is equal on all servers.
 std::uint64_t hash_of(const acl& list) noexcept;
+/// The estimated memory of a list in the table.
+std::uint64_t memory_of(const acl& list) noexcept;
 
 /// Gives every distinct list a number and counts who uses it: nodes refer to their list by number.
 /// Numbers are local to this process, and are not used again before four billion others.

@@ -97,17 +97,20 @@ void audit_quota_table(const state& tree, const znode_census& census) {
   std::map<const quota_table::account*, quota_usage> sums;
   for (const auto& [subject, quota] : tree.quotas().all()) {
     quota_usage usage;
+    decltype(quota.acl_users) acl_users;
     for (const node* znode = &nodes.root(); znode; znode = nodes.next_in_preorder(*znode)) {
       const auto path = nodes.path_of(*znode);
       const auto overhead = quota.limits.is_plain() ? 0 : state::node_bytes + std::ssize(path);
       const quota_usage own{1, overhead + std::ssize(nodes.data(*znode))};
       if (quota.covers(path)) usage += own;
+      if (quota.covers(path) && !quota.limits.is_plain()) ++acl_users[znode->acl];
       const auto part = tree.mounts().part_of(path);
       if (part && !quota.covers(part.top) &&
           quota.covers(part.object(nodes.data(*tree.find(part.top)))))
         usage += own;
     }
     TROUPE_AUDIT(quota.usage == usage, "a quota's usage is that of its subtree");
+    TROUPE_AUDIT(quota.acl_users == acl_users, "a quota counts the ACLs of its subtree");
     sums[quota.shared.get()] += usage;
   }
   for (const auto& [shared, sum] : sums)

@@ -142,6 +142,7 @@ void quota_table::refresh(std::string_view subject, bool with_parts) {
                            quota.limits.is_plain() != limits.is_plain();
   if (!is_new) {
     quota.shared->usage += -quota.usage;
+    quota.shared->acl_bytes -= quota.acl_bytes;
     if (needs_count || !remains) unlink(quota);
   }
   if (is_new || !remains || quota.limits.group != limits.group) {
@@ -161,10 +162,11 @@ void quota_table::refresh(std::string_view subject, bool with_parts) {
   if (needs_count) {
     quota.subject = at->first;
     quota.stem = quota.subject.substr(0, subject.size() - (quota.limits.pattern ? 1 : 0));
-    quota.usage = covered_usage(quota);
+    count_covered(quota);
     link(quota);
   }
   quota.shared->usage += quota.usage;
+  quota.shared->acl_bytes += quota.acl_bytes;
   if (const auto* const mount = mounts_.find(quota.stem); mount && needs_count && with_parts)
     count_parts(*mount, true, &quota);
 }
@@ -176,20 +178,39 @@ quota_usage quota_table::usage_below(const node* top) const {
   return usage;
 }
 
-quota_usage quota_table::covered_usage(const entry& quota) const {
-  const auto usage_of = [&](const node* top) {
-    auto below = usage_below(top);
-    if (!quota.limits.is_plain()) below += overhead_below(nodes_, top);
-    return below;
+std::int64_t quota_table::count_acl(entry& quota, std::uint32_t number, std::int64_t users) const {
+  const auto count = quota.acl_users[number] += users;
+  TROUPE_CHECK(count >= 0, "a quota has counted the ACL of each znode that it covers");
+  if (count == 0) quota.acl_users.erase(number);
+  if (count != 0 && count != users) return 0;
+  const auto more = users * static_cast<std::int64_t>(memory_of(*acls_[number].list));
+  quota.acl_bytes += more;
+  return more;
+}
+
+void quota_table::adjust_acl(std::string_view path, std::uint32_t number, std::int64_t users) {
+  for_each_covering(path, [&](entry& quota, bool) {
+    if (!quota.limits.is_plain()) quota.shared->acl_bytes += count_acl(quota, number, users);
+  });
+}
+
+void quota_table::count_covered(entry& quota) const {
+  quota.usage = {};
+  quota.acl_users.clear();
+  quota.acl_bytes = 0;
+  const auto add = [&](const node* top) {
+    quota.usage += usage_below(top);
+    if (quota.limits.is_plain()) return;
+    quota.usage += overhead_below(nodes_, top);
+    for (const node* n = top; n; n = nodes_.next_in_preorder(*n, top))
+      count_acl(quota, n->acl, 1);
   };
-  if (!quota.limits.pattern) return usage_of(nodes_.find(quota.subject));
-  quota_usage usage;
+  if (!quota.limits.pattern) return add(nodes_.find(quota.subject));
   const node* const parent = nodes_.find(parent_path(quota.subject));
   const auto prefix = base_name(quota.stem);
   for (const node* n = parent ? nodes_.first_child(*parent) : nullptr; n;
        n = nodes_.next_sibling(*n))
-    if (n->name().starts_with(prefix)) usage += usage_of(n);
-  return usage;
+    if (n->name().starts_with(prefix)) add(n);
 }
 
 void quota_table::count_part(const mount_table::part& part, const node& top, std::string_view data,
@@ -240,6 +261,7 @@ void quota_table::adjust(std::string_view path, const node& which, quota_usage m
   for_each_counting(path, data_of, [&](entry& quota, bool) {
     add_usage(quota, quota.limits.is_plain() ? more : cost);
   });
+  if (more.count != 0) adjust_acl(path, which.acl, more.count);
 }
 
 void quota_table::adjust(std::string_view path, const node& which, std::string_view data) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/mount_table.hpp"
 #include "actors/tree/core/state/node_store.hpp"
 
@@ -76,6 +77,7 @@ public:
     /// The last result of `largest_object`, so that a flood of refusals costs few searches.
     std::string largest = {};
     std::optional<wall_time> largest_at = {};
+    std::int64_t acl_bytes = 0;  ///< The sum of its quotas' `acl_bytes`.
   };
   struct entry {
     quota_usage usage;
@@ -86,6 +88,9 @@ public:
     std::string_view subject = {};
     std::string_view stem = {};  ///< `subject` without the `*` of a pattern.
     entry* outer = nullptr;      ///< The next quota whose stem is a prefix of this one.
+    /// For patterns and groups: the number of covered znodes with each ACL, and these ACLs' memory.
+    absl::flat_hash_map<std::uint32_t, std::int64_t> acl_users = {};
+    std::int64_t acl_bytes = 0;
 
     [[nodiscard]] std::string description() const {
       return limits.group.empty() ? "the quota on " + std::string{subject}
@@ -96,9 +101,9 @@ public:
     }
   };
 
-  /// Both must outlive the table.
-  quota_table(const node_store& nodes, const mount_table& mounts)
-      : nodes_(nodes), mounts_(mounts) {}
+  /// All must outlive the table.
+  quota_table(const node_store& nodes, const mount_table& mounts, const acl_table& acls)
+      : nodes_(nodes), mounts_(mounts), acls_(acls) {}
 
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
@@ -123,6 +128,8 @@ public:
   void adjust(std::string_view path, const node& which, quota_usage more);
   /// The node at `path` is about to get `data`.
   void adjust(std::string_view path, const node& which, std::string_view data);
+  /// The node at `path` has got the ACL `number` (1), or is about to lose it (-1).
+  void adjust_acl(std::string_view path, std::uint32_t number, std::int64_t users);
   /// Adds parts to the quotas of their objects, or subtracts them: those of the mounts above, at
   /// and below `path`.
   void count_parts(std::string_view path, bool adds);
@@ -155,12 +162,16 @@ private:
   void count_part(const mount_table::part& part, const node& top, std::string_view data, bool adds,
                   const entry* only = nullptr);
   [[nodiscard]] quota_usage usage_below(const node* top) const;
-  [[nodiscard]] quota_usage covered_usage(const entry& quota) const;
+  /// Sets the quota's own usage and ACLs from the znodes that it covers.
+  void count_covered(entry& quota) const;
+  /// Returns the change of the quota's `acl_bytes`.
+  std::int64_t count_acl(entry& quota, std::uint32_t number, std::int64_t users) const;
   void link(entry& quota);
   void unlink(entry& quota);
 
   const node_store& nodes_;
   const mount_table& mounts_;
+  const acl_table& acls_;
   std::map<std::string, entry, std::less<>> entries_;
   std::multimap<std::string_view, entry*> stems_;
   std::map<std::string, std::weak_ptr<account>> groups_;

@@ -188,6 +188,8 @@ state::fault state::apply(const change::set_acl& c, const node*& which) {
   which = changed;
   const edit change{*this, *changed, c.path};
   const auto old = std::exchange(changed->acl, acls_.acquire(c.acl));
+  quotas_.adjust_acl(c.path, changed->acl, 1);
+  quotas_.adjust_acl(c.path, old, -1);
   acls_.release(old);
   changed->aversion = c.aversion;
   return nullptr;

@@ -147,7 +147,7 @@ private:
   session_table sessions_;
   std::string secret_;
   mount_table mounts_;
-  quota_table quotas_{nodes_, mounts_};
+  quota_table quotas_{nodes_, mounts_, acls_};
   retry_store retries_;
   level_record level_;
   wall_time time_;
