@@ -59,12 +59,17 @@ sdk::component_type status_probe::type() const {
           }};
 }
 
-std::string status_probe::read(testing::simulation& world, const std::string& key) {
+std::optional<role::overview::report> status_probe::report(testing::simulation& world,
+                                                           bool with_metrics) {
   if (!state_->overview) return {};
   state_->report.reset();
-  state_->overview.send(role::overview::request{state_->asker});
+  state_->overview.send(role::overview::request{state_->asker, 0, with_metrics});
   world.run_until([&] { return state_->report || !state_->overview; }, std::chrono::seconds{10});
-  if (!state_->report) return {};
+  return state_->report;
+}
+
+std::string status_probe::read(testing::simulation& world, const std::string& key) {
+  if (!report(world)) return {};
   for (const auto& component : state_->report->components) {
     for (const auto& [name, value] : component.facts) {
       if (name == key) return value;

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
+#include <troupe/roles/overview.hpp>
 #include <troupe/sdk/component_type.hpp>
 #include <troupe/testing/simulation.hpp>
 
@@ -19,6 +21,9 @@ public:
   /// Runs `world` until the server has answered. Returns the entry `key` of the first component
   /// that reports one; empty if the server is down or has no such entry.
   [[nodiscard]] std::string read(testing::simulation& world, const std::string& key);
+  /// The same for the whole report.
+  [[nodiscard]] std::optional<role::overview::report> report(testing::simulation& world,
+                                                             bool with_metrics = false);
 
 private:
   class probe_actor;

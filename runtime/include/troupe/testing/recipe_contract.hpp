@@ -2,6 +2,7 @@
 /// (docs/extend/recipe-contract.md).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -67,5 +68,14 @@ struct recipe_contract {
 /// each violation, as "CHECK: METHOD: problem".
 [[nodiscard]] std::vector<std::string> contract_violations(const recipe_contract& contract,
                                                            std::uint64_t seed = 1);
+
+/// Checks that ever new names leave nothing behind. `life` uses an object from its first call to
+/// its last, with `${unique}` in its name. It runs twice, with two names and sessions. The second
+/// time must add no znode or timer that outlasts its session by `retention`.
+/// Returns one line for each leftover. The contract's samples are not used.
+[[nodiscard]] std::vector<std::string>
+leftover_violations(const recipe_contract& contract, const std::vector<sample_call>& life,
+                    std::chrono::seconds retention = std::chrono::seconds{5},
+                    std::uint64_t seed = 1);
 
 }  // namespace troupe::testing
