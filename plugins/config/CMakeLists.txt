@@ -21,7 +21,7 @@ troupe_publish_schema(config.capnp schema)
 troupe_add_plugin(
   config
   DEFAULT_COMPONENT "config: { type: recipe.config, mount: /troupe/config }"
-  SOURCES component.cpp key_store.cpp methods.cpp schema_warnings.cpp ${validator_sources}
+  SOURCES component.cpp empty_parents.cpp key_store.cpp methods.cpp schema_warnings.cpp ${validator_sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::configuration
   CONSOLE_PAGE console/page.ts

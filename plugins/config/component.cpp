@@ -3,8 +3,10 @@
 #include <chrono>
 #include <memory>
 
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
+#include "empty_parents.hpp"
 #include "methods.hpp"
 
 namespace configuration {
@@ -12,25 +14,27 @@ namespace {
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {option_spec::integer("max_keys",
-                               "Maximum number of keys in this mount, including deleted ones.")
-              .must_agree()
-              .by_default(10'000)
-              .between(1, 1'000'000),
-          option_spec::bytes("max_value_bytes", "Maximum size of one value.")
-              .must_agree()
-              .by_default(std::int64_t{256} << 10U)
-              .between(1, std::int64_t{512} << 10U),
-          option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps. "
-                                                "A lowered limit takes effect over the next "
-                                                "changes of a key.")
-              .must_agree()
-              .by_default(100)
-              .between(2, revisions_limit),
-          option_spec::integer("max_subscribers", "Maximum number of subscribers of one key.")
-              .must_agree()
-              .by_default(1000)
-              .between(1, subscribers_limit)};
+  return {
+      option_spec::integer("max_keys",
+                           "Maximum number of keys in this mount, including deleted ones.")
+          .must_agree()
+          .by_default(10'000)
+          .between(1, 1'000'000),
+      option_spec::bytes("max_value_bytes", "Maximum size of one value.")
+          .must_agree()
+          .by_default(std::int64_t{256} << 10U)
+          .between(1, std::int64_t{512} << 10U),
+      option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps. "
+                                            "A lowered limit takes effect over the next "
+                                            "changes of a key.")
+          .must_agree()
+          .by_default(100)
+          .between(2, revisions_limit),
+      option_spec::integer("max_subscribers", "Maximum number of subscribers of one key.")
+          .must_agree()
+          .by_default(1000)
+          .between(1, subscribers_limit),
+      sdk::keep_idle_option("the empty parent znode of a purged key", std::chrono::minutes{10})};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -67,6 +71,9 @@ void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.support_quotas({{.parent = ".sdk/data/*", .slash = '|'}});
   serve_methods(recipe, options);
+  define_pruning(recipe);
+  sdk::report_limits(recipe, "reached max_keys",
+                     [options](sdk::txn& txn) { return std::vector{key_limit(txn, *options)}; });
   recipe.on_change(
       [options](sdk::txn& txn, const sdk::change& change) {
         if (const auto key = key_at(txn, change.path)) key_store{txn, *options, *key}.reconcile();

@@ -85,6 +85,10 @@ void require_valid(const std::string& subject, Check check) {
 
 }  // namespace
 
+sdk::shared_limit key_limit(const sdk::txn& txn, const settings& options) {
+  return {"max_keys", options.max_keys, txn.private_data() / "keys", txn.mount(), separator};
+}
+
 std::vector<std::string> keys_after(sdk::txn& txn, std::string_view after, std::size_t limit) {
   std::vector<std::string> keys;
   for (auto last = replaced(after, '/', separator); keys.size() < limit;) {
@@ -134,9 +138,7 @@ key_store::key_store(sdk::txn& txn, const settings& options, std::string_view ke
 
 void key_store::save() {
   TROUPE_CHECK(!corrupt_, "a corrupt key is being saved");
-  if (!txn_.find(record()))
-    sdk::txn::check_limit("max_keys", txn_.child_count(txn_.private_data() / "keys") + 1,
-                          options_.max_keys, txn_.mount());
+  if (!txn_.find(record())) sdk::require_share(txn_, key_limit(txn_, options_));
   trim();
   sdk::write_record<api::StoredKey>(txn_, record(), [&](auto stored) {
     stored.setLatest(state_.latest);

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/json_schema.hpp"
@@ -25,12 +26,14 @@ inline constexpr std::int64_t revisions_limit = 1000, subscribers_limit = 5000;
 struct settings {
   std::uint64_t max_keys, max_value_bytes, max_revisions, max_subscribers;
   sdk::counter revised, trimmed, promoted, aborted, adopted, reverted;
+  troupe::milliseconds keep_idle{0};
   /// The ACL that a key's znode had when a client last tried to delete it, until `reconcile` has
   /// stored it. Used only inside transactions, which share one thread.
   mutable std::map<std::string, troupe::acl> deleted_acls = {};
 };
 using shared_settings = std::shared_ptr<const settings>;
 
+[[nodiscard]] sdk::shared_limit key_limit(const sdk::txn& txn, const settings& options);
 /// Returns up to `limit` keys that sort behind `after`. The keys below one prefix are adjacent.
 std::vector<std::string> keys_after(sdk::txn& txn, std::string_view after, std::size_t limit);
 /// Returns the stored key whose public znode is `path`, if there is one.

@@ -7,6 +7,7 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/release_limits.hpp"
+#include "empty_parents.hpp"
 #include "schema_warnings.hpp"
 #include "schemas/config.capnp.h"
 
@@ -164,7 +165,9 @@ void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Re
   require_current(key, params.getExpectedRevision());
   if (!params.getPurge()) require_value(key);
   if (key.state().current != 0) key.erase(checked_message(txn, params.getMessage()));
-  if (params.getPurge()) key.purge();
+  if (!params.getPurge()) return;
+  key.purge();
+  prune_parents_later(txn, options, key.node());
 }
 
 void set_schema(sdk::txn& txn, const settings& options, Config::SetSchemaParams::Reader params,

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include <troupe/sdk/findings.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "methods.hpp"
@@ -59,7 +60,8 @@ std::vector<sdk::option_spec> option_specs() {
           "more than half of the service's healthy instances are ejected.")
           .must_agree()
           .by_default(30s)
-          .between(100ms, 1h)};
+          .between(100ms, 1h),
+      sdk::keep_idle_option("a service without instances", 24h)};
 }
 
 std::vector<sdk::option_problem> check_options(const sdk::option_values& options) {
@@ -99,7 +101,8 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .failed = events("failed"),
                .recovered = events("recovered"),
                .ejected = events("ejected"),
-               .picked = events("picked")});
+               .picked = events("picked"),
+               .expires_services = false});
 }
 
 void define_gauges(sdk::recipe& recipe, const shared_registry& shared) {
@@ -141,6 +144,16 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
                              .grace = has(state::starting) ? 1min : 0min};
 }
 
+void bound_services(sdk::recipe& recipe, const shared_settings& options) {
+  sdk::report_limits(recipe, "reached max_services", [options](sdk::txn& txn) {
+    return std::vector{service_limit(txn, *options)};
+  });
+  sdk::expire_idle_objects(recipe, recipe.options().milliseconds("keep_idle"),
+                           [](sdk::txn& txn, const sdk::znode& service, sdk::idle_clock&) {
+                             if (is_retired(txn.find(service).value())) txn.remove(service);
+                           });
+}
+
 void define(sdk::recipe& recipe) {
   const auto shared = std::make_shared<const registry>(registry{settings_of(recipe)});
   // Curator takes every child of the mount for a service.
@@ -160,6 +173,7 @@ void define(sdk::recipe& recipe) {
         return start_upkeep(context, shared, mount);
       });
   define_gauges(recipe, shared);
+  bound_services(recipe, shared->options);
   sdk::report_objects(recipe,
                       {"discovery_service_down", "services without an available instance",
                        "run `troupe service list SERVICE`. Repair an instance, or remove a retired "

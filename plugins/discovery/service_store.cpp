@@ -4,6 +4,7 @@
 #include <vector>
 
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace services {
@@ -30,7 +31,31 @@ ejection_census census_of(const service_view& view) {
   return counted;
 }
 
+/// Removes the caller's service that has been retired for the longest time, if there is one.
+bool evict_service(sdk::txn& txn) {
+  if (!txn.has_level(troupe::feature_level::v0_5)) return false;
+  std::optional<std::pair<troupe::zxid, sdk::znode>> oldest;
+  for (const auto& name : txn.children(txn.mount(), max_listed_services)) {
+    const auto service = existing_child(txn.mount(), name);
+    const auto found = txn.find(service).value();
+    if (is_retired(found) && (!oldest || found.stat.pzxid < oldest->first) &&
+        txn.allows(service, troupe::permission_delete, txn.caller()) &&
+        !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service))
+      oldest.emplace(found.stat.pzxid, service);
+  }
+  return oldest && txn.remove(oldest->second);
+}
+
 }  // namespace
+
+sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options) {
+  return {"max_services", options.max_services, txn.mount(), txn.mount()};
+}
+
+bool is_retired(const troupe::tree_view::node_facts& service) {
+  return service.stat.num_children == 0 && service.stat.cversion != 0 &&
+         service.data.view() == encode_unavailable({});
+}
 
 std::optional<instance> service_store::find(const std::string& id) {
   const auto found = txn_.find(existing_child(root_, id));
@@ -71,9 +96,9 @@ void service_store::add(instance added) {
   inherit_state(added);
   const auto node = root_ / added.endpoint.id;
   if (!txn_.find(root_)) {
-    const bool has_private = txn_.find(txn_.private_root(false)).has_value();
-    sdk::txn::check_limit("max_services", txn_.child_count(txn_.mount()) + (has_private ? 0 : 1),
-                          options_.max_services, txn_.mount());
+    const auto limit = service_limit(txn_, options_);
+    if (!sdk::has_share(txn_, limit) && !(options_.expires_services && evict_service(txn_)))
+      sdk::require_share(txn_, limit);
     txn_.ensure(root_);
   }
   sdk::remove_leaf(txn_, node);

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/txn.hpp>
 
 #include "instance.hpp"
@@ -45,6 +46,10 @@ struct registry {
   std::shared_ptr<term_clock> term = std::make_shared<term_clock>();
 };
 using shared_registry = std::shared_ptr<const registry>;
+
+[[nodiscard]] sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options);
+/// Whether the recipe has served this znode, and its last instance is gone.
+[[nodiscard]] bool is_retired(const troupe::tree_view::node_facts& service);
 
 /// Each change of an instance also writes the service's znode, and so gives a new version.
 class service_store {

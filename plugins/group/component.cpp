@@ -5,6 +5,7 @@
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/findings.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "methods.hpp"
@@ -32,7 +33,9 @@ std::vector<sdk::option_spec> option_specs() {
           option_spec::integer("max_views", "Number of recent views that each group keeps.")
               .must_agree()
               .by_default(100)
-              .between(1, 1000)};
+              .between(1, 1000),
+          sdk::keep_idle_option("a group without members, watchers and settings",
+                                std::chrono::hours{24})};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -127,11 +130,37 @@ std::optional<sdk::object_trouble> unreleased_partition(const group_store& group
                              .state = number + "/" + std::to_string(oldest->token)};
 }
 
+/// A watcher's view number is a cursor, so a watched group stays.
+void expire_group(sdk::txn& txn, const settings& options, const sdk::znode& root,
+                  sdk::idle_clock& idle) {
+  const auto stat = txn.find(root).value().stat;
+  if (stat.num_children > 0 || stat.version != 0) return;
+  group_store group{txn, options, root.name()};
+  if (!group.exists() || !group.partitions().empty() || group.settle_ms() != 0 ||
+      txn.find(group.header()).value().stat.czxid != stat.czxid)
+    return;
+  const auto views = txn.find(group.views());
+  if (!views || !views->data.view().empty() || !idle.is_idle(txn, group.views())) return;
+  // The write starts another idle period, and wakes the waiting calls, which then register again.
+  if (options.watched->remove(group.name())) return txn.put(group.views(), {});
+  static_cast<void>(group.erase());  // A later pass continues with a long history.
+}
+
+void bound_groups(sdk::recipe& recipe, const shared_settings& options) {
+  sdk::report_limits(recipe, "reached max_groups",
+                     [options](sdk::txn& txn) { return std::vector{group_limit(txn, *options)}; });
+  sdk::expire_idle_objects(recipe, recipe.options().milliseconds("keep_idle"),
+                           [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
+                             expire_group(txn, *options, root, idle);
+                           });
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.support_quotas({{".sdk/data/*"}});
   serve_methods(recipe, options);
   follow_members(recipe, options);
+  bound_groups(recipe, options);
   recipe.on_timer(settle_timer, [options](sdk::txn& txn, const std::string& name) {
     if (group_store group{txn, *options, name}; group.exists()) group.end_settle_period();
   });

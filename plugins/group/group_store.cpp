@@ -227,9 +227,7 @@ void group_store::require_valid() const {
 }
 
 void group_store::require_slot() const {
-  if (exists_) return;
-  sdk::txn::check_limit("max_groups", txn_.child_count(group_headers(txn_)) + 1,
-                        options_.max_groups, txn_.mount());
+  if (!exists_) sdk::require_share(txn_, group_limit(txn_, options_));
 }
 
 // ---------------------------------------------------------------- changes
@@ -285,7 +283,7 @@ void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
 
 void group_store::refresh() {
   if (corrupt_) return;
-  if (!exists_ && txn_.child_count(group_headers(txn_)) >= options_.max_groups) return;
+  if (!exists_ && !sdk::has_share(txn_, group_limit(txn_, options_))) return;
   mark_departures();
   if (timer_.empty() && needs_view()) {
     if (settle_ms_ == 0)
@@ -323,6 +321,7 @@ bool group_store::erase() {
   }
   sdk::require_no_children(txn_, root_);
   cancel_timer();
+  options_.watched->remove(name_);
   if (!txn_.remove_some(views_) || !txn_.remove_some(header_)) return false;
   txn_.remove(root_);
   return true;
@@ -381,6 +380,8 @@ void group_store::publish_view(const std::vector<group_member>& awaited) {
   std::ranges::sort(next, {}, &group_member::name);
   TROUPE_CHECK(std::ranges::adjacent_find(next, {}, &group_member::name) == next.end(),
                "two members of a view have the same name");
+  // kazoo creates the group's znode only once, so such a group must not expire.
+  if (!std::ranges::all_of(joined, &group_member::native)) txn_.put(views_, "keep");
   reassign(next);
   store_view(next, joined);
   members_ = std::move(next);

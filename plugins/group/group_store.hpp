@@ -5,10 +5,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/assignment.hpp"
@@ -22,11 +24,28 @@ namespace api = troupe::api::groups;
 /// Its key is the group's name.
 inline constexpr const char* settle_timer = "settle";
 
+/// The groups whose views a call has read at this leader. Used only inside transactions.
+class watched_groups {
+public:
+  void add(const sdk::txn& txn, const std::string& name) {
+    if (epoch_ != txn.id().epoch()) names_.clear();
+    epoch_ = txn.id().epoch();
+    names_.insert(name);
+  }
+  /// Returns whether the group was watched.
+  bool remove(const std::string& name) { return names_.erase(name) > 0; }
+
+private:
+  std::uint32_t epoch_ = 0;
+  std::set<std::string> names_;
+};
+
 /// The options and counters of one mount, which all its handlers share.
 struct settings {
   std::uint64_t max_groups = 0, max_members = 0, max_partitions = 0, max_views = 0;
   sdk::counter views, joined, granted;
   std::map<api::State, sdk::counter> departed;
+  std::shared_ptr<watched_groups> watched = std::make_shared<watched_groups>();
 };
 using shared_settings = std::shared_ptr<const settings>;
 
@@ -158,6 +177,9 @@ private:
 
 /// Has a child for each group that has a header.
 [[nodiscard]] sdk::znode group_headers(sdk::txn& txn);
+[[nodiscard]] inline sdk::shared_limit group_limit(sdk::txn& txn, const settings& options) {
+  return {"max_groups", options.max_groups, group_headers(txn), txn.mount()};
+}
 /// ZooKeeper clients can create znodes with names that `sdk::znode` refuses.
 [[nodiscard]] bool is_usable_name(std::string_view name);
 /// Returns the names behind `after` in order, of groups that have a header or a public znode.

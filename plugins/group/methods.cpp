@@ -101,6 +101,7 @@ void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Rea
   txn.require(group.root(), troupe::permission_read);
   const auto current = group.stored_view();
   if (current == 0) group_store{txn, options, group.name()}.require_slot();
+  if (current != 0) options.watched->add(txn, group.name());
   const auto after =
       params.getAfter() == -1 ? std::max<std::int64_t>(current - 1, 0) : params.getAfter();
   if (after < 0 || after > current) {

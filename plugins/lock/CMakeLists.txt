@@ -18,6 +18,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "locks: { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }"
   GUARD_VARIABLES TROUPE_LOCK_PATH TROUPE_LOCK_TOKEN
   SOURCES component.cpp
+          idle_semaphores.cpp
           lock_actor.cpp
           lock_calls.cpp
           lock_losses.cpp

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "core/subtrees.hpp"
@@ -84,6 +85,8 @@ troupe::sdk::component_type component_type() {
           .not_required()
           .for_example("/etc/troupe/lock.key")
           .reloadable());
+  options.push_back(
+      troupe::sdk::keep_idle_option("a free semaphore that `acquire_permits` has created", 10min));
   return {.name = "recipe.lock",
           .summary = "Locks, semaphores and elections that native and ZooKeeper clients share.",
           .gives = {troupe::role::recipe::name, troupe::role::recipe::version},

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/sdk/idle_objects.hpp>
+
 #include "core/guard.hpp"
 #include "core/request_records.hpp"
 #include "token_key.hpp"
@@ -77,6 +79,8 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
                                         "although the client had cancelled the request.")),
       waits_(context.metrics->gauge("lock_calls_waiting",
                                     "Calls that wait for a lock or for permits.")) {
+  if (const auto period = context.options.milliseconds("keep_idle"); period.count() != 0)
+    idle_ = std::make_shared<troupe::sdk::idle_clock>(period);
   serve_all();
   never_quarantine({"release", "release_permits", "withdraw"});
   repeat_stalled_calls();
@@ -101,6 +105,7 @@ void lock_actor::on_exit() {
   look_again_.clear();
   revoking_.clear();
   session_ends_ = nullptr;
+  sweep_ = nullptr;
   recipe_actor::on_exit();
   tracker_ = call_tracker{rules_};  // Unfinished releases now report `not_leader`.
 }
@@ -122,6 +127,8 @@ void lock_actor::on_leader(bool leading) {
   session_ends_ = nullptr;
   revoking_.clear();
   releasing_now_.clear();
+  sweep_ = nullptr;
+  if (leading && idle_) sweep_later({});
   if (!leading || !context().options.boolean("inherit_acl")) return;
   // An operator can set the mount's ACL before the first lock. If this decision fails, the first
   // lock or the next leader creates the mount.
@@ -132,6 +139,19 @@ void lock_actor::on_leader(bool leading) {
         return true;
       },
       [](const troupe::sdk::decided<bool>&) {});
+}
+
+void lock_actor::sweep_later(sweep_position at) {
+  const auto pause = at.parent.empty() ? idle_->pause() : troupe::milliseconds{10};
+  const auto step = [rules = rules_, idle = idle_,
+                     at = std::move(at)](troupe::decision_tree& tree) {
+    return sweep_semaphores(tree, rules, *idle, at);
+  };
+  sweep_ = after(pause, [this, step] {
+    transact("sweep", step, [this](const troupe::sdk::decided<sweep_position>& next) {
+      if (sweep_) sweep_later(next.value != nullptr ? *next.value : sweep_position{});
+    });
+  });
 }
 
 void lock_actor::on_change(const troupe::sdk::recipe_change& change) {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <memory>
 
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "consuming.hpp"
@@ -53,7 +54,8 @@ std::vector<sdk::option_spec> option_specs() {
               "How long a put's dedup_id is remembered, so that a repeated put adds nothing.")
               .must_agree()
               .by_default(5min)
-              .between(1s, 168h)};
+              .between(1s, 168h),
+          sdk::keep_idle_option("an empty queue that `put` has created", 24h)};
 }
 
 void define(sdk::recipe& recipe, const layout_choice& writes_leases) {

@@ -34,10 +34,8 @@ std::string checked_text(const char* limit, capnp::Text::Reader text, const queu
 void prepare_put(sdk::txn& txn, const settings& options, queue_store& queue) {
   txn.require_room();
   if (txn.find(queue.root())) return;
-  // The mount also has the child `.sdk`.
+  sdk::require_share(txn, queue_limit(txn, options));
   txn.ensure(private_queues(txn));
-  sdk::txn::check_limit("max_queues", txn.child_count(txn.mount()), options.max_queues,
-                        txn.mount());
   txn.ensure(options.curator ? queue.root() : queue.claims());
 }
 

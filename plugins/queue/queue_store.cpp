@@ -293,6 +293,11 @@ void queue_store::remove_ready(message& found) {
       return;
     }
   }
+  // A kazoo producer creates the queue's znodes only once, so its queue must not expire.
+  if (!options_.curator && !zxid_in_id(found.id)) {
+    const auto taken = txn_.find(claims());
+    if (taken && taken->stat.version == 0) txn_.put(claims(), taken->data.view());
+  }
   txn_.remove(node);
   if (may_have_details()) txn_.remove_some(existing_child(details(), found.id));
 }

@@ -8,6 +8,7 @@
 
 #include <troupe/base/time.hpp>
 #include <troupe/sdk/metrics.hpp>
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/txn.hpp>
 
 #include "activity_log.hpp"
@@ -39,5 +40,9 @@ struct settings {
 };
 
 using shared_settings = std::shared_ptr<const settings>;
+
+[[nodiscard]] inline sdk::shared_limit queue_limit(const sdk::txn& txn, const settings& options) {
+  return {"max_queues", options.max_queues, txn.mount(), txn.mount()};
+}
 
 }  // namespace queues

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <troupe/sdk/findings.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 
 #include "core/message_names.hpp"
 #include "deliveries.hpp"
@@ -133,6 +134,42 @@ void resume_purge(sdk::txn& txn, const settings& options, const std::string& key
   fields >> at.cutoff >> at.stage;
   queue_store queue{txn, options, name};
   continue_purge(txn, queue, at);
+}
+
+// ---------------------------------------------------------------- idle queues
+
+/// Whether `put` has created the queue, and no kazoo client has used it.
+bool is_implicit_queue(sdk::txn& txn, const queue_store& queue) {
+  const auto root = txn.find(queue.root()).value().stat;
+  const auto taken = txn.find(queue.claims());
+  const auto ready = queue.parent(state::ready);
+  return taken && taken->stat.czxid == root.czxid && taken->stat.cversion == 0 &&
+         taken->stat.version == 0 && root.version == 0 &&
+         root.num_children == (txn.find(ready) ? 2 : 1) && !sdk::has_own_acl(txn, ready) &&
+         !sdk::has_own_acl(txn, queue.claims());
+}
+
+void expire_queue(sdk::txn& txn, queue_store& queue, sdk::idle_clock& idle) {
+  for (const auto of :
+       {state::ready, state::in_flight, state::delayed, state::blocked, state::dead})
+    if (!idle.is_idle(txn, queue.parent(of))) return;
+  if (idle.is_idle(txn, queue.leases()) && queue.size() == 0 &&
+      txn.child_count(queue.details()) == 0 && is_implicit_queue(txn, queue))
+    static_cast<void>(queue.erase());
+}
+
+void bound_queues(sdk::recipe& recipe, const shared_settings& options) {
+  sdk::report_limits(recipe, "reached max_queues",
+                     [options](sdk::txn& txn) { return std::vector{queue_limit(txn, *options)}; });
+  const auto period = recipe.options().milliseconds("keep_idle");
+  // Curator's consumers leave no trace, and fail without the queue's znode.
+  if (options->curator || period.count() == 0) return;
+  // A queue that is created again remembers no dedup ids.
+  sdk::expire_idle_objects(recipe, std::max(period, options->dedup_window),
+                           [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
+                             queue_store queue{txn, *options, root.name()};
+                             expire_queue(txn, queue, idle);
+                           });
 }
 
 // ---------------------------------------------------------------- gauges
@@ -272,6 +309,7 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
       });
   define_gauges(recipe, options);
   define_findings(recipe, options);
+  bound_queues(recipe, options);
 }
 
 }  // namespace queues

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "double_barrier.hpp"
@@ -27,7 +28,8 @@ std::vector<sdk::option_spec> option_specs() {
                                               "for a double barrier.")
               .must_agree()
               .by_default(500)
-              .between(1, std::int64_t{double_barrier::max_members / 2})};
+              .between(1, std::int64_t{double_barrier::max_members / 2}),
+          sdk::keep_idle_option("a double barrier without members", std::chrono::hours{24})};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -79,6 +81,24 @@ void follow_change(sdk::txn& txn, const settings& options, const sdk::change& ch
   if (name == double_barrier::ready_name) barrier.follow_ready(change.zxid);
 }
 
+void bound_objects(sdk::recipe& recipe, const shared_settings& options) {
+  sdk::report_limits(recipe, "reached max_objects", [options](sdk::txn& txn) {
+    std::vector<sdk::shared_limit> limits;
+    for (const auto kind : kinds) {
+      const bool has_records = kind == double_barriers_znode || kind == rate_limits_znode;
+      limits.push_back(
+          object_limit(txn, *options, (has_records ? txn.private_data() : txn.mount()) / kind));
+    }
+    return limits;
+  });
+  sdk::expire_idle_objects(
+      recipe, recipe.options().milliseconds("keep_idle"),
+      [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
+        double_barrier{txn, *options, root}.expire();
+      },
+      [](sdk::txn& txn) { return txn.mount() / double_barriers_znode; });
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.declare_object_kinds(std::vector<std::string>(kinds.begin(), kinds.end()));
@@ -94,6 +114,7 @@ void define(sdk::recipe& recipe) {
       [options](sdk::txn& txn, const sdk::change& change) { follow_change(txn, *options, change); },
       [](sdk::txn& /*txn*/) {});
   define_gauges(recipe);
+  bound_objects(recipe, options);
 }
 
 }  // namespace

@@ -141,6 +141,16 @@ void double_barrier::erase() {
                                               "; `troupe barrier list` lists them");
 }
 
+void double_barrier::expire() {
+  if (!stored_ || corrupt_) return;
+  const auto root = txn_.find(root_).value().stat;
+  const auto roster = txn_.find(roster_);
+  if (root.czxid != txn_.find(record_).value().stat.czxid || (roster && roster->stat.version != 0))
+    return;
+  settle();
+  if (txn_.child_count(root_) == 0) erase();
+}
+
 sdk::znode double_barrier::own_znode(std::string_view member) const {
   sdk::txn::check_limit("the maximum length of a member's name", member.size(), max_member_bytes,
                         root_);
@@ -188,8 +198,14 @@ void double_barrier::join(const sdk::znode& member, std::uint32_t parties) {
 
 void double_barrier::start_generation() {
   txn_.ensure(roster_);
-  for (const auto& name : txn_.children(root_, max_members + 1))
-    if (name != ready_name) txn_.ensure(listed_child(roster_, name));
+  bool is_shared = false;
+  for (const auto& name : txn_.children(root_, max_members + 1)) {
+    if (name == ready_name) continue;
+    txn_.ensure(listed_child(roster_, name));
+    is_shared = is_shared || !name.starts_with(native_prefix);
+  }
+  // kazoo creates the barrier's znode only once, so the roster's version tells `expire` to keep it.
+  if (is_shared) txn_.put(roster_, {});
   ++generation_;
   running_ = true;
   broken_ <<= 1U;

@@ -47,6 +47,8 @@ public:
   std::optional<bool> leave(std::string_view member, std::int64_t generation);
   void withdraw(std::string_view member);
   void erase();
+  /// Erases an empty barrier that `enter` has created, unless a ZooKeeper client has passed it.
+  void expire();
 
 private:
   [[nodiscard]] sdk::znode own_znode(std::string_view member) const;

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/txn.hpp>
 
 namespace synchronization {
@@ -34,11 +35,15 @@ inline sdk::znode listed_child(const sdk::znode& parent, std::string_view name) 
   return sdk::znode{parent.path() + "/" + std::string{name}};
 }
 
+inline sdk::shared_limit object_limit(const sdk::txn& txn, const settings& options,
+                                      const sdk::znode& parent) {
+  return {"max_objects", options.max_objects, parent, txn.mount() / parent.name()};
+}
+
 /// Refuses the call unless `parent` has room for one more object.
 inline void require_room_in(sdk::txn& txn, const settings& options, const sdk::znode& parent) {
   txn.require_room();
-  sdk::txn::check_limit("max_objects", txn.child_count(parent) + 1, options.max_objects,
-                        txn.mount() / parent.name());
+  sdk::require_share(txn, object_limit(txn, options, parent));
 }
 
 /// Refuses the call unless the caller may delete `node`.

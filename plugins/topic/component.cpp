@@ -96,6 +96,8 @@ void define(sdk::recipe& recipe) {
   recipe.support_quotas(
       {{".sdk/data/topics"}, {.parent = ".sdk/data/contents", .named_by_data = true}});
   serve_methods(recipe, options);
+  sdk::report_limits(recipe, "reached max_topics",
+                     [options](sdk::txn& txn) { return std::vector{topic_limit(txn, *options)}; });
   // Topics from below feature level 4 lack the name that quotas need.
   recipe.patrol(10s, [options](sdk::txn& txn, const std::string& after) {
     constexpr std::size_t page = 16;

@@ -121,8 +121,7 @@ void topic_store::ensure_exists() {
   if (!exists()) {
     txn_.require(root_, troupe::permission_create);
     txn_.require_room();
-    sdk::txn::check_limit("max_topics", txn_.child_count(txn_.private_data() / "topics") + 1,
-                          options_.max_topics, txn_.mount());
+    sdk::require_share(txn_, topic_limit(txn_, options_));
     // One transaction can create several topics.
     for (generation_ = txn_.id().value; txn_.find(contents());)
       ++generation_;

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/txn.hpp>
 
 namespace topics {
@@ -120,5 +121,9 @@ private:
 
 /// The parent of a topic's messages and groups.
 [[nodiscard]] sdk::znode contents_of(sdk::txn& txn, const std::string& generation);
+
+[[nodiscard]] inline sdk::shared_limit topic_limit(const sdk::txn& txn, const settings& options) {
+  return {"max_topics", options.max_topics, txn.private_data() / "topics", txn.mount()};
+}
 
 }  // namespace topics

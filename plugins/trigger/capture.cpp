@@ -25,6 +25,10 @@ constexpr std::size_t max_path_bytes = 4096;
 constexpr std::size_t event_overhead_bytes = 1024;
 /// A transaction begins no further change after so many events or bytes.
 constexpr std::size_t max_matches = 800, max_written_bytes = std::size_t{512} << 10U;
+constexpr std::size_t max_bytes_with_reserve = std::size_t{16} << 10U;
+static_assert(max_bytes_with_reserve + (max_rules + sdk::reserve_of(max_rules)) *
+                                           (max_event_bytes + event_overhead_bytes) <
+              troupe::decision_tree::most_bytes);
 
 std::string text_of(const event_json& event) {
   return event.dump(-1, ' ', false, event_json::error_handler_t::replace);
@@ -35,7 +39,10 @@ class event_writer {
 public:
   event_writer(sdk::txn& txn, const settings& options) : txn_(txn), options_(options) {}
 
-  [[nodiscard]] bool has_room() const noexcept { return bytes_ < max_written_bytes; }
+  /// Whether one more change fits, even if it fires all `rules`.
+  [[nodiscard]] bool has_room(std::size_t rules) const noexcept {
+    return bytes_ < (rules > max_rules ? max_bytes_with_reserve : max_written_bytes);
+  }
 
   void add_change(rule& fired, const sdk::change& change, bool may_read_data) {
     if (txn_.child_count(pending_events(txn_, fired)) >= options_.max_pending)
@@ -189,7 +196,8 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
     rules.emplace_back(stored, path_pattern::parse(stored.path).value());
   std::size_t handled = 0;
   for (std::size_t matches = 0;
-       handled < changes.size() && matches < max_matches && events.has_room(); ++handled) {
+       handled < changes.size() && matches < max_matches && events.has_room(rules.size());
+       ++handled) {
     const auto& change = changes[handled];
     if (is_private(change.path)) continue;
     for (auto& [candidate, pattern] : rules) {

@@ -194,6 +194,8 @@ void define(sdk::recipe& recipe) {
   serve_receiver_tests(recipe, options);
   survey_owners(recipe, options);
   report_stuck_rules(recipe, options);
+  sdk::report_limits(recipe, "reached the maximum number of rules",
+                     [](sdk::txn& txn) { return std::vector{rule_limit(txn)}; });
   if (!options->findings_to.empty()) {
     recipe.while_leading([options](sdk::leader_context& context) {
       return std::make_unique<finding_relay>(context, options);

@@ -71,8 +71,7 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
     require_owner(txn, *defined);
   } else {
     require_no_record(txn, node.name());
-    sdk::txn::check_limit("the maximum number of rules", txn.child_count(rules_parent(txn)) + 1,
-                          max_rules, txn.mount());
+    sdk::require_share(txn, rule_limit(txn));
     txn.require_room();
     defined.emplace();
     defined->since = defined->pending_folder = defined->dead_folder = txn.id().value;

@@ -87,6 +87,10 @@ void check_action(sdk::txn& txn, const settings& options, const rule& of) {
 
 sdk::znode rules_parent(sdk::txn& txn) { return txn.private_data() / "rules"; }
 
+sdk::shared_limit rule_limit(sdk::txn& txn) {
+  return {"the maximum number of rules", max_rules, rules_parent(txn), txn.mount()};
+}
+
 sdk::znode announcements_parent(sdk::txn& txn) { return txn.private_data() / "announcements"; }
 
 sdk::znode rule_record(sdk::txn& txn, std::string_view name) {

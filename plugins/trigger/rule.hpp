@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "schemas/trigger.capnp.h"
@@ -70,6 +71,7 @@ struct rule {
 void check_action(sdk::txn& txn, const settings& options, const rule& of);
 
 [[nodiscard]] sdk::znode rules_parent(sdk::txn& txn);
+[[nodiscard]] sdk::shared_limit rule_limit(sdk::txn& txn);
 /// Has the records of the announcing rules.
 [[nodiscard]] sdk::znode announcements_parent(sdk::txn& txn);
 /// Returns the znode of a rule's record, below one of those parents. It need not exist.

@@ -5,10 +5,12 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
 #include "core/folders.hpp"
 #include "core/request_records.hpp"
+#include "core/token_floor.hpp"
 
 namespace locks {
 
@@ -58,6 +60,20 @@ void set_permits(troupe::decision_tree& tree, const std::string& path, std::int3
     throw troupe::decision_refused(
         error, path + " cannot be written: " + std::string{to_string(error)} +
                    "; check the quotas on this path");
+}
+
+/// Marks the semaphore and its parents, as far as this decision has created them.
+void mark_implicit(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path) {
+  for (std::string_view at = path; is_below(rules, at); at = troupe::parent_path(at)) {
+    const auto node = tree.node(at).value();
+    if (node.stat.czxid != tree.next_zxid()) return;
+    set_content(tree, std::string{at}, node.data.view());
+  }
+}
+
+void keep_semaphore(troupe::decision_tree& tree, const std::string& path) {
+  if (const auto node = tree.node(path); node && is_implicit(*node))
+    set_content(tree, path, node->data.view());
 }
 
 /// The permits that count for this call.
@@ -133,6 +149,11 @@ permits_taken take(troupe::decision_tree& tree, const mount_rules& rules, const 
 
 }  // namespace
 
+bool is_implicit(const troupe::tree_view::node_facts& node) {
+  return node.kind == troupe::node_kind::persistent && node.stat.mzxid == node.stat.czxid &&
+         node.stat.version == (node.data.view().empty() ? 1 : 2) && node.stat.aversion == 0;
+}
+
 std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path) {
   const auto node = tree.node(path);
   if (!node) return 0;
@@ -193,6 +214,9 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   if (permits_of(tree, ask.path) == 0) {
     if (auto wrong = cannot_set(tree, rules, ask.path, ask.rights)) return *std::move(wrong);
     set_permits(tree, ask.path, ask.permits);
+    mark_implicit(tree, rules, ask.path);
+  } else if (ask.permits == 0) {
+    keep_semaphore(tree, ask.path);  // The caller relies on the stored number.
   }
   // A call that already waits is no new work, unless its one znode would become many.
   constexpr std::int32_t max_permits_above_quota = 8;

@@ -74,4 +74,9 @@ std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& ru
                               const std::string& path, std::int32_t permits,
                               const troupe::identities& rights = {});
 
+/// Whether `acquire_permits` has created this semaphore or parent, so that it may expire. The data
+/// belongs to the dialect, so the stat carries the mark: the creating transaction writes the znode
+/// once more than necessary. Any later write removes the mark.
+bool is_implicit(const troupe::tree_view::node_facts& node);
+
 }  // namespace locks
