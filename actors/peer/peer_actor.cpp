@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/reconfigure.hpp>
 
 #include "actors/peer/secret_file.hpp"
 #include "actors/peer/settings.hpp"
@@ -53,6 +54,7 @@ peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
     : sdk::pinned_actor(config, home, context.number, context.supervisor), ports_(context.ports),
       component_(context.name), listen_(listen_address(context.options, context.deployment.server)),
       secret_file_(text_or_empty(context.options, "secret_file")),
+      next_secret_file_(text_or_empty(context.options, "next_secret_file")),
       dial_retry_(context.options.duration("dial_retry")),
       most_untaken_bytes_(context.options.bytes("max_untaken_bytes")),
       file_members_{context.deployment.server, voters_of(context.options),
@@ -127,6 +129,7 @@ caf::behavior peer_actor::make_behavior() {
       [this](const role::peer::attach& m) { attach(m); },
       [this](const role::members::send& m) { send_report(m); },
       [this](const role::clients::send& m) { send_clients(m); },
+      [this](const sdk::reconfigure& m) { reload_secrets(m.options); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
@@ -148,7 +151,8 @@ void peer_actor::on_exit() {
 
 void peer_actor::start() {
   started_ = true;
-  if (!secret_file_.empty()) read_secret();
+  read_secret("secret_file", secret_file_, identity_.secret);
+  read_secret("next_secret_file", next_secret_file_, identity_.next_secret);
   if (stopping_) return;
   if (!authenticates() && !sdk::is_loopback(listen_))
     log::warning("peers_without_secret", {{"component", component_}, {"do", exposed_port_advice}});
@@ -164,21 +168,32 @@ bool peer_actor::authenticates() const {
   return !identity_.secret.empty() || listener_.tls().is_mutual();
 }
 
-void peer_actor::read_secret() {
+void peer_actor::read_secret(const std::string& option, const std::string& file,
+                             std::string& into) {
+  if (file.empty() || stopping_) return;
   const auto give_up = [&](const std::string& why) {
     stopping_ = true;
-    fail(component_ + " cannot read its secret from " + ports_.disk.full_path(secret_file_) + ": " +
-         why + ". Put the secret into that file and make it readable, or change the option "
-               "`secret_file`.");
+    fail(component_ + " cannot read its secret from " + ports_.disk.full_path(file) + ": " +
+         why + ". Put the secret into that file and make it readable, or change the option `" +
+         option + "`.");
   };
-  auto opened = ports_.disk.open(secret_file_, sdk::disk::mode::read);
+  auto opened = ports_.disk.open(file, sdk::disk::mode::read);
   if (!opened) return give_up(opened.error().message);
   std::vector<std::byte> bytes(max_secret_file_bytes + 1);
   const auto got = (*opened)->read_at(0, bytes);
   if (!got) return give_up(got.error().message);
   auto secret = parse_secret({reinterpret_cast<const char*>(bytes.data()), *got});
   if (!secret) return give_up(secret.error().message);
-  identity_.secret = *std::move(secret);
+  into = *std::move(secret);
+}
+
+/// Established links stay, because closing them would cause an election.
+void peer_actor::reload_secrets(const sdk::option_values& options) {
+  identity_.secret = options.has("secret")
+                         ? options.text("secret")
+                         : reloaded_secret(options, "secret_file", identity_.secret);
+  identity_.next_secret = reloaded_secret(options, "next_secret_file", identity_.next_secret);
+  update_courier();
 }
 
 void peer_actor::stop() {

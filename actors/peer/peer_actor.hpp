@@ -87,7 +87,8 @@ private:
   // peer_actor.cpp: life, messages, status
   void start();
   void stop();
-  void read_secret();
+  void read_secret(const std::string& option, const std::string& file, std::string& into);
+  void reload_secrets(const sdk::option_values& options);
   [[nodiscard]] bool authenticates() const;
   void attach(const role::peer::attach& m);
   void affiliate(const role::peer::affiliation& own);
@@ -159,7 +160,7 @@ private:
   sdk::ports& ports_;
   const std::string component_;
   const sdk::address listen_;
-  const std::string secret_file_;  ///< empty: none
+  const std::string secret_file_, next_secret_file_;  ///< empty: none
   const nanoseconds dial_retry_;
   const std::size_t most_untaken_bytes_;
   const role::peer::membership file_members_;

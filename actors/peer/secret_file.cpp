@@ -12,14 +12,24 @@ result<std::string> parse_secret(std::string contents) {
   return contents;
 }
 
-std::optional<sdk::option_problem> check_secret_file(const sdk::option_values& values) {
-  const auto contents = sdk::examined_file(values, "secret_file");
+std::optional<sdk::option_problem> check_secret_file(const sdk::option_values& values,
+                                                     const std::string& option) {
+  const auto contents = sdk::examined_file(values, option);
   if (!contents) return std::nullopt;
   const auto secret = contents->ok() ? parse_secret(contents->value()) : *contents;
   if (secret) return std::nullopt;
-  return {{"secret_file", "secret_file: " + secret.error().message,
+  return {{option, option + ": " + secret.error().message,
            "put the members' secret into this file and make it readable; a relative path starts at "
            "node.data_dir"}};
+}
+
+std::string reloaded_secret(const sdk::option_values& values, const std::string& option,
+                            const std::string& current) {
+  if (!values.has(option)) return {};
+  const auto contents = sdk::examined_file(values, option);
+  if (!contents || !contents->ok()) return current;
+  const auto secret = parse_secret(contents->value());
+  return secret ? *secret : current;
 }
 
 }  // namespace troupe::peer

@@ -191,11 +191,18 @@ std::vector<option_spec> options() {
                         "or mutual TLS, any host that reaches the port can pose as a member.")
           .not_required()
           .secret()
+          .reloadable()
           .for_example("${TROUPE_SECRET}"),
       option_spec::text("secret_file", "A file whose content, without trailing line breaks, is the "
                                        "secret. A relative path starts at node.data_dir.")
           .not_required()
-          .for_example("/etc/troupe/secret")};
+          .reloadable()
+          .for_example("/etc/troupe/secret"),
+      option_spec::text("next_secret_file", "A file with a second valid secret, for a rotation. "
+                                            "Two members link if they have a secret in common.")
+          .not_required()
+          .reloadable()
+          .for_example("/etc/troupe/next-secret")};
   sdk::tls_options::declare(all);
   for (auto& one : link_options())
     all.push_back(std::move(one));
@@ -215,7 +222,12 @@ problems problems_of(const option_values& values) {
   if (values.has("secret") && values.has("secret_file")) {
     found.push_back({"secret_file", "secret and secret_file are both given", "remove one of them"});
   }
-  if (auto problem = check_secret_file(values)) found.push_back(*std::move(problem));
+  for (const auto* const option : {"secret_file", "next_secret_file"})
+    if (auto problem = check_secret_file(values, option)) found.push_back(*std::move(problem));
+  if (values.has("next_secret_file") && !values.has("secret") && !values.has("secret_file")) {
+    found.push_back({"next_secret_file", "next_secret_file needs secret or secret_file",
+                     "to finish a rotation, rename the option to secret_file"});
+  }
   if (values.has("secret") && values.text("secret").empty()) {
     found.push_back({"secret", "the secret is empty", "give one, or remove the option"});
   }

@@ -143,7 +143,7 @@ std::string handshake::on_hello(std::string_view payload) {
   if (side_ == side::dialed) {
     acceptors_hello_ = payload;
     expects_ = expects::welcome;
-    return frame_of(frame_kind::proof, own_proof(side::dialed));
+    return frame_of(frame_kind::proof, dialer_proofs());
   }
   own_.to = other_.from;
   add_affiliation();
@@ -154,23 +154,25 @@ std::string handshake::on_hello(std::string_view payload) {
 }
 
 std::string handshake::on_proof(std::string_view payload) {
-  if (!same_proof(payload, own_proof(side::dialed))) {
+  const auto* const secret = proven_secret(side::dialed, payload);
+  if (secret == nullptr) {
     return refuse(
         refusal_reason::wrong_secret,
         "the other server's secret differs from this server's; give all members the same one");
   }
+  const auto proof = proof_of(*secret, side::accepted, dialers_hello_, acceptors_hello_);
   if (is_probe()) {
     end_probe(true);
-    return frame_of(frame_kind::welcome, own_proof(side::accepted));
+    return frame_of(frame_kind::welcome, proof);
   }
   if (auto found = last_objection()) return refuse(found->reason, std::move(found->why));
   state_ = state::done;
-  return frame_of(frame_kind::welcome, own_proof(side::accepted));
+  return frame_of(frame_kind::welcome, proof);
 }
 
 void handshake::on_welcome(std::string_view payload) {
   // Nobody who could be told why is there if the proof does not hold.
-  if (!same_proof(payload, own_proof(side::accepted))) {
+  if (proven_secret(side::accepted, payload) == nullptr) {
     refuse(refusal_reason::wrong_secret,
            "the other server's secret differs from this server's; give all members the same one");
   } else if (is_probe()) {
@@ -209,8 +211,24 @@ void handshake::note_refused_probe(const refusal& what) {
     finding_.history = history_in(what);
 }
 
-std::string handshake::own_proof(side who) const {
-  return proof_of(identity_.secret, who, dialers_hello_, acceptors_hello_);
+std::string handshake::dialer_proofs() const {
+  auto proofs = proof_of(identity_.secret, side::dialed, dialers_hello_, acceptors_hello_);
+  if (!identity_.next_secret.empty() && other_.level >= feature_level::v0_5)
+    proofs += proof_of(identity_.next_secret, side::dialed, dialers_hello_, acceptors_hello_);
+  return proofs;
+}
+
+const std::string* handshake::proven_secret(side prover, std::string_view proofs) const {
+  const bool has_two = prover == side::dialed && proofs.size() == 2 * proof_bytes;
+  const auto is_proven = [&](const std::string& secret) {
+    const auto expected = proof_of(secret, prover, dialers_hello_, acceptors_hello_);
+    if (!has_two) return same_proof(proofs, expected);
+    return same_proof(proofs.substr(0, proof_bytes), expected) ||
+           same_proof(proofs.substr(proof_bytes), expected);
+  };
+  if (is_proven(identity_.secret)) return &identity_.secret;
+  const auto& next = identity_.next_secret;
+  return !next.empty() && is_proven(next) ? &next : nullptr;
 }
 
 std::optional<handshake::objection> handshake::objection_to(const hello& greeting) const {

@@ -24,6 +24,7 @@ struct identity {
   /// Until the broadcast says otherwise, the server has nothing that could be foreign.
   role::peer::affiliation affiliation = {.empty = true};
   bool knows_history = false;  ///< The broadcast has set `affiliation`, and it is not pending.
+  std::string next_secret = {};  ///< Also valid during a rotation; otherwise empty.
 };
 
 /// Returns the fields of a server's hello that are the same on every connection, and the nonce.
@@ -121,7 +122,10 @@ private:
   void on_refusal(std::string_view payload);
   void end_probe(bool proven);
   void note_refused_probe(const refusal& what);
-  [[nodiscard]] std::string own_proof(side who) const;
+  /// One proof for each secret. Before level 5, an acceptor reads only one.
+  [[nodiscard]] std::string dialer_proofs() const;
+  /// Returns a secret of this server for which `proofs` has a valid proof, or null.
+  [[nodiscard]] const std::string* proven_secret(side prover, std::string_view proofs) const;
   /// Ends it. Returns the frame that says why.
   std::string refuse(refusal_reason reason, std::string why);
   void malformed(std::string why);

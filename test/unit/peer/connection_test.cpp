@@ -86,6 +86,27 @@ TEST_CASE("peer link: another secret, or none, is refused at both ends with the 
   REQUIRE(pair.acceptor->refused());
 }
 
+TEST_CASE("peer link: during a rotation, one secret in common is enough") {
+  const std::vector<texts> stages{{"old", ""}, {"old", "new"}, {"new", ""}, {"new", "newer"}};
+  const auto& dialer = stages.at(GENERATE(0U, 1U, 2U, 3U));
+  const auto& acceptor = stages.at(GENERATE(0U, 1U, 2U, 3U));
+  pair_of_ends pair;
+  pair.acceptor.level = GENERATE(feature_level::v0_4, feature_level::v0_5);
+  pair.dialer.own.secret = dialer[0];
+  pair.dialer.own.next_secret = dialer[1];
+  pair.acceptor.own.secret = acceptor[0];
+  pair.acceptor.own.next_secret = acceptor[1];
+  pair.greet();
+  const auto accepts = [&](const std::string& secret) {
+    return !secret.empty() && (secret == acceptor[0] || secret == acceptor[1]);
+  };
+  const bool links =
+      accepts(dialer[0]) || (pair.acceptor.level == feature_level::v0_5 && accepts(dialer[1]));
+  CAPTURE(dialer, acceptor);
+  CHECK(pair.dialer.is_up() == links);
+  CHECK(pair.acceptor.is_up() == links);
+}
+
 TEST_CASE("peer link: who is not who was meant is refused, with both values") {
   pair_of_ends pair;
   std::string at_acceptor, at_dialer;
