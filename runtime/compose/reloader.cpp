@@ -10,6 +10,7 @@
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/compose/findings.hpp"
+#include "runtime/compose/live_members.hpp"
 #include "runtime/internal/classic_stream.hpp"
 
 namespace troupe::compose {
@@ -147,11 +148,11 @@ void reloader::begin_next() {
         *edited = read_edited_plan(source, loaded);
       },
       [this, edited, reload = std::weak_ptr{current_}] {
-        if (!reload.expired()) compare(std::move(*edited));
+        if (!reload.expired()) take_file(std::move(*edited));
       });
 }
 
-void reloader::compare(load_result edited) {
+void reloader::take_file(load_result edited) {
   auto& reload = *current_;
   reload.report.diagnostics = with_reload_summary(edited.errors);
   if (own_file_ && !reload.wanted.dry_run) {
@@ -163,7 +164,17 @@ void reloader::compare(load_result edited) {
     return finish();
   }
   reload.edited = std::move(edited);
-  reload.steps = plan_reload(target_.running_plan(), *reload.edited.value);
+  if (!edits_members(target_.running_plan(), *reload.edited.value))
+    return compare(target_.running_plan());
+  target_.read_status([this, alive = std::weak_ptr{current_}](const member_report::values& status) {
+    if (alive.expired()) return;
+    compare(with_live_members(target_.running_plan(), *current_->edited.value, status));
+  });
+}
+
+void reloader::compare(const plan& running) {
+  auto& reload = *current_;
+  reload.steps = plan_reload(running, *reload.edited.value);
   reload.report.file = reload.edited.value->source;
   reload.report.changes = reload.steps.changes;
   for (const auto& line : warning_lines(*reload.edited.value))

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/member_report.hpp>
 #include <troupe/sdk/ports.hpp>
 
 #include "runtime/compose/plan_load.hpp"
@@ -39,6 +40,8 @@ public:
   virtual void adopt(const reload_steps& steps) = 0;
   /// Calls `then` when every component has handled the messages that it has got so far.
   virtual void settle(std::function<void()> then) = 0;
+  /// Calls `then` with the status facts of all components that answer in time.
+  virtual void read_status(std::function<void(const member_report::values&)> then) = 0;
 
 protected:
   ~reload_target() = default;
@@ -81,7 +84,8 @@ private:
   [[nodiscard]] reload_report empty_report(const reload_request& wanted) const;
   void refuse(const reload_request& wanted, const std::string& reason) const;
   void begin_next();
-  void compare(load_result edited);
+  void take_file(load_result edited);
+  void compare(const plan& running);
   void adopt();
   void settle();
   void finish();

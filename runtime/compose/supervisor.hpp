@@ -136,6 +136,7 @@ private:
   bool retire(const std::string& component) override;
   void adopt(const reload_steps& steps) override;
   void settle(std::function<void()> then) override;
+  void read_status(std::function<void(const member_report::values&)> then) override;
   void dismiss(member& retired, bool unmounts);
 
   void stop(outcome why);

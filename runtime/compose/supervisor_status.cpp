@@ -109,6 +109,15 @@ void supervisor::collect(std::function<void(std::vector<component_status>)> answ
   answer_if_complete(token);
 }
 
+void supervisor::read_status(std::function<void(const member_report::values&)> then) {
+  collect([then = std::move(then)](const std::vector<component_status>& statuses) {
+    member_report::values facts;
+    for (const auto& status : statuses)
+      facts.insert(facts.end(), status.facts.begin(), status.facts.end());
+    then(facts);
+  });
+}
+
 void supervisor::add_status(const component::status_report& report) {
   const auto found = collections_.find(report.token);
   if (found == collections_.end()) return;
