@@ -10,6 +10,7 @@
 #include <string>
 
 #include <kj/debug.h>
+#include <kj/function.h>
 
 #include "runtime/internal/classic_stream.hpp"
 
@@ -71,6 +72,19 @@ private:
   const sockaddr_in reserved_;
 };
 
+/// KJ resolves a name on a new thread. If the caller has cancelled the lookup, that thread prints
+/// its exception to standard error. Threads that start while this object exists print nothing.
+class quiet_lookups final : public kj::ExceptionCallback {
+public:
+  kj::Function<void(kj::Function<void()>)> getThreadInitializer() override {
+    return [](kj::Function<void()> lookup) {
+      const quiet_lookups quiet;
+      lookup();
+    };
+  }
+  void logMessage(kj::LogSeverity, const char*, int, int, kj::String&&) override {}
+};
+
 class network_with_reserved_ranges final : public kj::Network {
 public:
   network_with_reserved_ranges(kj::Network& inner, kj::LowLevelAsyncIoProvider& io)
@@ -78,6 +92,7 @@ public:
 
   kj::Promise<kj::Own<kj::NetworkAddress>> parseAddress(kj::StringPtr text,
                                                         kj::uint port_hint) override {
+    const quiet_lookups quiet;
     return inner_.parseAddress(text, port_hint).then([this](kj::Own<kj::NetworkAddress>&& address) {
       return unfiltered(kj::mv(address));
     });
