@@ -1,4 +1,5 @@
 // What the room tells of changes, of mistakes and of itself.
+#include <charconv>
 #include <utility>
 
 #include <troupe/base/quarantine_path.hpp>
@@ -9,8 +10,24 @@
 #include "actors/tree/core/state/largest_subtree.hpp"
 #include "actors/tree/core/policy/quota_report.hpp"
 #include "actors/tree/tree_actor.hpp"
+#include "runtime/internal/backup_record.hpp"
 
 namespace troupe::tree {
+namespace {
+
+void add_backup_facts(const state& committed, wall_time now,
+                      std::vector<std::pair<std::string, std::string>>& facts) {
+  const auto* const record = committed.find(backup_record_path);
+  if (record == nullptr) return;
+  const auto data = committed.data_of(*record);
+  const auto text = data.view();
+  std::int64_t max_age_ms = 0;
+  std::from_chars(text.data(), text.data() + text.size(), max_age_ms);
+  facts.emplace_back("backup_max_age_ms", std::to_string(max_age_ms));
+  facts.emplace_back("backup_age_ms", std::to_string(now.ms - committed.stat_of(*record).mtime_ms));
+}
+
+}  // namespace
 
 void tree_actor::tell_changes(const role::tree::read_changes& asked) {
   using start = role::tree::read_changes::start;
@@ -207,6 +224,7 @@ void tree_actor::report_status(std::uint64_t token) {
   add_quota_findings(state.quotas(), tree_.options().enforce_quota, preparing.leading(),
                      report.facts);
   time_.report(report.facts);
+  if (preparing.leading()) add_backup_facts(state, time_.now(), report.facts);
   watch_monitor_.report(report.facts);
   supervisor_.send(std::move(report));
 }

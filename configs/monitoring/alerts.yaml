@@ -358,6 +358,13 @@ groups:
           summary: "{{ $labels.instance }} has dropped audit events."
           description: Check the disk of the audit log.
 
+      - alert: TroupeBackupOverdue
+        expr: max by (job, finding) (troupe_health_finding{finding="backup_overdue"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The regular backups of {{ $labels.job }} have stopped."
+          description: Read `journalctl -u troupe-backup` on the machine that saves them.
+
       - alert: TroupeLogLinesDropped
         expr: troupe_health_finding{finding="log_stalled"} == 1
         labels: { severity: warning }

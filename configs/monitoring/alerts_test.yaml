@@ -123,6 +123,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="log_stalled"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="backup_overdue"}'
+        values: 1x20
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -149,6 +151,7 @@ tests:
           - { labels: '{alertname="TroupeCertificateExpiring"}', value: 1 }
           - { labels: '{alertname="TroupeTlsReloadFailing"}', value: 1 }
           - { labels: '{alertname="TroupeAuditEventsLost"}', value: 1 }
+          - { labels: '{alertname="TroupeBackupOverdue"}', value: 1 }
           - { labels: '{alertname="TroupeLogLinesDropped"}', value: 1 }
 
   - name: a lasting difference between members raises one alert, but a rollout does not

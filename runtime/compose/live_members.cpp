@@ -52,8 +52,8 @@ plan with_live_members(plan running, const plan& edited, const member_report::va
         !lists_live_members(from.options, to->options, status))
       continue;
     for (const auto* const option : {"members", "observers"}) {
-      from.options.set(option,
-                       to->options.has(option) ? to->options.all().at(option) : sdk::option_value{});
+      from.options.set(option, to->options.has(option) ? to->options.all().at(option)
+                                                       : sdk::option_value{});
     }
   }
   return running;

@@ -15,7 +15,8 @@ endif()
 install(FILES "${package_files}/troupe.yaml" DESTINATION /etc/troupe
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES "${package_files}/troupe.service" "${package_files}/troupe-zookeeper.service"
-              "${package_files}/troupe-worker.service"
+              "${package_files}/troupe-worker.service" "${package_files}/troupe-backup.service"
+              "${package_files}/troupe-backup.timer"
         DESTINATION "${unit_folder}" COMPONENT service EXCLUDE_FROM_ALL)
 install(CODE "execute_process(
                 COMMAND python3 -B \"${package_files}/install_manual.py\" \"${PROJECT_SOURCE_DIR}\"

@@ -43,6 +43,7 @@ void declare_backup(command_spec& program, const runners& run) {
   auto& command = *program.add_subcommand("backup", "Save, verify or restore a backup");
   command.require_subcommand();
   declare_save(command, run);
+  declare_rotate(command, run);
   declare_verify(command, run);
   declare_restore(command, run);
 }

@@ -22,6 +22,7 @@ struct runners {
 };
 
 void declare_save(command_spec& parent, const runners& run);
+void declare_rotate(command_spec& parent, const runners& run);
 void declare_restore(command_spec& parent, const runners& run);
 void declare_backup(command_spec& program, const runners& run);
 void declare_inspect(command_spec& program, const runners& run);

@@ -2,16 +2,14 @@
 #include <unistd.h>
 
 #include <array>
-#include <exception>
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <ostream>
 #include <system_error>
 
-#include <troupe/commands/times.hpp>
-
 #include "runtime/cli/backup/commands.hpp"
+#include "runtime/cli/backup/download.hpp"
 #include "runtime/cli/backup/pending_file.hpp"
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/history/remote_history.hpp"
@@ -45,23 +43,6 @@ std::string save_target_problem(const std::string& file) {
   std::ifstream{file, std::ios::binary}.read(start.data(), std::ssize(start));
   if (start == "troupesn" || fs::is_empty(file, ignored)) return "";
   return harmless(file) + " exists and is not a readable backup; remove it, or name another file";
-}
-
-/// Passes the server's backup to `write`, which may throw. Returns the exit code.
-int download_backup(workplace& at, const std::function<void(std::string_view)>& write) {
-  std::exception_ptr write_error;
-  const auto take = [&](std::string_view bytes) {
-    try {
-      write(bytes);
-    } catch (const std::exception&) {
-      write_error = std::current_exception();
-    }
-    return !write_error;
-  };
-  const auto answer =
-      at.with.native().call([&](client::session& session) { return session.backup(take); });
-  if (write_error) std::rethrow_exception(write_error);
-  return answer.ok() ? exit_ok : report_problem(at, "", answer.why);
 }
 
 /// Writes the state at `request.point` into the existing file `path`. Returns the exit code.
@@ -98,9 +79,7 @@ std::string keep_old_backup(const fs::path& target, const offline::backup_info& 
   const auto older = offline::read_backup_info(target.string());
   const auto reason = older ? offline::reason_to_keep(*older, newer) : "its header is unreadable";
   if (reason.empty()) return "";
-  auto time = utc_text(wall_clock_ms());
-  std::erase_if(time, [](char letter) { return letter == '-' || letter == ':'; });
-  const auto stem = target.string() + ".replaced-" + time;
+  const auto stem = target.string() + ".replaced-" + file_name_time();
   auto kept = stem;
   for (int number = 2; fs::exists(fs::symlink_status(kept)); ++number)
     kept = stem + "-" + std::to_string(number);
@@ -127,6 +106,7 @@ int save_to_file(const save_request& request, workplace& at) {
                    "server's, and retry"});
   }
   auto summary = save_summary(request.file, *info, fs::file_size(output.readable_path()));
+  summary["server"] = connected_server(at);
   if (const auto kept = keep_old_backup(target, *info, at.err); !kept.empty())
     summary["kept"] = kept;
   output.commit();
@@ -167,7 +147,9 @@ int save_to_stdout(const save_request& request, workplace& at) {
     throw_failure({std::string{"cannot verify the backup that the server sent: "} +
                    decoded.problem +
                    ". Discard the output. If it is corrupt, check the server's disk and retry"});
-  at.err << summary_text(save_summary("-", offline::info_of_header(*decoded.header), size));
+  auto summary = save_summary("-", offline::info_of_header(*decoded.header), size);
+  summary["server"] = connected_server(at);
+  at.err << summary_text(summary);
   return exit_ok;
 }
 

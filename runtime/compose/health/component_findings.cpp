@@ -36,6 +36,17 @@ void check_budgets(judgement& judged) {
   }
 }
 
+void check_backups(judgement& judged) {
+  const auto age_ms = amount_in(judged.tree, "backup_age_ms");
+  const auto max_age_ms = amount_in(judged.tree, "backup_max_age_ms");
+  if (max_age_ms <= 0 || age_ms <= max_age_ms) return;
+  judged.add("backup_overdue", severity::warning,
+             "the last regular backup is " + period_text(age_ms / 1000) + " old",
+             "check the job that runs `troupe backup rotate`, as with `journalctl -u "
+             "troupe-backup`. If you have ended it on purpose, run `troupe delete "
+             "/zookeeper/backup`");
+}
+
 void check_deployment(judgement& judged) {
   if (auto errors = text_in(judged.report.status, "deployment_errors"); !errors.empty()) {
     judged
@@ -230,6 +241,7 @@ std::vector<ensemble_finding> application_findings(const member_report::componen
 
 void judge_components(judgement& judged) {
   check_budgets(judged);
+  check_backups(judged);
   check_deployment(judged);
   for (const auto& component : judged.report.components) {
     check_state(judged, component);

@@ -54,6 +54,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"mount_nearly_full", "budget"},
     {"watches_refused", "budget"},
     {"waiting_refused", "budget"},
+    {"backup_overdue", "backup"},
     {"log_stalled", "log"},
     {"deployment_invalid", "deployment"},
     {"open_port", "open_port"},

@@ -130,6 +130,8 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{{"tree", "watch_refusals_recent", "1"}}, "serving: watches_refused"},
       {{{"peer", "waiting_refusals_recent", "1"}}, "serving: waiting_refused"},
       {{{"process", "log_lines_dropped_recent", "1"}}, "serving: log_stalled"},
+      {{{"tree", "backup_age_ms", "1001"}, {"tree", "backup_max_age_ms", "1000"}},
+       "serving: backup_overdue"},
       {{{"process", "log_stalled_ms", "5000"}}, "serving: log_stalled"},
       {{{"process", "deployment_errors", "a typo"}}, "serving: deployment_invalid"},
       {{{"recipe", "open_port", "0.0.0.0:1"}}, "serving: open_port"},

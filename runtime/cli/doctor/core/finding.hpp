@@ -29,6 +29,7 @@ enum class check : std::uint8_t {
   component,
   quarantine,
   budget,
+  backup,
   log,
   deployment,
   lag,
@@ -43,14 +44,18 @@ enum class check : std::uint8_t {
 };
 /// The names in the output and for `--ignore`, in the order of `check`.
 inline constexpr auto check_names =
-    std::to_array<std::string_view>({"connection", "quorum",     "member",
-                                     "history",    "disk",       "memory",
-                                     "files",      "clock",      "certificate",
-                                     "component",  "quarantine", "budget",
-                                     "log",        "deployment", "lag",
-                                     "difference", "level",      "voters",
-                                     "open_port",  "open_acl",   "zookeeper_package",
-                                     "report",     "recipe"});
+    std::to_array<std::string_view>({"connection",  "quorum",
+                                     "member",      "history",
+                                     "disk",        "memory",
+                                     "files",       "clock",
+                                     "certificate", "component",
+                                     "quarantine",  "budget",
+                                     "backup",      "log",
+                                     "deployment",  "lag",
+                                     "difference",  "level",
+                                     "voters",      "open_port",
+                                     "open_acl",    "zookeeper_package",
+                                     "report",      "recipe"});
 static_assert(check_names.size() == static_cast<std::size_t>(check::recipe) + 1);
 
 struct finding {
