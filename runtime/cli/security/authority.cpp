@@ -9,6 +9,7 @@
 #include <stdexcept>
 #include <string_view>
 
+#include <absl/strings/escaping.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -220,6 +221,14 @@ std::string random_hex_key() {
   for (const auto byte : bytes)
     text += {digits[byte / 16U], digits[byte % 16U]};
   return text;
+}
+
+std::string sha256_hex(const std::string& text) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  require_openssl(
+      EVP_Digest(text.data(), text.size(), hash.data(), nullptr, EVP_sha256(), nullptr) == 1,
+      "hash a file");
+  return absl::BytesToHexString(std::string(hash.begin(), hash.end()));
 }
 
 }  // namespace troupe::cli::security

@@ -38,4 +38,7 @@ bool is_certificate_host(const std::string& host);
 /// Returns 256 random bits as 64 hexadecimal digits.
 std::string random_hex_key();
 
+/// Returns the SHA-256 hash of `text` as 64 hexadecimal digits.
+std::string sha256_hex(const std::string& text);
+
 }  // namespace troupe::cli::security

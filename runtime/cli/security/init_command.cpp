@@ -6,11 +6,14 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/config/diagnostic.hpp>
 
+#include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/security/init_security.hpp"
 #include "runtime/cli/security/site.hpp"
-#include "runtime/cli/shell_quote.hpp"
+#include "runtime/cli/security/site_steps.hpp"
+#include "runtime/offline/backup_file.hpp"
 
 namespace troupe::cli::security {
 namespace {
@@ -18,123 +21,133 @@ namespace {
 struct site_request {
   std::string directory;
   std::optional<std::string> members;
+  std::optional<std::string> observers;
   std::vector<std::string> aliases;
+  std::string rotate;
+  std::string backup;
+  std::optional<std::string> survivor;
+  bool run_missed = false;
+  std::uint32_t min_epoch = 0;
 };
 
-/// The steps that remain after the command, as text and as a list of commands.
-class site_steps {
-public:
-  site_steps(const std::filesystem::path& directory, const site_plan& plan)
-      : directory_(directory) {
-    // scp would take such a path for an option or for a remote one.
-    if (directory.native().starts_with('-') ||
-        directory.begin()->native().find(':') != std::string::npos)
-      directory_ = "." / directory;
-    if (plan.earlier.empty())
-      start(plan);
-    else
-      update(plan);
-  }
+/// Loads all of the backup, so that a wrong file or key shows before any host is touched.
+std::string verified_ensemble(const site_request& request) {
+  const auto key = std::filesystem::path{request.directory} / "disk.key";
+  const auto info =
+      offline::verify_backup(request.backup, std::filesystem::exists(key) ? key.string() : "");
+  if (!info)
+    throw std::invalid_argument("--restore: " + harmless(info.error().message) +
+                                ". Nothing was changed; name a valid backup, and check that " +
+                                key.string() + " has its key");
+  const auto id = info->source.stamp.ensemble;
+  return id == 0 || id == trial_ensemble ? "" : ensemble_id_text(id);
+}
 
-  std::string text;
-  std::vector<std::string> commands;
+std::optional<site_restore> requested_restore(const site_request& request) {
+  site_restore restore;
+  if (request.run_missed) restore.options += " --run-missed";
+  if (request.min_epoch != 0)
+    restore.options += " --min-epoch " + std::to_string(request.min_epoch);
+  if (request.survivor) {
+    const auto hosts = parse_member_hosts("--survivor", *request.survivor);
+    if (hosts.size() != 1)
+      throw std::invalid_argument("--survivor takes one host; name the one with the newest data");
+    restore.survivor = hosts.front();
+  } else if (!request.backup.empty()) {
+    restore.ensemble = verified_ensemble(request);
+  } else if (restore.options.empty()) {
+    return std::nullopt;
+  } else {
+    throw std::invalid_argument(
+        "--run-missed and --min-epoch belong to a restore; add --restore or --survivor");
+  }
+  return restore;
+}
 
-private:
-  void heading(const std::string& words) { text += '\n' + words + ":\n"; }
-  void command(const std::string& line) {
-    commands.push_back(line);
-    text += "  " + line + '\n';
+site_change requested_change(const site_request& request) {
+  site_change change{.aliases = request.aliases, .rotates_secret = !request.rotate.empty()};
+  const bool exists =
+      std::filesystem::exists(std::filesystem::path{request.directory} / site_record);
+  if (!exists && (change.rotates_secret || request.survivor))
+    throw std::invalid_argument(config::quoted(request.directory) +
+                                " is not a site; name the directory that `troupe init` has made");
+  if (request.members)
+    change.members = parse_member_hosts("--members", *request.members);
+  else if (!exists)
+    throw std::invalid_argument(config::quoted(request.directory) +
+                                " has no members yet; name them, as in --members db-1,db-2,db-3");
+  if (request.observers) {
+    change.observers = *request.observers == "none"
+                           ? std::vector<std::string>{}
+                           : parse_member_hosts("--observers", *request.observers);
   }
-  static std::string bracketed(const std::string& host) {
-    return host.find(':') == std::string::npos ? host : '[' + host + ']';
-  }
-  void install(const std::string& host) {
-    if (is_loopback_host(host))
-      return command("troupe run " + shell_quote(directory_ / host / "troupe.yaml") + " &");
-    command("scp -r " + shell_quote(directory_ / host) + ' ' + shell_quote(bracketed(host) + ':'));
-    command("ssh -t " + host + " sudo sh " + host + "/install.sh");
-  }
-  void log_in() {
-    const auto login = std::filesystem::absolute(directory_ / "admin").lexically_normal();
-    command("export TROUPE_SECURITY_DIR=" + shell_quote(login));
-  }
-
-  void start(const site_plan& plan) {
-    text += "Keep a private copy of " + directory_.string() +
-            ": without its disk.key, neither the data nor a backup can be read.\n";
-    heading("Start the members. They elect a leader once all of them run");
-    for (const auto& [id, host] : plan.members)
-      install(host);
-    if (!is_loopback_host(plan.members.begin()->second))
-      text += "With the archive instead of the package, add its program: install.sh "
-              "/opt/troupe/bin/troupe\n";
-    heading("Log in, and check the ensemble");
-    log_in();
-    command("troupe doctor");
-    text += "\nThen set up teams, backups and alerts: see docs/operate/production.md.\n";
-  }
-
-  void update(const site_plan& plan) {
-    for (const auto& [id, host] : plan.members) {
-      if (plan.earlier.contains(id)) continue;
-      const auto number = std::to_string(id);
-      heading("Add member " + number + " to the running ensemble");
-      log_in();
-      command("troupe member add " + number + ' ' + shell_quote(bracketed(host) + ":2888"));
-      install(host);
-      command("troupe member promote " + number);
-    }
-    if (is_loopback_host(plan.members.begin()->second)) return;  // They run in place.
-    heading("Update the members, which keep running");
-    for (const auto& [id, host] : plan.members)
-      if (plan.earlier.contains(id)) install(host);
-    text += "Also replace every copy of " + (directory_ / "admin").string() + ".\n";
-  }
-
-  std::filesystem::path directory_;
-};
+  change.restore = requested_restore(request);
+  return change;
+}
 
 void print_site(const std::filesystem::path& directory, const site_plan& plan,
-                standalone_workplace& at) {
-  std::string text = (plan.earlier.empty() ? "Created " : "Updated ") + directory.string() +
+                const site_steps& steps, standalone_workplace& at) {
+  const auto& layout = plan.layout;
+  std::string text = (plan.earlier.members.empty() ? "Created " : "Updated ") + directory.string() +
                      "; the certificates are valid until " + plan.expires + ".\n";
   auto members = nlohmann::ordered_json::array();
-  for (const auto& [id, host] : plan.members) {
-    members.push_back({{"id", id}, {"host", host}});
-    text += "  " + (directory / host).string() + ": member " + std::to_string(id) + '\n';
+  for (const auto& [id, host] : layout.members) {
+    const bool observes = layout.observers.contains(id);
+    members.push_back({{"id", id}, {"host", host}, {"observer", observes}});
+    text += "  " + (directory / host).string() + ": member " + std::to_string(id) +
+            (observes ? ", an observer\n" : "\n");
   }
   text += "  " + (directory / "admin").string() + ": the administrator's login\n";
-  const site_steps steps{directory, plan};
+  text += "  " + (directory / "troupe.yaml").string() + ": the options of all members\n";
   const nlohmann::ordered_json object{{"directory", std::filesystem::absolute(directory).string()},
                                       {"members", members},
                                       {"expires", plan.expires},
                                       {"next", steps.commands}};
   at.show.record(object.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace),
                  text + steps.text);
-  if (plan.members.size() < 3)
-    at.err << "troupe init: warning: the ensemble stops when one member fails; three members "
+  for (const auto& warning : plan.warnings)
+    at.err << "troupe init: warning: " << warning << '\n';
+  if (layout.members.size() < layout.observers.size() + 3)
+    at.err << "troupe init: warning: the ensemble stops when one voter fails; three voters "
               "survive that\n";
 }
 
 int init_site(const site_request& request, standalone_workplace& at) {
   const std::filesystem::path directory = request.directory;
   try {
-    std::vector<std::string> members;
-    if (request.members)
-      members = parse_member_hosts(*request.members);
-    else if (!std::filesystem::exists(directory / site_record))
-      throw std::invalid_argument(config::quoted(request.directory) +
-                                  " has no members yet; name them, as in --members db-1,db-2,db-3");
+    const auto change = requested_change(request);
     const auto lock = lock_directory(directory);
-    const auto plan = plan_site(directory, members, request.aliases);
+    const auto plan = plan_site(directory, change);
+    if (!request.backup.empty())
+      replace_by_copy(directory / plan.founder / site_backup, request.backup);
     for (const auto& file : plan.files)
       replace_file(directory, file);
-    print_site(directory, plan, at);
+    for (const auto& name : plan.obsolete)
+      std::filesystem::remove(directory / name);
+    print_site(directory, plan, steps_after_init(directory, change, plan), at);
     return exit_ok;
   } catch (const std::invalid_argument& problem) {
     at.err << "troupe init: " << problem.what() << '\n';
     return exit_usage;
   }
+}
+
+void add_restore_options(command_spec& command, site_request& request) {
+  auto* const restore =
+      backup::add_file_name(command, "--restore", request.backup,
+                            "Found a new ensemble from this backup; --members may name other hosts")
+          ->type_name("FILE");
+  command
+      .add_option("--survivor", request.survivor,
+                  "Like --restore, but from the data of this member, after the loss of a majority")
+      ->type_name("HOST")
+      ->excludes(restore);
+  command.add_flag("--run-missed", request.run_missed,
+                   "For a planned move: start the fire times that a restore would hold");
+  command
+      .add_option("--min-epoch", request.min_epoch,
+                  "The minimum epoch of the restored data, if an earlier restore has asked for one")
+      ->between(1, 2'000'000'000);
 }
 
 }  // namespace
@@ -146,8 +159,9 @@ void declare_init(command_spec& program, const take_standalone_job& run) {
       "init", "Create the deployment files, certificates and keys of a secure ensemble");
   command.example("init site --members db-1,db-2,db-3");
   command.example("init site");
-  command.footer("A later call renews all certificates, and adds the new hosts of --members. It "
-                 "overwrites no secret, and keeps your edits of the deployment files.");
+  command.example("init site --members new-1,new-2,new-3 --restore monday.backup");
+  command.footer("A later call renews all certificates, adds the new hosts of --members, and gives "
+                 "all members your edits of DIR/troupe.yaml. Only --rotate replaces a secret.");
   command
       .add_option(
           "DIR", request->directory,
@@ -167,6 +181,17 @@ void declare_init(command_spec& program, const take_standalone_job& run) {
                   "load balancer's; may be repeated (default: those of the previous call)")
       ->type_name("NAME")
       ->check(host_problem);
+  command
+      .add_option("--observers", request->observers,
+                  "The members that do not vote, or `none` (default: those of the previous call)")
+      ->type_name("HOSTS");
+  command
+      .add_option("--rotate", request->rotate,
+                  "Replace a secret in two calls: the first adds the new one, and the second "
+                  "retires the old one")
+      ->type_name("SECRET")
+      ->one_of({"peer-secret"});
+  add_restore_options(command, *request);
   command.callback([request, run] {
     run([request](standalone_workplace& at) { return init_site(*request, at); });
   });

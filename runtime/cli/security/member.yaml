@@ -1,5 +1,6 @@
-# The deployment file of one member, from `troupe init`. Edit it as you need: a later `troupe init`
-# rewrites only the lines that end with "# init". `troupe describe` lists all options.
+# The options of a site's members; `troupe describe` lists all. Edit troupe.yaml at the top of the
+# site, and run `troupe init` again. That copies the file to each member's directory, with the
+# member's values in the lines that end with "# init".
 
 troupe: 1
 

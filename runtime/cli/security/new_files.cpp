@@ -12,6 +12,8 @@
 #include <string_view>
 #include <system_error>
 
+#include "runtime/cli/backup/pending_file.hpp"
+
 namespace troupe::cli::security {
 namespace {
 
@@ -46,6 +48,18 @@ void write_durably(int descriptor, std::string_view contents, const path& file) 
     contents.remove_prefix(static_cast<std::size_t>(written));
   }
   require_system_call(::fsync(descriptor) == 0, "sync", file);
+}
+
+template <class Consumer>
+void read_in_chunks(const path& file, const Consumer& consume) {
+  const kj::AutoCloseFd handle{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
+  require_system_call(handle.get() >= 0, "read", file);
+  for (std::array<char, 65536> chunk{};;) {
+    const auto size = ::read(handle.get(), chunk.data(), chunk.size());
+    require_system_call(size >= 0, "read", file);
+    if (size == 0) return;
+    consume(std::string_view{chunk.data(), static_cast<std::size_t>(size)});
+  }
 }
 
 }  // namespace
@@ -85,6 +99,13 @@ void replace_file(const path& directory, const new_file& file) {
   sync_directory(target.parent_path());
 }
 
+void replace_by_copy(const path& target, const path& source) {
+  ensure_directory(target.parent_path());
+  backup::pending_file copy{std::filesystem::absolute(target)};
+  read_in_chunks(source, [&](std::string_view chunk) { copy.append(chunk); });
+  copy.commit();
+}
+
 kj::AutoCloseFd lock_directory(const path& directory) {
   ensure_directory(directory);
   kj::AutoCloseFd handle{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
@@ -99,15 +120,9 @@ kj::AutoCloseFd lock_directory(const path& directory) {
 std::optional<std::string> read_if_present(const path& file) {
   struct ::stat status{};
   if (::lstat(file.c_str(), &status) != 0 && errno == ENOENT) return std::nullopt;
-  const kj::AutoCloseFd handle{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
-  require_system_call(handle.get() >= 0, "read", file);
   std::string contents;
-  for (std::array<char, 4096> chunk{};;) {
-    const auto size = ::read(handle.get(), chunk.data(), chunk.size());
-    require_system_call(size >= 0, "read", file);
-    if (size == 0) return contents;
-    contents.append(chunk.data(), static_cast<std::size_t>(size));
-  }
+  read_in_chunks(file, [&](std::string_view chunk) { contents.append(chunk); });
+  return contents;
 }
 
 }  // namespace troupe::cli::security

@@ -28,6 +28,10 @@ void create_files(const std::filesystem::path& directory, const std::vector<new_
 /// @throws std::runtime_error if a system call fails.
 void replace_file(const std::filesystem::path& directory, const new_file& file);
 
+/// Like `replace_file`, with the contents of `source`, which may be large. Only the owner may read
+/// the copy.
+void replace_by_copy(const std::filesystem::path& target, const std::filesystem::path& source);
+
 /// Creates the directory with mode 0700 if it is missing, and locks it while the result exists.
 /// @throws std::runtime_error if another process has the lock, or a system call fails.
 kj::AutoCloseFd lock_directory(const std::filesystem::path& directory);

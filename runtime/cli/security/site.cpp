@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <array>
 #include <stdexcept>
+#include <utility>
 
 #include <absl/strings/ascii.h>
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
-#include <troupe/sdk/options.hpp>
 
 #include "runtime/cli/security/authority.hpp"
 #include "runtime/cli/security/init_security.hpp"
@@ -20,7 +20,9 @@ namespace troupe::cli::security {
 namespace {
 
 constexpr int max_member_id = 254;
-constexpr std::string_view managed_mark = "# init";
+constexpr const char* next_secret_name = "peer-next.secret";
+
+std::string new_site_secret() { return random_hex_key() + '\n'; }
 
 std::string canonical_host(std::string host) {
   const bool has_brackets = host.starts_with('[') && host.ends_with(']');
@@ -40,31 +42,24 @@ std::string member_problem(const std::string& host) {
     return config::quoted(host) + " does not name one host; write the name or address at which "
                                   "the other members reach it";
   if (host == "admin" || host == site_record || host == "disk.key" || host == "peer.secret" ||
-      host.ends_with(".pem"))
+      host == next_secret_name || host == "troupe.yaml" || host.ends_with(".pem"))
     return config::quoted(host) + " is reserved for the site's own files; write the host's full "
                                   "name or its address";
   return {};
 }
 
-/// A host name can resolve to either family, and `::` accepts both.
-std::string listening_host(const std::string& host) {
-  if (is_loopback_host(host)) return host == "localhost" ? "127.0.0.1" : host;
-  return host.find_first_not_of("0123456789.") == std::string::npos ? "0.0.0.0" : "::";
-}
-
-std::string endpoint_text(const std::string& host, const std::string& port) {
-  return (host.find(':') == std::string::npos ? host : '[' + host + ']') + ':' + port;
-}
-
 class site_planner {
 public:
-  explicit site_planner(std::filesystem::path directory) : directory_(std::move(directory)) {}
+  site_planner(std::filesystem::path directory, const site_change& change)
+      : directory_(std::move(directory)), change_(change) {}
 
-  site_plan plan(const std::vector<std::string>& hosts, const std::vector<std::string>& aliases) {
+  site_plan plan() {
     read_record();
-    if (!aliases.empty()) aliases_ = aliases;
-    plan_.members = plan_.earlier;
-    if (!hosts.empty()) change_members(hosts);
+    auto& layout = plan_.layout;
+    layout = plan_.earlier;
+    if (!change_.aliases.empty()) layout.aliases = change_.aliases;
+    if (!change_.members.empty()) change_members(change_.members);
+    assign_roles();
 
     authority_.key = shared_file("ca-key.pem", true, [&] {
       if (read("ca.pem")) throw missing("ca-key.pem");
@@ -72,32 +67,22 @@ public:
     });
     authority_.certificate =
         shared_file("ca.pem", false, [&] { return new_authority(authority_.key).certificate; });
-    const auto new_secret = [] { return random_hex_key() + '\n'; };
-    const auto disk_key = shared_file("disk.key", true, new_secret);
-    const auto peer_secret = shared_file("peer.secret", true, new_secret);
+    const auto disk_key = shared_file("disk.key", true, new_site_secret);
+    add_peer_secrets();
+    add_deployments();
+    add_installers();
 
-    // A new member starts from the file of an earlier one, so that it gets the operator's edits.
-    std::optional<std::string> model;
-    for (const auto& [id, host] : plan_.earlier)
-      if (!model) model = read(host + "/troupe.yaml");
     std::string servers;
-    for (const auto& [id, host] : plan_.members) {
+    for (const auto& [id, host] : layout.members) {
       // The subject is never a host's name, which could be that of a user's certificate.
-      certify(host, "server", "member " + std::to_string(id), server_hosts(host, aliases_));
+      certify(host, "server", "member " + std::to_string(id), server_hosts(host, layout.aliases));
       copy_secret(host, "disk.key", disk_key);
-      copy_secret(host, "peer.secret", peer_secret);
-      const auto file = host + "/troupe.yaml";
-      add(file, deployment(read(file).value_or(model.value_or(member_deployment)), id, host));
-      add(host + "/install.sh", member_installer);
-      add(host + "/troupe.service", member_unit);
       servers += (servers.empty() ? "" : ",") + endpoint_text(host, "2190");
     }
     certify("admin", "admin", "admin", {});
     copy_secret("admin", "disk.key", disk_key);
     add("admin/servers", servers + '\n');
-    const nlohmann::json record{
-        {"members", plan_.members}, {"last_id", last_id_}, {"hosts", aliases_}};
-    add(site_record, record.dump() + '\n');
+    add_record();
     return std::move(plan_);
   }
 
@@ -117,39 +102,91 @@ private:
   void read_record() {
     const auto text = read(site_record);
     if (!text) return;
+    auto& earlier = plan_.earlier;
     try {
       const auto record = nlohmann::json::parse(*text);
-      record.at("members").get_to(plan_.earlier);
+      record.at("members").get_to(earlier.members);
       record.at("last_id").get_to(last_id_);
-      record.at("hosts").get_to(aliases_);
+      record.at("hosts").get_to(earlier.aliases);
+      // Release 0.4 writes none of these.
+      earlier.observers = record.value("observers", std::set<int>{});
+      earlier.has_next_secret = record.value("rotating", false);
+      applied_options_ = record.value("options", std::string{});
+      was_restoring_ = record.value("restoring", false);
     } catch (const nlohmann::json::exception&) {
-      plan_.earlier.clear();  // Reported below.
+      earlier.members.clear();  // Reported below.
     }
     const auto is_valid = [&](const auto& member) {
       return member.first >= 1 && member.first <= last_id_ && member_problem(member.second).empty();
     };
-    if (plan_.earlier.empty() || !std::ranges::all_of(plan_.earlier, is_valid) ||
-        !std::ranges::all_of(aliases_, is_certificate_host))
+    if (earlier.members.empty() || !std::ranges::all_of(earlier.members, is_valid) ||
+        !std::ranges::all_of(earlier.aliases, is_certificate_host))
       throw std::invalid_argument(path_of(site_record) +
                                   " is corrupt; restore it from your copy of the directory");
   }
 
+  void add_record() {
+    const auto& layout = plan_.layout;
+    const nlohmann::json record{{"members", layout.members},
+                                {"last_id", last_id_},
+                                {"hosts", layout.aliases},
+                                {"observers", layout.observers},
+                                {"rotating", layout.has_next_secret},
+                                {"options", applied_options_},
+                                {"restoring", change_.restore.has_value()}};
+    add(site_record, record.dump() + '\n');
+  }
+
   /// A member keeps its id, and the id of a removed member is not used again.
   void change_members(std::vector<std::string> hosts) {
-    for (const auto& [id, host] : plan_.earlier) {
+    for (const auto& [id, host] : plan_.earlier.members) {
       if (std::erase(hosts, host) != 0) continue;
-      if (std::filesystem::exists(directory_ / host))
+      if (!change_.restore && std::filesystem::exists(directory_ / host))
         throw std::invalid_argument(
             "--members lacks " + host + "; list all members. To remove this one, first run " +
-            "`troupe member remove " + std::to_string(id) + "` and delete " + path_of(host));
-      plan_.members.erase(id);
+            "`troupe member remove " + std::to_string(id) + "` and delete " + path_of(host) +
+            ". If a majority is lost, add --survivor or --restore");
+      plan_.layout.members.erase(id);
+      plan_.layout.observers.erase(id);
     }
     for (const auto& host : hosts) {
       if (last_id_ >= max_member_id)
         throw std::invalid_argument("no id is left for " + host + ", because ids end at " +
                                     std::to_string(max_member_id) + "; name fewer members");
-      plan_.members[++last_id_] = host;
+      plan_.layout.members[++last_id_] = host;
     }
+  }
+
+  [[nodiscard]] int id_of_host(const std::string& option, const std::string& host) const {
+    for (const auto& [id, name] : plan_.layout.members)
+      if (name == host) return id;
+    throw std::invalid_argument(option + ": " + host + " is not a member; add it to --members");
+  }
+
+  void assign_roles() {
+    auto& layout = plan_.layout;
+    if (change_.observers) {
+      layout.observers.clear();
+      for (const auto& host : *change_.observers)
+        layout.observers.insert(id_of_host("--observers", host));
+    }
+    const auto voter = std::ranges::find_if(layout.members, [&](const auto& member) {
+      return !layout.observers.contains(member.first);
+    });
+    if (voter == layout.members.end())
+      throw std::invalid_argument("all members are observers; remove one from --observers");
+    if (!change_.restore) return;
+    const auto& survivor = change_.restore->survivor;
+    plan_.founder = survivor.empty() ? voter->second : survivor;
+    if (survivor.empty()) return;
+    const int id = id_of_host("--survivor", survivor);
+    if (!plan_.earlier.members.contains(id))
+      throw std::invalid_argument("--survivor: " + survivor +
+                                  " is new to this site; name a host "
+                                  "that has the data, or use --restore");
+    if (layout.observers.contains(id))
+      throw std::invalid_argument("--survivor: " + survivor +
+                                  " must vote; give --observers without it");
   }
 
   /// Returns a file of the whole site. Only a new site may lack it.
@@ -157,7 +194,7 @@ private:
   std::string shared_file(const std::string& name, bool is_secret, const Maker& make) {
     const auto existing = read(name);
     if (existing && !existing->empty()) return *existing;
-    if (existing || !plan_.earlier.empty()) throw missing(name);
+    if (existing || !plan_.earlier.members.empty()) throw missing(name);
     add(name, make(), is_secret);
     return plan_.files.back().contents;
   }
@@ -187,78 +224,120 @@ private:
     add(owner + "/ca.pem", authority_.certificate);
   }
 
-  /// Returns `text` with this member's values in the lines that end with `managed_mark`.
-  [[nodiscard]] std::string deployment(const std::string& text, int id,
-                                       const std::string& host) const {
-    std::string members, allowed = '"' + host + '"';
-    for (const auto& [number, name] : plan_.members)
-      members += (members.empty() ? "" : ", ") + std::to_string(number) + ": \"" +
-                 endpoint_text(name, "2888") + '"';
-    // The option takes no patterns. TLS and the login protect the API whatever the name is.
-    for (const auto& alias : aliases_)
-      allowed += ", \"" + (alias.starts_with('*') ? "*" : alias) + '"';
-    std::map<std::string, std::string, std::less<>> values{
-        {"id", std::to_string(id)},
-        {"members", "{ " + members + " }"},
-        {"allowed_hosts", "[ " + allowed + " ]"}};
-
-    std::string edited;
-    for (const auto part : split(text, "\n")) {
-      std::string line{part};
-      if (line.ends_with(managed_mark)) {
-        const auto indent = line.find_first_not_of(' '), colon = line.find(':');
-        const auto key = line.substr(indent, colon - indent);
-        if (key == "listen") {
-          const auto port = line.substr(line.rfind(':') + 1);
-          values[key] =
-              '"' +
-              endpoint_text(listening_host(host), port.substr(0, port.find_first_of("\"' #"))) +
-              '"';
-        }
-        if (const auto value = values.extract(key))
-          line = line.substr(0, colon) + ": " + value.mapped() + "  " + std::string{managed_mark};
-      }
-      edited += line + '\n';
+  /// Only the record says whether a rotation is under way, so an interrupted step is repeated.
+  void add_peer_secrets() {
+    const bool was_rotating = plan_.earlier.has_next_secret;
+    const bool is_rotating = was_rotating != change_.rotates_secret;
+    const bool finishes = was_rotating && !is_rotating;
+    plan_.layout.has_next_secret = is_rotating;
+    const auto secret = shared_file("peer.secret", true, new_site_secret);
+    const auto next =
+        was_rotating ? shared_file(next_secret_name, true, new_site_secret) : new_site_secret();
+    const auto place_next = [&](const std::string& prefix) {
+      if (is_rotating) return add(prefix + next_secret_name, next, true);
+      if (finishes) add(prefix + "peer.secret", next, true);
+      plan_.obsolete.push_back(prefix + next_secret_name);
+    };
+    for (const auto& [id, host] : plan_.layout.members) {
+      if (!finishes) copy_secret(host, "peer.secret", secret);
+      place_next(host + '/');
     }
-    edited.pop_back();
-    for (const char* const key : {"id", "members"})
-      if (values.contains(key))
-        throw std::invalid_argument(path_of(host + "/troupe.yaml") + " needs one line `" + key +
-                                    ": ...` that ends with `# init`; restore that line");
-    return edited;
+    place_next("");
+  }
+
+  [[nodiscard]] std::optional<deployment_template> read_template(const std::string& name) const {
+    const auto text = read(name);
+    if (!text) return std::nullopt;
+    return deployment_template{path_of(name), *text};
+  }
+
+  /// A site of release 0.4 has no shared file, and gets that of its first member.
+  deployment_template shared_template(const std::vector<deployment_template>& earlier) {
+    if (auto shared = read_template("troupe.yaml")) return *std::move(shared);
+    auto made = earlier.empty() ? deployment_template{path_of("troupe.yaml"), member_deployment}
+                                : earlier.front();
+    add("troupe.yaml", made.text);
+    applied_options_.clear();
+    return made;
+  }
+
+  /// A member's file follows the shared one until the operator edits it.
+  void add_deployments() {
+    std::vector<deployment_template> earlier;
+    for (const auto& [id, host] : plan_.earlier.members)
+      if (auto file = read_template(host + "/troupe.yaml")) earlier.push_back(*std::move(file));
+    const auto shared = shared_template(earlier);
+    const auto previous = std::exchange(applied_options_, shared.fingerprint());
+    const auto follows = [&](const deployment_template& file) {
+      const auto fingerprint = file.fingerprint();
+      return fingerprint == previous || fingerprint == applied_options_;
+    };
+    // If the operator has edited the file of every member, a new member needs those edits too.
+    const bool all_edited = !earlier.empty() && std::ranges::none_of(earlier, follows);
+    for (const auto& [id, host] : plan_.layout.members) {
+      const auto name = host + "/troupe.yaml";
+      const bool inherits = all_edited && !plan_.earlier.members.contains(id);
+      const auto file = read_template(name).value_or(inherits ? earlier.front() : shared);
+      add(name, (follows(file) ? shared : file).for_member(plan_.layout, id));
+      if (follows(file)) continue;
+      plan_.warnings.push_back(path_of(name) + " has its own edits, so it does not follow " +
+                               path_of("troupe.yaml") + "; to share the options, move the edits " +
+                               "there, delete the member's file, and run this command again");
+    }
+  }
+
+  /// A restore lasts for one call, so that no later renewal of certificates can replace data.
+  void add_installers() {
+    constexpr std::string_view no_restore = "restore_id='' source='' ensemble='' options=''";
+    const auto restore_id = random_hex_key().substr(0, 16);
+    for (const auto& [id, host] : plan_.layout.members) {
+      std::string script = member_installer, source;
+      if (const auto& restore = change_.restore) {
+        if (host == plan_.founder) source = restore->survivor.empty() ? "backup" : "survivor";
+        script.replace(script.find(no_restore), no_restore.size(),
+                       "restore_id='" + restore_id + "' source='" + source + "' ensemble='" +
+                           restore->ensemble + "' options='" + restore->options + "'");
+      }
+      add(host + "/install.sh", script);
+      add(host + "/troupe.service", member_unit);
+      if (source != "backup") plan_.obsolete.push_back(host + '/' + site_backup);
+    }
+    if (was_restoring_ && !change_.restore) {
+      plan_.warnings.emplace_back("the members' directories no longer restore any data; if you "
+                                  "have not installed them yet, repeat --restore or --survivor");
+    }
   }
 
   const std::filesystem::path directory_;
+  const site_change& change_;
   site_plan plan_;
   int last_id_ = 0;
-  std::vector<std::string> aliases_;
+  std::string applied_options_;  ///< The shared file's fingerprint when members last got it.
+  bool was_restoring_ = false;   ///< The previous call prepared a restore.
   key_pair authority_;
 };
 
 }  // namespace
 
-std::vector<std::string> parse_member_hosts(const std::string& list) {
+std::vector<std::string> parse_member_hosts(const std::string& option, const std::string& list) {
   std::vector<std::string> hosts;
   for (const auto word : split(list, ",")) {
     const auto host = canonical_host(std::string{word});
     if (const auto problem = member_problem(host); !problem.empty())
-      throw std::invalid_argument("--members: " + problem);
+      throw std::invalid_argument(option + ": " + problem);
     if (std::ranges::count(hosts, host) != 0)
-      throw std::invalid_argument("--members names " + host + " twice; name each host once");
+      throw std::invalid_argument(option + " names " + host + " twice; name each host once");
     hosts.push_back(host);
     if (is_loopback_host(host) != is_loopback_host(hosts.front()))
-      throw std::invalid_argument("--members: " + host + " and " + hosts.front() +
+      throw std::invalid_argument(option + ": " + host + " and " + hosts.front() +
                                   " cannot reach " +
                                   "each other; use loopback addresses for all members or for none");
   }
   return hosts;
 }
 
-bool is_loopback_host(const std::string& host) { return sdk::is_loopback({host, 0}); }
-
-site_plan plan_site(const std::filesystem::path& directory, const std::vector<std::string>& members,
-                    const std::vector<std::string>& aliases) {
-  return site_planner{directory}.plan(members, aliases);
+site_plan plan_site(const std::filesystem::path& directory, const site_change& change) {
+  return site_planner{directory, change}.plan();
 }
 
 }  // namespace troupe::cli::security
