@@ -12,7 +12,7 @@ if(debian_release STREQUAL "12")
 endif()
 
 # Only in packages: `cmake --install` stays below its prefix.
-install(FILES "${package_files}/troupe.yaml" DESTINATION /etc/troupe
+install(FILES "${package_files}/troupe.yaml" DESTINATION share/troupe RENAME default.yaml
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES "${package_files}/troupe.service" "${package_files}/troupe-zookeeper.service"
               "${package_files}/troupe-worker.service" "${package_files}/troupe-backup.service"
@@ -100,7 +100,7 @@ set(CPACK_COMPONENT_SERVER_DESCRIPTION
  leader election, locks, queues and membership. It speaks ZooKeeper's client\n\
  protocol and is composed from actors by a YAML file.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
-    conffiles triggers preinst postinst prerm postrm)
+    triggers preinst postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND "${package_files}/")
 
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_NAME libtroupe-dev)

@@ -153,15 +153,15 @@ fi
 # The deployment file comes last, because it marks the host as a member.
 is_edited=false
 for name in ca.pem disk.key peer.secret $next_secret server-key.pem server.pem troupe.yaml; do
-  if cmp -s "$new/$name" $etc/$name; then continue; fi
-  if [ -e $etc/$name ]; then
+  if cmp -s "$new/$name" "$etc/$name"; then continue; fi
+  if [ -e "$etc/$name" ]; then
     # `mv --backup` would leave a moment without the file.
-    cp -p --force --backup=numbered $etc/$name $etc/$name
+    cp -p --force --backup=numbered "$etc/$name" "$etc/$name"
     echo "Replacing $etc/$name; the old file stays as $name.~N~."
   fi
   sync -f $etc
-  mv "$new/$name" $etc/$name
-  [ $name != troupe.yaml ] || is_edited=true
+  mv "$new/$name" "$etc/$name"
+  [ "$name" != troupe.yaml ] || is_edited=true
 done
 if [ -z "$next_secret" ] && cmp -s $etc/peer.secret $etc/peer-next.secret; then
   rm $etc/peer-next.secret

@@ -126,8 +126,6 @@ def install(development, python, server):
     facts = DATA.stat()
     check(facts.st_uid == account.pw_uid and stat.S_IMODE(facts.st_mode) == 0o750,
           "the data directory is the user's")
-    listed = run("dpkg-query", "-W", "-f", "${Conffiles}", "troupe").split()
-    check(listed[0] == str(CONFIG), "the configuration is a conffile")
     run("troupe", "check", CONFIG)
     check("127.0.0.1:2181" in CONFIG.read_text(), "it passes its checks, and is for loopback")
     check("\nLogsDirectory=troupe\n" in UNIT.read_text(), "the service may write /var/log/troupe")
@@ -175,6 +173,25 @@ def upgrade(server):
     CONFIG.write_text(CONFIG.read_text() + "# mine\n")
     run("dpkg", "--install", server)
     check(CONFIG.read_text().endswith("# mine\n"), "installing again keeps an edited configuration")
+
+
+def upgrade_from_conffile(server):
+    """Up to release 0.4.0, the configuration was a conffile."""
+    old = pathlib.Path("/tmp/troupe-old-package")
+    for name, text in {"etc/troupe/troupe.yaml": "# old\n", "DEBIAN/conffiles": f"{CONFIG}\n",
+                       "DEBIAN/control": "Package: troupe\nVersion: 0.4.0-1\nArchitecture: all\n"
+                       "Maintainer: none\nDescription: old\n"}.items():
+        (old / name).parent.mkdir(parents=True, exist_ok=True)
+        (old / name).write_text(text)
+    run("dpkg-deb", "--build", old)
+    run("dpkg", "--install", f"{old}.deb")
+    CONFIG.write_text("# a member\n")
+    run("sh", "-c", 'dpkg --install "$0" </dev/null', server)
+    check(CONFIG.read_text() == "# a member\n", "an upgrade keeps a member's file, without a prompt")
+    shutil.copy(CONFIG, CONFIG.with_name(".default.yaml"))
+    run("dpkg", "--install", server)
+    check("broadcast.local" in CONFIG.read_text(), "and replaces an unedited default")
+    run("dpkg", "--purge", "troupe")
 
 
 def remove():
@@ -225,6 +242,7 @@ def main():
     # What the developer's system may have of an earlier installation is not in the way.
     run("dpkg", "--purge", "libtroupe-dev", "python3-troupe", "troupe")
     shutil.rmtree(DATA, ignore_errors=True)
+    upgrade_from_conffile(server)
     install_beside_zookeeper(server)
     install(development, python, server)
     check(try_server() == b"1", "with nothing before")

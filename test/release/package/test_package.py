@@ -40,9 +40,10 @@ exec chroot "$root" "$@"
 UNITS = ("./lib/systemd/system" if platform.freedesktop_os_release().get("VERSION_ID") == "12"
          else "./usr/lib/systemd/system")
 SERVER_FILES = {
-    "./usr/bin/troupe", "./usr/lib/libtroupe.so", "./etc/troupe/troupe.yaml",
+    "./usr/bin/troupe", "./usr/lib/libtroupe.so", "./usr/share/troupe/default.yaml",
     f"{UNITS}/troupe.service", "./usr/share/troupe/configs/single.yaml",
     f"{UNITS}/troupe-zookeeper.service", f"{UNITS}/troupe-worker.service",
+    f"{UNITS}/troupe-backup.service", f"{UNITS}/troupe-backup.timer",
     "./usr/share/doc/troupe/copyright", "./usr/share/doc/troupe/operate/operations.md",
     "./usr/share/doc/troupe/changelog.Debian.gz", "./usr/share/man/man1/troupe.1.gz",
     "./usr/share/bash-completion/completions/troupe", "./usr/share/zsh/vendor-completions/_troupe",
