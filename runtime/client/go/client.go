@@ -31,6 +31,7 @@ type Options struct {
 	// prefix of a reverse proxy.
 	Servers string
 	// TLS has the trusted CAs and the client's certificate. With it, all servers must use https.
+	// Without RootCAs, https trusts the file that TROUPE_TLS_CA names, or else the system's CAs.
 	TLS *tls.Config
 
 	// Without Token, TokenFile and User, the variable TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE
@@ -77,6 +78,9 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	t.userAgent = fmt.Sprintf("troupe-go (%s, pid %d on %s)",
 		plainName(filepath.Base(os.Args[0])), os.Getpid(), hostName())
 	t.http.TLSClientConfig, t.http.TLSHandshakeTimeout = orDefault(options.TLS, &tls.Config{}).Clone(), t.timeout
+	if err := trustFromEnvironment(t.http.TLSClientConfig, t.members.urls); err != nil {
+		return nil, err
+	}
 	// With HTTP/2, the next attempt would use the connection that has just been silent.
 	t.http.TLSClientConfig.NextProtos = nil
 	t.http.MaxIdleConnsPerHost, t.http.IdleConnTimeout = 16, 20*time.Second // The server allows 30 s.

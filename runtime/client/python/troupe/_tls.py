@@ -8,7 +8,10 @@ File = str | os.PathLike[str]
 
 def new_context(ca: File | None, certificate: File | None, key: File | None,
                 password: str | None) -> ssl.SSLContext:
-    """Verifies servers and their host names, with `ca` or else with the system's CAs."""
+    """Verifies servers and their host names, with `ca`, TROUPE_TLS_CA or the system's CAs."""
+    origin = "tls_ca"
+    if ca is None and os.environ.get("TROUPE_TLS") not in ("false", "0"):
+        origin, ca = "TROUPE_TLS_CA", os.environ.get("TROUPE_TLS_CA") or None
     if certificate is None and (key is not None or password is not None):
         raise ValueError("tls_key and tls_password need tls_certificate")
     if "" in (ca, certificate, key):  # An empty tls_ca would mean the system's CAs.
@@ -18,7 +21,7 @@ def new_context(ca: File | None, certificate: File | None, key: File | None,
     try:
         context = ssl.create_default_context(cafile=ca)
     except OSError as error:
-        raise ValueError(f"tls_ca: cannot load PEM certificates from {ca}: {error}") from error
+        raise ValueError(f"{origin}: cannot load PEM certificates from {ca}: {error}") from error
     if certificate is not None:
         try:
             # Without a password, OpenSSL would ask for one at the terminal.

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from .._errors import Closed
 from .._fork import PerProcess
+from .._tls import new_context
 from .addresses import Addresses
 from .port import Connection, Event, Member, Port
 
@@ -48,7 +49,7 @@ class Connections:
         self._addresses = {member.url: Addresses(port, member, timeout) for member in self.members}
         self.has_answered = False  # Some member has sent an HTTP response.
         if tls is None and any(member.uses_tls for member in self.members):
-            tls = ssl.create_default_context()
+            tls = new_context(None, None, None, None)
         self._tls = tls
         # Re-entrant, because the garbage collector may release an abandoned watch at any time.
         self._mutex = PerProcess(threading.RLock)

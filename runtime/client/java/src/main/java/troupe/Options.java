@@ -73,6 +73,15 @@ public final class Options {
     return tls(PemFiles.context(ca, PemFiles.identity(certificate, key)));
   }
 
+  /** Returns null for the JVM's default. Without a TLS option, https trusts TROUPE_TLS_CA. */
+  SSLContext tlsFor(List<String> urls) {
+    String file = System.getenv().getOrDefault("TROUPE_TLS_CA", "");
+    boolean applies = tls == null && !file.isEmpty()
+        && !System.getenv().getOrDefault("TROUPE_TLS", "").matches("false|0")
+        && urls.stream().anyMatch(url -> url.startsWith("https:"));
+    return applies ? PemFiles.context(Path.of(file), null) : tls;
+  }
+
   /** Returns the members' URLs without a final slash. */
   List<String> urls(String servers) {
     return Arrays.stream(servers.split(",", -1)).map(String::strip).map(this::url).distinct()

@@ -73,7 +73,7 @@ final class Transport {
     timeout = options.timeout;
     login = options.login;
     authorization = login.get();
-    members = new Members(urls, options.tls, threads,
+    members = new Members(urls, options.tlsFor(urls), threads,
         timeout.dividedBy(Math.min(urls.size(), MEMBERS_PER_TIMEOUT)));
     closed.listen(members::close);
     for (String url : urls) {

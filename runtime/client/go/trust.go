@@ -1,0 +1,27 @@
+package troupe
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"os"
+	"strings"
+)
+
+// trustFromEnvironment gives config the CAs of TROUPE_TLS_CA, if it has none and a URL needs them.
+func trustFromEnvironment(config *tls.Config, urls []string) error {
+	file, enabled := os.Getenv("TROUPE_TLS_CA"), os.Getenv("TROUPE_TLS")
+	if config.RootCAs != nil || file == "" || enabled == "false" || enabled == "0" ||
+		!strings.Contains(strings.Join(urls, ","), "https://") {
+		return nil
+	}
+	pem, err := os.ReadFile(file)
+	if err != nil {
+		return newError(ErrBadRequest, "the file of TROUPE_TLS_CA cannot be read: %w", errors.Unwrap(err))
+	}
+	config.RootCAs = x509.NewCertPool()
+	if !config.RootCAs.AppendCertsFromPEM(pem) {
+		return newError(ErrBadRequest, "TROUPE_TLS_CA: %s has no PEM certificate; name the CA's file", file)
+	}
+	return nil
+}
