@@ -177,7 +177,7 @@ install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
               cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
-              cmake/embed_files.cmake cmake/TroupeStructs.cmake
+              cmake/embed_files.cmake cmake/TroupeStructs.cmake cmake/linked_plugin.cpp.in
               cmake/capnp_prelude.cmake cmake/capnp_prelude.hpp
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"

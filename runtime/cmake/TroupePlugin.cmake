@@ -10,6 +10,9 @@
 # TROUPE_PLUGIN_VERSION (the project's version) are defined for the macro TROUPE_PLUGIN.
 # The library embeds the compiled SCHEMAS with their doc comments, for calls in JSON.
 #
+# The target plugin_NAME_static is the same plugin for an application that embeds a server. It shares
+# the library's object files, and is built only if another target links it.
+#
 # The target plugin_NAME_structs has the request structs for the SCHEMAS (see troupe_add_structs), in
 # STRUCTS_NAMESPACE. A request without a mount looks for DEFAULT_COMPONENT.
 #
@@ -82,11 +85,13 @@ function(troupe_add_plugin name)
       _troupe_install_structs(plugin_${name}_structs ${name})
     endif()
   endif()
+  set(page "")
   if(arg_CONSOLE_PAGE)
     set(page "${CMAKE_CURRENT_BINARY_DIR}/generated/${name}_page.js")
     _troupe_bundle("${arg_CONSOLE_PAGE}" "${page}")
     _troupe_embed_files(plugin_${name} troupe_embedded_page "${page}")
   endif()
+  _troupe_add_static(${name} "${arg_SCHEMAS}" "${page}")
 
   if(arg_COMMANDS)
     set(commands plugin_${name}_commands)
@@ -123,6 +128,34 @@ function(_troupe_add_objects name target)
                                                "TROUPE_PLUGIN_VERSION=\"${PROJECT_VERSION}\"")
   set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET hidden
                                              VISIBILITY_INLINES_HIDDEN ON POSITION_INDEPENDENT_CODE ON)
+endfunction()
+
+# Makes plugin_NAME_static. Its symbols contain the name, so that a program can link several plugins.
+function(_troupe_add_static name schemas page_file)
+  set(library plugin_${name}_static)
+  string(REPLACE "-" "D" id "${name}") # No name has a capital.
+  target_compile_definitions(plugin_${name}_code PRIVATE TROUPE_PLUGIN_ID=troupe_plugin_${id})
+  add_library(${library} STATIC EXCLUDE_FROM_ALL)
+  set(schema nullptr)
+  set(page nullptr)
+  if(schemas)
+    set(schema troupe_schema_${id})
+    _troupe_embed_schemas_as(${library} ${schema} ${schemas})
+  endif()
+  if(page_file)
+    set(page troupe_page_${id})
+    _troupe_embed_files(${library} ${page} "${page_file}")
+  endif()
+  # `troupe check` needs the shared library, and two targets must not bundle the page at once.
+  add_dependencies(${library} plugin_${name})
+  set(source "${CMAKE_CURRENT_BINARY_DIR}/generated/${library}.c++")
+  configure_file("${CMAKE_CURRENT_FUNCTION_LIST_DIR}/linked_plugin.cpp.in" "${source}" @ONLY)
+  set_source_files_properties("${source}" PROPERTIES LANGUAGE CXX SKIP_PRECOMPILE_HEADERS ON)
+  target_sources(${library} PRIVATE "${source}")
+  target_link_libraries(${library} PUBLIC plugin_${name}_code)
+  # No code of the application refers to the registration.
+  target_link_options(${library} INTERFACE "LINKER:--undefined=troupe_linked_${id}")
+  set_target_properties(${library} PROPERTIES POSITION_INDEPENDENT_CODE ON)
 endfunction()
 
 # Links the object libraries ARGN into FILE.so, which exports what the version script MAP names.
@@ -225,9 +258,12 @@ endfunction()
 
 # Defines troupe_embedded_schema (troupe/sdk/embedded_schema.hpp) in TARGET for the schemas ARGN.
 function(_troupe_embed_schemas target)
-  if(NOT ARGN)
-    return()
+  if(ARGN)
+    _troupe_embed_schemas_as(${target} troupe_embedded_schema ${ARGN})
   endif()
+endfunction()
+
+function(_troupe_embed_schemas_as target symbol)
   set(schemas)
   foreach(schema IN LISTS ARGN)
     cmake_path(ABSOLUTE_PATH schema NORMALIZE)
@@ -238,7 +274,7 @@ function(_troupe_embed_schemas target)
   add_custom_command(
     OUTPUT "${source}"
     COMMAND "${CMAKE_COMMAND}" "-DCAPNP=${CAPNP_EXECUTABLE}" "-DIMPORTS=${TROUPE_SCHEMA_DIR}"
-            "-DSCHEMAS=${schemas}" "-DOUTPUT=${source}" -P "${script}"
+            "-DSCHEMAS=${schemas}" "-DSYMBOL=${symbol}" "-DOUTPUT=${source}" -P "${script}"
     DEPENDS ${schemas} "${script}"
     COMMENT "Embedding the schemas of ${target}"
     VERBATIM)

@@ -1,6 +1,7 @@
-# Writes OUTPUT, a C++ source that defines troupe_embedded_schema. Its bytes are one
+# Writes OUTPUT, a C++ source that defines the function SYMBOL. Its bytes are one
 # CodeGeneratorRequest per schema; these keep the doc comments, which generated C++ does not.
-# Usage: cmake -DCAPNP=... -DIMPORTS=FOLDER -DSCHEMAS=A;B -DOUTPUT=... -P embed_schemas.cmake
+# Usage: cmake -DCAPNP=... -DIMPORTS=FOLDER -DSCHEMAS=A;B -DSYMBOL=... -DOUTPUT=...
+#              -P embed_schemas.cmake
 
 set(bytes "")
 foreach(schema IN LISTS SCHEMAS)
@@ -19,7 +20,7 @@ static const unsigned char bytes[] = {
 ${bytes}};
 
 extern \"C\" __attribute__((visibility(\"hidden\"))) const char*
-troupe_embedded_schema(std::size_t* size) {
+${SYMBOL}(std::size_t* size) {
   *size = sizeof bytes;
   return reinterpret_cast<const char*>(bytes);
 }

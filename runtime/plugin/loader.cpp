@@ -4,8 +4,11 @@
 #include <exception>
 #include <filesystem>
 
+#include <troupe/sdk/component_context.hpp>
+
 #include "runtime/plugin/gate.hpp"
 #include "runtime/plugin/library.hpp"
+#include "runtime/plugin/linked.hpp"
 
 namespace troupe::plugin {
 
@@ -20,6 +23,14 @@ std::string printable(std::string path) {
   return path;
 }
 
+sdk::component_factory with_linked_files(sdk::component_factory factory, linked_plugin linked) {
+  return [inner = std::move(factory), files = std::move(linked)](sdk::component_context& context) {
+    context.linked_schema = files.schema;
+    context.linked_page = files.console_page;
+    return inner(context);
+  };
+}
+
 /// Loads the entries of one deployment one by one.
 class loader {
 public:
@@ -29,6 +40,8 @@ public:
 
   void load(const config::plugin_entry& entry) {
     entry_ = &entry;
+    if (const auto linked = find_linked_plugin(entry.what.text); linked && !entry.is_path)
+      return admit_linked(*linked->info);
     const auto file = entry.is_path
                           ? (fs::path{base_} / entry.what.text).lexically_normal().string()
                           : find(entry.what.text);
@@ -91,6 +104,16 @@ private:
     admit({info.name, info.version, info.summary, path, opened->digest, &info}, info);
   }
 
+  void admit_linked(const troupe_plugin_info& info) {
+    shown_ = "the linked plugin " + config::quoted(entry_->what.text);
+    auto expected = own_fingerprint();
+    expected.sanitizers = info.fingerprint.sanitizers;  // The program has linked their runtime.
+    const auto wrong = examine(info, expected, shown_);
+    for (const auto& why : wrong)
+      refuse(why);
+    if (wrong.empty()) admit({info.name, info.version, info.summary, shown_, {}, &info}, info);
+  }
+
   /// Admits the code of the running plugin with this name or path. False if there is none.
   bool keep_running(const std::string& name, const std::string& path) {
     if (running_ == nullptr) return false;
@@ -141,8 +164,10 @@ private:
     for (const auto* type : own.all())
       check_free(plugin, type->name);
     if (errors_.size() != before) return false;
+    const auto linked = find_linked_plugin(plugin.name);
     for (const auto* type : own.all()) {
       auto copy = *type;
+      if (linked && linked->info == &info) copy.factory = with_linked_files(type->factory, *linked);
       copy.plugin = plugin.name;
       copy.plugin_version = plugin.version;
       types_.add(std::move(copy));

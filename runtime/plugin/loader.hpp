@@ -17,7 +17,7 @@ struct loaded_plugin {
   std::string name;
   std::string version;
   std::string summary;
-  std::string path;  ///< absolute, without symbolic links
+  std::string path;  ///< absolute, without symbolic links; for a linked plugin, a description
   /// The SHA-256, in hex, of the code that this process runs. Debug information does not count.
   std::string digest = {};
   const troupe_plugin_info* info = nullptr;  ///< In the library, which is never unloaded.

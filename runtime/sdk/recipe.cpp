@@ -10,8 +10,10 @@ namespace troupe::sdk {
 recipe_actor::recipe_actor(caf::actor_config& config, reactor_unit& home,
                            component_context& context, blob schema, blob console_page)
     : pinned_actor(config, home, context.number, context.supervisor),
-      driver_(std::make_unique<detail::recipe_driver>(*this, context, std::move(schema),
-                                                      std::move(console_page))) {}
+      driver_(std::make_unique<detail::recipe_driver>(
+          *this, context,
+          context.linked_schema.is_null() ? std::move(schema) : blob{context.linked_schema},
+          context.linked_page.is_null() ? std::move(console_page) : blob{context.linked_page})) {}
 
 recipe_actor::~recipe_actor() = default;
 

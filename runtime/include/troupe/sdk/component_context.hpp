@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include <troupe/base/blob.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/roles/component.hpp>
 #include <troupe/roles/overview.hpp>
@@ -53,6 +54,8 @@ struct component_context {
   /// The name of the component's type, such as "recipe.lock".
   std::string type = {};
   std::string plugin_version = {};  ///< Of `plugin`.
+  /// Null unless `plugin` is linked into the program, and so has no library to embed them.
+  blob linked_schema = {}, linked_page = {};
 
   /// The wired component in the role's typed handle. The composer has compared role and version.
   template <class Handle>

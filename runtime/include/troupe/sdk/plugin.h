@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include <stddef.h>
 #include <stdint.h>
 
 #ifdef __cplusplus
@@ -52,6 +53,15 @@ struct troupe_plugin_info {
 
 /** Name of the exported constant, for those who look it up. */
 #define TROUPE_PLUGIN_SYMBOL "troupe_plugin"
+
+typedef const char* (*troupe_embedded_bytes)(size_t* size);
+
+/**
+ * For the code that `troupe_add_plugin` generates: registers a plugin that is linked into the
+ * program. `schema` and `console_page` may be null. Returns 0 if the name is registered already.
+ */
+int troupe_link_plugin(const char* name, const struct troupe_plugin_info* info,
+                       troupe_embedded_bytes schema, troupe_embedded_bytes console_page);
 
 #ifdef __cplusplus
 }

@@ -18,7 +18,14 @@
 /// `libtroupe_NAME.so`. The last argument is a function of type `void(troupe::sdk::catalog&)` that
 /// adds the component types: a function's name or a lambda without captures. It may throw.
 #define TROUPE_PLUGIN(name_text, version_text, summary_text, ...)                                  \
-  extern "C" __attribute__((visibility("default"))) const troupe_plugin_info troupe_plugin{        \
+  TROUPE_DETAIL_PLUGIN(TROUPE_PLUGIN_ID, name_text, version_text, summary_text, __VA_ARGS__)
+
+// A program may link several plugins. The constant therefore has the unique name to which
+// `troupe_add_plugin` defines TROUPE_PLUGIN_ID, and `troupe_plugin` is a weak alias.
+#define TROUPE_DETAIL_TEXT(symbol) #symbol
+#define TROUPE_DETAIL_PLUGIN(symbol, name_text, version_text, summary_text, ...)                   \
+  extern "C" {                                                                                     \
+  extern __attribute__((visibility("hidden"))) const troupe_plugin_info symbol{                    \
       {'T', 'R', 'O', 'U', 'P', 'E', 'P', 'L'},                                                    \
       TROUPE_PLUGIN_ABI,                                                                           \
       sizeof(troupe_plugin_info),                                                                  \
@@ -27,4 +34,7 @@
       version_text,                                                                                \
       summary_text,                                                                                \
       [](void* types) { (__VA_ARGS__)(*static_cast<::troupe::sdk::catalog*>(types)); },            \
-  };
+  };                                                                                               \
+  extern const troupe_plugin_info troupe_plugin                                                    \
+      __attribute__((weak, alias(TROUPE_DETAIL_TEXT(symbol)), visibility("default")));             \
+  }
