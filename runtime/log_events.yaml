@@ -128,7 +128,7 @@ sections:
     listening:
       meaning: A port is open, for the named `protocol`.
     log_lines_dropped:
-      meaning: The reader or the disk of standard error had stalled or was too slow, and `lines` lines before this one are missing.
+      meaning: The reader or the disk of standard error, or an application's log sink, had stalled or was too slow, and `lines` lines before this one are missing.
       action: Check the program that collects the log, or the log file's disk.
     notify_failed:
       meaning: The server cannot send to `NOTIFY_SOCKET`.
@@ -169,7 +169,7 @@ sections:
       meaning: A callback of the application threw an exception.
       action: Fix the application.
     deployment_left_behind:
-      meaning: The application destroyed a stuck deployment, whose thread still runs.
+      meaning: The application destroyed a stuck deployment, whose thread or callback still runs.
       action: Exit the process soon.
     pattern_call_failed:
       meaning: >-

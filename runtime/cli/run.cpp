@@ -10,7 +10,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
-#include <filesystem>
 #include <functional>
 #include <optional>
 #include <string>
@@ -211,16 +210,6 @@ role::overview::values report_package_risks(const compose::plan& plan) {
   return status;
 }
 
-/// The size of the volume that has the data directory, or will have it. 0 if it is unknown.
-std::uintmax_t volume_bytes_of(const compose::plan& plan) {
-  std::error_code error;
-  auto path = std::filesystem::absolute(plan.data_dir, error);
-  while (path.has_relative_path() && !std::filesystem::exists(path, error))
-    path = path.parent_path();
-  const auto space = std::filesystem::space(path, error);
-  return error ? 0 : space.capacity;
-}
-
 }  // namespace
 
 int run_deployment(const compose::plan& plan, compose::plan_source read_again,
@@ -254,16 +243,10 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again,
 
   reactor::posix_disk root{"/"};
   const auto memory = sdk::available_memory(root);
-  const auto process_status = [memory, volume = volume_bytes_of(plan),
+  const auto process_status = [memory, volume = observe::volume_bytes_of(plan.data_dir),
                                risks = report_package_risks(plan)] {
-    auto status = observe::memory_status(memory);
-    status.emplace_back("volume_bytes", std::to_string(volume));
-    for (auto& value : observe::log_output_status())
-      status.push_back(std::move(value));
+    auto status = observe::process_status(memory, volume, observe::log_output_status());
     status.insert(status.end(), risks.begin(), risks.end());
-    const auto max_files = sdk::file_limit();
-    for (auto& fact : observe::file_status(max_files - sdk::reserved_files(max_files)))
-      status.push_back(std::move(fact));
     return status;
   };
   system_config config;

@@ -30,4 +30,8 @@ void deployment::collect_status(std::function<void(std::vector<component_status>
   supervisor_.send(compose::collect_status{std::move(answer)});
 }
 
+void deployment::collect_metrics(std::function<void(embed::metrics_report)> answer) {
+  supervisor_.send(compose::collect_metrics{std::move(answer)});
+}
+
 }  // namespace troupe::compose

@@ -32,6 +32,10 @@ public:
 
   /// Asks every component for its state.
   void collect_status(std::function<void(std::vector<component_status>)> answer);
+  void collect_metrics(std::function<void(embed::metrics_report)> answer);
+  [[nodiscard]] role::findings::actor findings_source() const {
+    return role::findings::actor{supervisor_.pointer()};
+  }
 
   [[nodiscard]] sdk::fault_board& faults() const noexcept { return *info_.faults; }
 

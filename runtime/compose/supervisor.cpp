@@ -92,6 +92,7 @@ caf::behavior supervisor::make_behavior() {
       [this](const stop_deployment&) { stop({}); },
       [this](const abandon_deployment&) { abandon(); },
       [this](const collect_status& m) { collect(m.answer); },
+      [this](const collect_metrics& m) { give_metrics(m); },
       [this](const role::overview::request& m) { give_overview(m); });
 }
 

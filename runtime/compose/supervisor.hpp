@@ -82,6 +82,10 @@ struct abandon_deployment {};
 struct collect_status {
   std::function<void(std::vector<component_status>)> answer;
 };
+/// The same for current metrics.
+struct collect_metrics {
+  std::function<void(embed::metrics_report)> answer;
+};
 
 /// Starts components in wiring order and stops them in reverse, each within a deadline; names those
 /// that are stuck. What is wired to a component that failed cannot finish what it has accepted, and
@@ -149,6 +153,7 @@ private:
   // supervisor_status.cpp
   void collect(std::function<void(std::vector<component_status>)> answer);
   void give_overview(const role::overview::request& request);
+  void give_metrics(const collect_metrics& request);
   void give_findings(const role::findings::request& request);
   [[nodiscard]] role::overview::report
   overview(std::uint64_t token, const std::vector<component_status>& statuses) const;
@@ -196,11 +201,12 @@ private:
 };
 
 using supervisor_handle =
-    handle<stop_deployment, abandon_deployment, collect_status, reload_request>;
+    handle<stop_deployment, abandon_deployment, collect_status, collect_metrics, reload_request>;
 
 }  // namespace troupe::compose
 
 TROUPE_MESSAGE(troupe::compose::stop_deployment)
 TROUPE_MESSAGE(troupe::compose::abandon_deployment)
 TROUPE_MESSAGE(troupe::compose::collect_status)
+TROUPE_MESSAGE(troupe::compose::collect_metrics)
 TROUPE_MESSAGE(troupe::compose::reload_request)

@@ -170,6 +170,15 @@ void supervisor::give_overview(const role::overview::request& request) {
   });
 }
 
+void supervisor::give_metrics(const collect_metrics& request) {
+  collect([this, request](const std::vector<component_status>& statuses) {
+    auto report = overview(0, statuses);
+    report.verdict = own_verdict(report);
+    publish_findings(report, metrics_);
+    request.answer({metrics_text(), metrics_.families()});
+  });
+}
+
 void supervisor::give_findings(const role::findings::request& request) {
   collect([this, request](const std::vector<component_status>& statuses) {
     auto own = overview(request.token, statuses);

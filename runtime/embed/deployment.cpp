@@ -1,5 +1,6 @@
 #include <troupe/embed/deployment.hpp>
 
+#include "runtime/compose/findings.hpp"
 #include "runtime/embed/builtins.hpp"
 #include "runtime/embed/engine.hpp"
 #include "runtime/sdk/faults/fault_signals.hpp"
@@ -14,9 +15,15 @@ sdk::catalog builtin_types() {
   return types;
 }
 
+std::vector<std::string> check_deployment(const yaml& what, const settings& added) {
+  const auto loaded = engine::load(what, added, compose::named_files::check, nullptr);
+  if (!loaded.value) throw invalid_deployment{loaded.errors};
+  return compose::warning_lines(*loaded.value);
+}
+
 deployment::deployment(caf::actor_system& system, const yaml& what, settings added) {
   // The plan points into the catalog, also when that has moved.
-  auto loaded = engine::load(what, added, nullptr);
+  auto loaded = engine::load(what, added, compose::named_files::warn, nullptr);
   if (!loaded.value) throw invalid_deployment{loaded.errors};
   engine_ = std::make_shared<engine>(system, std::move(added), *std::move(loaded.value),
                                      !what.content().has_value());
@@ -37,6 +44,20 @@ deployment& deployment::operator=(deployment&& other) noexcept {
 }
 
 std::shared_future<std::optional<failure>> deployment::ready() const { return engine_->ready(); }
+
+std::optional<failure> deployment::wait_serving(nanoseconds within) const {
+  return engine_->wait_serving(within);
+}
+
+server_role deployment::current_role() const { return engine_->state().current_role(); }
+
+std::future<health_report> deployment::health() const { return engine_->query_health(); }
+
+std::future<metrics_report> deployment::metrics() const { return engine_->query_metrics(); }
+
+void deployment::subscribe(const caf::actor& subscriber) const {
+  engine_->state().subscribe(subscriber);
+}
 
 void deployment::request_stop() { engine_->request_stop(); }
 

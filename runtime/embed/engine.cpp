@@ -8,11 +8,14 @@
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
+#include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/client/signals.hpp"
 #include "runtime/compose/file_hashes.hpp"
+#include "runtime/embed/operation/callbacks.hpp"
 #include "runtime/internal/c_locale.hpp"
+#include "runtime/observe/process_facts.hpp"
 
 namespace troupe::embed {
 
@@ -25,45 +28,22 @@ thread_local const engine* current = nullptr;
 
 /// The longest that a future is waited for: more would overflow the clock.
 constexpr nanoseconds for_ever = std::chrono::hours{24 * 365};
+/// How much later than its timeout `wait_serving` may return, to learn the reason.
+constexpr milliseconds reason_timeout{500};
 
-/// Calls what the application gave us; a mistake in it is not allowed to end the deployment.
-template <class F, class... Args>
-void call(std::string_view what, const F& callback, const Args&... args) {
-  if (!callback) return;
-  try {
-    callback(args...);
-  } catch (const std::exception& problem) {
-    log::error("callback_failed", {{"callback", what}, {"reason", problem.what()},
-                                   {"do", "catch this exception in the callback"}});
-  }
+/// A future's value, which is delivered when the last owner lets go. It keeps its initial value if
+/// the deployment ends before it answers.
+template <class T>
+struct deferred_answer {
+  std::promise<T> promise;
+  T value;
+
+  ~deferred_answer() { promise.set_value(std::move(value)); }
+};
+
+bool is_broadcast(const compose::planned_component& what) {
+  return what.type->gives == sdk::role_ref{role::broadcast::name, role::broadcast::version};
 }
-
-/// The answer to a question about the state: empty if the one who was asked ends before.
-struct status_answer {
-  std::promise<std::vector<component_status>> promise;
-  bool given = false;
-
-  ~status_answer() {
-    if (!given) promise.set_value({});
-  }
-  void give(std::vector<compose::component_status> all) {
-    std::vector<component_status> result;
-    for (auto& one : all) {
-      result.push_back({std::move(one.name), std::move(one.type), one.ready, one.restarts,
-                        std::move(one.facts)});
-    }
-    given = true;
-    promise.set_value(std::move(result));
-  }
-};
-
-/// The result of a reload: `unavailable` if the deployment ends before it answers.
-struct reload_promise {
-  std::promise<reload_report> promise;
-  reload_report report;
-
-  ~reload_promise() { promise.set_value(std::move(report)); }
-};
 
 bool is_coordinator(const compose::planned_component& what) {
   return what.type->gives.name == role::coordinator::name &&
@@ -78,12 +58,18 @@ public:
   room(engine& owner, host& here) : owner_(owner) {
     const std::lock_guard guard{owner_.mutex_};
     owner_.host_ = &here;
+    owner_.monitor_ = state_monitor::actor{sdk::spawn_pinned<state_monitor>(
+        here.loop().unit(), here.loop().ports().timers, here.deployment().findings_source(),
+        owner_.state_)};
     if (owner_.stop_wanted_) here.deployment().stop();
   }
   /// Everything that lives on the reactor besides the components goes.
   ~room() {
     const std::lock_guard guard{owner_.mutex_};
     owner_.host_ = nullptr;
+    caf::anon_send_exit(owner_.monitor_.pointer(), deployment_ended);
+    owner_.monitor_.reset();
+    owner_.broadcast_.reset();
     owner_.coordinators_.clear();
     owner_.recipe_hosts_.clear();
     for (const auto& one : owner_.guests_) {
@@ -100,14 +86,15 @@ private:
 };
 
 engine::engine(caf::actor_system& system, settings added, compose::plan what, bool has_file)
-    : system_(system), added_(std::move(added)), plan_(std::move(what)), has_file_(has_file) {
+    : system_(system), added_(std::move(added)), plan_(std::move(what)), has_file_(has_file),
+      log_(added_.log ? std::make_shared<log_forwarder>(added_.log) : nullptr),
+      state_(std::make_shared<state_publisher>(added_, log_)) {
   list_components(plan_);
 }
 
 compose::load_result engine::load(const yaml& what, const settings& added,
-                                  compose::running_plugins running) {
+                                  compose::named_files files, compose::running_plugins running) {
   const auto variables = added.variables ? added.variables : config::process_environment();
-  const auto files = running ? compose::named_files::check : compose::named_files::warn;
   auto result = what.content()
                     ? compose::load_text(what.name(), *what.content(), added.overrides, variables,
                                          added.types, added.plugin_path, files, running)
@@ -123,7 +110,9 @@ compose::load_result engine::load(const yaml& what, const settings& added,
 }
 
 compose::plan_source engine::source_of(const yaml& what) const {
-  return [this, what](const auto& running) { return load(what, added_, &running); };
+  return [this, what](const auto& running) {
+    return load(what, added_, compose::named_files::check, &running);
+  };
 }
 
 void engine::list_components(const compose::plan& running) {
@@ -150,12 +139,15 @@ void engine::start() {
     if (const auto self = weak.lock()) self->system_ends();
   });
   thread_ = std::thread{[self = shared_from_this()] { self->work(); }};
+  if (log_) observe::register_log_target(log_);
 }
 
 void engine::work() {
   current = this;
   refuse_signals();
+  const observe::log_route_scope route{log_};
   const auto how = run();
+  state_->end(how);
   // From here on nothing of ours uses the actor system.
   guard_->release();
   publish(how);
@@ -174,7 +166,10 @@ outcome engine::run() {
     const auto ended = here->run();
     const outcome how{ended.clean, ended.stuck, ended.reason};
     // What is stuck may hold up the end of the threads for ever, and somebody waits to hear of it.
-    if (how.stuck) publish(how);
+    if (how.stuck) {
+      state_->end(how);
+      publish(how);
+    }
     return how;
   } catch (const std::exception& problem) {
     return {false, false,
@@ -188,11 +183,18 @@ compose::observer engine::observer() {
   result.on_made = [this](const auto& what, const auto& actor) { component_made(what, actor); };
   result.on_reloaded = [this](const compose::plan& running) { list_components(running); };
   if (has_file_) result.read_file = source_of(yaml::file(plan_.source));
+  reactor::posix_disk root{"/"};
+  result.process_status = [sink = log_, memory = sdk::available_memory(root),
+                           volume = observe::volume_bytes_of(plan_.data_dir)] {
+    return observe::process_status(memory, volume,
+                                   sink ? sink->status() : observe::log_output_status());
+  };
   result.on_ready = [this] {
     ready_told_ = true;
+    follow_role();
     tell_made();  // also where one that is dispensable cannot be made
     ready_.set_value(std::nullopt);
-    call("on_ready", added_.on_ready);
+    call_application("on_ready", added_.on_ready);
   };
   return result;
 }
@@ -207,7 +209,20 @@ void engine::component_made(const compose::planned_component& what,
     const std::lock_guard guard{mutex_};
     recipe_hosts_[what.name] = role::recipe::local_host{actor};
   }
+  const auto first = std::ranges::find_if(plan_.components, is_broadcast);
+  if (first != plan_.components.end() && first->name == what.name) {
+    {
+      const std::lock_guard guard{mutex_};
+      broadcast_ = role::broadcast::actor{actor};
+    }
+    if (ready_told_) follow_role();
+  }
   if (++made_count_ == plan_.components.size()) tell_made();
+}
+
+void engine::follow_role() {
+  const std::lock_guard guard{mutex_};
+  broadcast_.send(role::broadcast::attach{monitor_});
 }
 
 void engine::tell_made() {
@@ -222,7 +237,7 @@ void engine::publish(const outcome& how) {
                                        : plan_.source + ": " + how.reason});
   }
   ended_.set_value(how);
-  call("on_ended", added_.on_ended, how);
+  call_application("on_ended", added_.on_ended, how);
 }
 
 // --------------------------------------------------------- from any thread
@@ -250,6 +265,25 @@ outcome engine::stop(nanoseconds within) {
 }
 
 void engine::abandon() {
+  const observe::log_route_scope route{log_};
+  release_thread();
+  close_callbacks();
+}
+
+void engine::close_callbacks() {
+  const auto timeout = std::min(added_.stop_within, for_ever);
+  const bool are_callbacks_done = state_->close(timeout);
+  if (log_) observe::unregister_log_target(*log_);
+  const bool is_sink_done = !log_ || log_->close(timeout);
+  if (are_callbacks_done && is_sink_done) return;
+  log::error("deployment_left_behind",
+             {{"deployment", plan_.source},
+              {"reason", is_sink_done ? "on_role or on_health has not returned"
+                                      : "the log sink has not returned"},
+              {"do", "its thread still runs; exit the process soon"}});
+}
+
+void engine::release_thread() {
   if (on_own_thread()) {
     request_stop();
     thread_.detach();  // it holds on to this object until it is through
@@ -278,6 +312,47 @@ void engine::system_ends() {
 }
 
 // ------------------------------------------------------------------ its use
+
+std::optional<failure> engine::wait_serving(nanoseconds within) {
+  if (state_->current_role() != server_role::none) return std::nullopt;
+  if (is_current_thread()) return failure{would_wait};
+  if (std::ranges::none_of(plan_.components, is_broadcast))
+    return failure{plan_.source + ": no component has the role broadcast; add one"};
+  if (state_->wait_serving(std::min(within, for_ever))) return std::nullopt;
+  std::string reason = "it has not finished its start";
+  if (made_future_.wait_for(nanoseconds{0}) == std::future_status::ready) {
+    auto asked = query_health();
+    if (asked.wait_for(reason_timeout) == std::future_status::ready)
+      if (auto text = asked.get().reason; !text.empty()) reason = std::move(text);
+  }
+  return failure{plan_.source + " does not serve: " + state_->end_reason().value_or(reason)};
+}
+
+std::future<health_report> engine::query_health() {
+  if (!on_own_thread()) made_future_.wait();
+  const auto answer = std::make_shared<deferred_answer<health_report>>();
+  answer->value.reason = state_->end_reason().value_or(answer->value.reason);
+  const std::lock_guard guard{mutex_};
+  monitor_.send(
+      health_query{[answer](health_report report) { answer->value = std::move(report); }});
+  return answer->promise.get_future();
+}
+
+std::future<metrics_report> engine::query_metrics() {
+  if (!on_own_thread()) made_future_.wait();
+  const auto answer = std::make_shared<deferred_answer<metrics_report>>();
+  const std::lock_guard guard{mutex_};
+  if (host_) {
+    host_->deployment().collect_metrics(
+        [answer](metrics_report report) { answer->value = std::move(report); });
+  }
+  return answer->promise.get_future();
+}
+
+role::broadcast::actor engine::main_broadcast() const {
+  const std::lock_guard guard{mutex_};
+  return broadcast_;
+}
 
 std::string engine::coordinator_named(const std::string& name) const {
   const std::lock_guard guard{mutex_};
@@ -352,26 +427,30 @@ result<role::recipe::local_host> engine::running_host(const hosted_recipe& recip
 }
 
 std::future<std::vector<component_status>> engine::status() {
-  const auto answer = std::make_shared<status_answer>();
+  const auto answer = std::make_shared<deferred_answer<std::vector<component_status>>>();
   const std::lock_guard guard{mutex_};
   if (host_) {
-    host_->deployment().collect_status(
-        [answer](std::vector<compose::component_status> all) { answer->give(std::move(all)); });
+    host_->deployment().collect_status([answer](std::vector<compose::component_status> all) {
+      for (auto& one : all) {
+        answer->value.push_back({std::move(one.name), std::move(one.type), one.ready, one.restarts,
+                                 std::move(one.facts)});
+      }
+    });
   }
   return answer->promise.get_future();
 }
 
 std::future<reload_report> engine::reload(const std::optional<yaml>& edited, bool dry_run) {
-  const auto answer = std::make_shared<reload_promise>();
-  answer->report = {reload_report::status::unavailable, server_id{plan_.node_id}, plan_.source,
-                    dry_run, {}, "the deployment has ended; start it again\n"};
+  const auto answer = std::make_shared<deferred_answer<reload_report>>();
+  answer->value = {reload_report::status::unavailable, server_id{plan_.node_id}, plan_.source,
+                   dry_run, {}, "the deployment has ended; start it again\n"};
   auto result = answer->promise.get_future();
   if (!on_own_thread()) made_future_.wait();
   const std::lock_guard guard{mutex_};
   if (host_) {
     host_->deployment().reload(
         {dry_run, "application",
-         [answer](reload_report report) { answer->report = std::move(report); },
+         [answer](reload_report report) { answer->value = std::move(report); },
          edited ? source_of(*edited) : compose::plan_source{}});
   }
   return result;

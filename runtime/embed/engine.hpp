@@ -23,6 +23,8 @@
 #include "runtime/adapter/system_guard.hpp"
 #include "runtime/compose/deployment.hpp"
 #include "runtime/embed/host.hpp"
+#include "runtime/embed/operation/log_forwarder.hpp"
+#include "runtime/embed/operation/state_monitor.hpp"
 
 namespace troupe::embed {
 
@@ -39,7 +41,7 @@ public:
 
   /// Reads and checks a description, for the start or for a reload.
   static compose::load_result load(const yaml& what, const settings& added,
-                                   compose::running_plugins running);
+                                   compose::named_files files, compose::running_plugins running);
 
   engine(const engine&) = delete;
   engine& operator=(const engine&) = delete;
@@ -60,6 +62,13 @@ public:
   [[nodiscard]] nanoseconds patience() const noexcept { return added_.stop_within; }
   [[nodiscard]] const auto& ready() const noexcept { return ready_future_; }
   [[nodiscard]] const auto& ended() const noexcept { return ended_future_; }
+
+  [[nodiscard]] state_publisher& state() const noexcept { return *state_; }
+  std::optional<failure> wait_serving(nanoseconds within);
+  std::future<health_report> query_health();
+  std::future<metrics_report> query_metrics();
+  /// The plan's first component of that role, whose state is the server's. May be empty.
+  [[nodiscard]] role::broadcast::actor main_broadcast() const;
 
   role::coordinator::actor coordinator(const std::string& name);
   /// Returns the host of the recipe `component`, or why there is none.
@@ -95,6 +104,9 @@ private:
   class room;
   void component_made(const compose::planned_component& what, const caf::strong_actor_ptr& actor);
   void tell_made();
+  void follow_role();
+  void release_thread();
+  void close_callbacks();
   void publish(const outcome& how);
   void system_ends();
   [[nodiscard]] std::string coordinator_named(const std::string& name) const;
@@ -107,6 +119,8 @@ private:
   const compose::plan plan_;  ///< Of the start.
   const bool has_file_;
   std::optional<adapter::system_guard> guard_;
+  const std::shared_ptr<log_forwarder> log_;  ///< Null without a sink.
+  const std::shared_ptr<state_publisher> state_;
 
   std::promise<std::optional<failure>> ready_;
   const std::shared_future<std::optional<failure>> ready_future_{ready_.get_future()};
@@ -131,6 +145,8 @@ private:
   std::vector<hosted_recipe> recipes_;
   std::atomic<std::uint64_t> plan_version_ = 0;
   host* host_ = nullptr;
+  state_monitor::actor monitor_;
+  role::broadcast::actor broadcast_;
   bool stop_wanted_ = false;
   std::map<std::string, role::coordinator::actor> coordinators_;
   std::map<std::string, role::recipe::local_host> recipe_hosts_;  ///< by the host's name

@@ -1,27 +1,46 @@
 #include "runtime/embed/notifier.hpp"
 
-#include <exception>
 #include <utility>
 
-#include <troupe/sdk/log.hpp>
-
 #include "runtime/client/signals.hpp"
+#include "runtime/embed/operation/callbacks.hpp"
 
 namespace troupe::embed {
 
-void notifier::stop() {
+void notifier::refuse_calls() {
   {
     const std::lock_guard guard{shared_->mutex};
     shared_->stopping = true;
     shared_->calls.clear();
   }
   shared_->changed.notify_one();
+}
+
+void notifier::stop() {
+  refuse_calls();
   if (!thread_.joinable()) return;
   if (thread_.get_id() == std::this_thread::get_id()) {
     thread_.detach();
   } else {
     thread_.join();
   }
+}
+
+bool notifier::wait_idle(std::chrono::nanoseconds timeout) {
+  std::unique_lock lock{shared_->mutex};
+  if (shared_->caller == std::this_thread::get_id()) return false;
+  return shared_->became_idle.wait_for(lock, timeout, [this] {
+    return shared_->calls.empty() && shared_->caller == std::thread::id{};
+  });
+}
+
+bool notifier::finish(std::chrono::nanoseconds timeout) {
+  const bool is_idle = wait_idle(timeout);
+  refuse_calls();
+  const bool is_blocked = !is_idle && thread_.get_id() != std::this_thread::get_id();
+  if (is_blocked && thread_.joinable()) thread_.detach();
+  stop();
+  return !is_blocked;
 }
 
 bool notifier::push_below(std::size_t limit, std::function<void()> call) {
@@ -42,17 +61,15 @@ void notifier::work(const std::shared_ptr<state>& shared) {
     std::function<void()> call;
     {
       std::unique_lock lock{shared->mutex};
+      shared->caller = {};
+      if (shared->calls.empty()) shared->became_idle.notify_all();
       shared->changed.wait(lock, [&] { return shared->stopping || !shared->calls.empty(); });
       if (shared->stopping) return;
       call = std::move(shared->calls.front());
       shared->calls.pop_front();
+      shared->caller = std::this_thread::get_id();
     }
-    try {
-      call();
-    } catch (const std::exception& problem) {
-      sdk::log::error("callback_failed", {{"callback", "client"}, {"reason", problem.what()},
-                                          {"do", "catch this exception in the callback"}});
-    }
+    call_application("client", call);
   }
 }
 

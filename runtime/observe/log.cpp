@@ -17,6 +17,7 @@
 #include "runtime/base/log_flush.hpp"
 #include "runtime/internal/classic_stream.hpp"
 #include "runtime/observe/error_output.hpp"
+#include "runtime/observe/log_route.hpp"
 #include "runtime/observe/raw_log.hpp"
 
 namespace troupe::sdk::log {
@@ -115,7 +116,8 @@ void write(level at, std::string_view event, std::span<const field> fields) {
   std::string line{event};
   for (const auto& one : fields)
     append_field(line, one.key, one.value);
-  logger.log(to_spdlog(at), "{}", line);
+  const auto route = observe::current_log_route();
+  if (!route || !route->write(at, event, fields, line)) logger.log(to_spdlog(at), "{}", line);
 }
 
 bool writes(level at) { return sink().should_log(to_spdlog(at)); }
@@ -128,7 +130,10 @@ std::string field::decimal_text(long double number) {
 
 void set_level(level lowest) { sink().set_level(to_spdlog(lowest)); }
 
-void flush() { observe::error_output().wait_until_written(last_lines_timeout); }
+void flush() {
+  observe::flush_log_targets(last_lines_timeout);
+  observe::error_output().wait_until_written(last_lines_timeout);
+}
 
 }  // namespace troupe::sdk::log
 

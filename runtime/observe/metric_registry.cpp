@@ -48,6 +48,16 @@ void fill(prometheus::ClientMetric& into, const sdk::histogram& from) {
   into.histogram.sample_sum = from.sum();
 }
 
+embed::metric_series series_of(const sdk::metric_labels& labels, const instrument& source) {
+  prometheus::ClientMetric metric;
+  std::visit([&](const auto& it) { fill(metric, it); }, source);
+  const double values[] = {metric.counter.value, metric.gauge.value, metric.histogram.sample_sum};
+  embed::metric_series series{labels, values[source.index()]};
+  for (const auto& bucket : metric.histogram.bucket)
+    series.buckets.emplace_back(bucket.upper_bound, bucket.cumulative_count);
+  return series;
+}
+
 [[noreturn]] void mistake(const std::string& name, const std::string& what) {
   throw std::logic_error("metric " + name + ": " + what + "; correct the component's code");
 }
@@ -161,6 +171,19 @@ std::map<std::string, double> metric_registry::gauges(const std::string& name,
       if (gauge != nullptr && key == label) values.emplace(value, gauge->value());
   }
   return values;
+}
+
+std::vector<embed::metric_family> metric_registry::families() const {
+  constexpr embed::metric_kind kinds[] = {embed::metric_kind::counter, embed::metric_kind::gauge,
+                                          embed::metric_kind::histogram};
+  std::vector<embed::metric_family> all;
+  const std::lock_guard guard{state_->mutex};
+  for (const auto& [name, family] : state_->families) {
+    all.push_back({name, family.help, kinds[family.series.begin()->second.index()]});
+    for (const auto& [labels, source] : family.series)
+      all.back().series.push_back(series_of(labels, source));
+  }
+  return all;
 }
 
 std::string metric_registry::text(const std::vector<sample>& more) const {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/embed/operation.hpp>
 #include <troupe/sdk/metrics.hpp>
 
 namespace troupe::observe {
@@ -34,6 +35,9 @@ public:
 
   /// Prometheus's text format, version 0.0.4, families sorted by name; `more` are added to them.
   [[nodiscard]] std::string text(const std::vector<sample>& more = {}) const;
+
+  /// The same series as structs, for an application.
+  [[nodiscard]] std::vector<embed::metric_family> families() const;
 
   /// Returns the values of the gauge `name`, by the value of their label `label`.
   [[nodiscard]] std::map<std::string, double> gauges(const std::string& name,

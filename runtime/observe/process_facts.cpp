@@ -7,6 +7,8 @@
 #include <fstream>
 #include <string>
 
+#include <troupe/sdk/sockets.hpp>
+
 #include "runtime/internal/classic_stream.hpp"
 #include "runtime/internal/numbers.hpp"
 #include "runtime/observe/error_output.hpp"
@@ -116,6 +118,27 @@ std::vector<std::pair<std::string, std::string>> log_output_status() {
     status.emplace_back("log_lines_dropped_recent", std::to_string(output.dropped_recently));
   if (output.stalled >= std::chrono::seconds{1})
     status.emplace_back("log_stalled_ms", std::to_string(output.stalled.count()));
+  return status;
+}
+
+std::uintmax_t volume_bytes_of(const std::string& directory) {
+  std::error_code error;
+  auto path = std::filesystem::absolute(directory, error);
+  while (path.has_relative_path() && !std::filesystem::exists(path, error))
+    path = path.parent_path();
+  const auto space = std::filesystem::space(path, error);
+  return error ? 0 : space.capacity;
+}
+
+std::vector<std::pair<std::string, std::string>>
+process_status(std::optional<std::uint64_t> memory_limit, std::uintmax_t volume_bytes,
+               const std::vector<std::pair<std::string, std::string>>& log_status) {
+  auto status = memory_status(memory_limit);
+  status.emplace_back("volume_bytes", std::to_string(volume_bytes));
+  status.insert(status.end(), log_status.begin(), log_status.end());
+  const auto max_files = sdk::file_limit();
+  for (auto& fact : file_status(max_files - sdk::reserved_files(max_files)))
+    status.push_back(std::move(fact));
   return status;
 }
 

@@ -26,4 +26,12 @@ std::vector<std::pair<std::string, std::string>> memory_status(std::optional<std
 /// `log_stalled_ms` if standard error has taken no line for a second or more.
 std::vector<std::pair<std::string, std::string>> log_output_status();
 
+/// The size of the volume that has the directory, or will have it. 0 if it is unknown.
+std::uintmax_t volume_bytes_of(const std::string& directory);
+
+/// Returns the status of a server's process: its memory, volume and files, and `log_status`.
+std::vector<std::pair<std::string, std::string>>
+process_status(std::optional<std::uint64_t> memory_limit, std::uintmax_t volume_bytes,
+               const std::vector<std::pair<std::string, std::string>>& log_status);
+
 }  // namespace troupe::observe

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "runtime/internal/c_locale.hpp"
+#include "runtime/observe/log_route.hpp"
 
 namespace troupe::reactor {
 
@@ -12,7 +13,9 @@ reactor_thread::reactor_thread(caf::actor_system& system, sdk::disk& disk,
                                const reactor_settings& how) {
   std::promise<void> started;
   auto running = started.get_future();
-  thread_ = std::thread{[this, &system, &disk, how, promise = std::move(started)]() mutable {
+  thread_ = std::thread{[this, &system, &disk, how, promise = std::move(started),
+                         route = observe::inheritable_log_route()]() mutable {
+    const observe::log_route_scope inherited{route};
     const internal::server_thread_locale locale;
     run(system, disk, how, std::move(promise));
   }};

@@ -12,6 +12,7 @@
 #include <troupe/base/check.hpp>
 
 #include "runtime/internal/c_locale.hpp"
+#include "runtime/observe/log_route.hpp"
 #include "runtime/reactor/busy_poll.hpp"
 #include "runtime/reactor/thread_manners.hpp"
 
@@ -110,7 +111,10 @@ void worker_threads::run(std::uint32_t number, std::function<void()> job,
     ++target.unfinished;
   }
   if (!target.thread.joinable()) {
-    target.thread = std::thread{[this, &target] { work(target); }};
+    target.thread = std::thread{[this, &target, route = observe::inheritable_log_route()] {
+      const observe::log_route_scope inherited{route};
+      work(target);
+    }};
   }
   target.changed.notify_one();
 }

@@ -96,7 +96,8 @@ void check_process(judgement& judged) {
                  (dropped > 0 ? ", and it has dropped " + count_text(dropped, "line") +
                                     " within five minutes"
                               : ""),
-             "check the program or file that takes its standard error, such as journald");
+             "check the program or file that takes its standard error, such as journald, or "
+             "an embedding application's log sink");
 }
 
 std::string clock_period_text(std::int64_t ms) { return period_text(std::abs(ms / 1000)); }

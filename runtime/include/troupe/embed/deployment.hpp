@@ -14,10 +14,12 @@
 #include <troupe/base/reload_report.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/embed/operation.hpp>
 #include <troupe/roles/coordinator.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 namespace caf {
+class actor;
 class actor_system;
 }  // namespace caf
 
@@ -98,7 +100,23 @@ struct settings {
   std::function<void(const outcome&)> on_ended = {};
   /// How long the destructor, and `stop` without an argument, wait.
   nanoseconds stop_within = std::chrono::minutes{1};
+
+  // The callbacks below run on threads of their own, so a slow or throwing one harms no session.
+  // They may run before the constructor has returned, and none begins after the destructor.
+
+  /// Gets the log instead of standard error. Events that belong to no deployment, such as those of
+  /// pools, go to the oldest deployment of the process that has a sink.
+  log_sink log = {};
+  /// Called for each change of the role, in order.
+  std::function<void(server_role)> on_role = {};
+  /// Called for each change of the status or of the set of findings, on the thread of `on_role`.
+  std::function<void(const health_report&)> on_health = {};
 };
+
+/// Does what `troupe check` does, but with the application's types and linked plugins.
+/// @returns the lines of the warnings.
+/// @throws invalid_deployment with the errors.
+std::vector<std::string> check_deployment(const yaml& what, const settings& added = {});
 
 class engine;
 
@@ -128,6 +146,19 @@ public:
   [[nodiscard]] std::shared_future<std::optional<failure>> ready() const;
   /// Waits for it.
   std::optional<failure> wait_ready() const { return ready().get(); }
+  /// Waits until the server serves clients, for which a member needs a leader. Otherwise it returns
+  /// the reason: that of the deployment's end, or that of its health after `within`.
+  std::optional<failure> wait_serving(nanoseconds within = nanoseconds::max()) const;
+
+  /// The role is information. Only a lock's fencing token makes an action exclusive.
+  [[nodiscard]] server_role current_role() const;
+  /// Needs no leader. The status is `stopped` once the deployment has ended.
+  [[nodiscard]] std::future<health_report> health() const;
+  /// Empty once the deployment has ended. It has no metrics of the process, such as its memory.
+  [[nodiscard]] std::future<metrics_report> metrics() const;
+  /// Sends `subscriber` a `role_changed` and a `health_report`, and further ones after each change.
+  /// The deployment keeps the actor alive until one of the two ends.
+  void subscribe(const caf::actor& subscriber) const;
 
   /// Asks it to stop, and returns at once; `on_ended` and `ended` tell the rest.
   void request_stop();
