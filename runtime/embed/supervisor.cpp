@@ -78,7 +78,19 @@ void supervisor::open_session() {
   } catch (const std::invalid_argument& error) {
     return fail({troupe::client::fault::bad_arguments, "bad_arguments", error.what()});
   }
-  on_session();
+  // Without a leader, a stop would have to wait for the calls of a session that never opens.
+  request(session_, caf::infinite, session_info{})
+      .then(
+          [this, generation = generation_](const session_info_result&) {
+            if (generation != generation_ || is_stopping_) return;
+            is_session_open_ = true;
+            on_session();
+          },
+          [this, generation = generation_](const caf::error& error) {
+            if (generation != generation_) return;
+            warn(to_call_error(error));
+            replace_session();
+          });
 }
 
 bool supervisor::ends_session(const call_error& error) {
@@ -95,7 +107,7 @@ void supervisor::replace_session() {
   caf::anon_send_exit(std::exchange(session_, nullptr), caf::exit_reason::user_shutdown);
   ++generation_;
   after(supervisor_pause, [this] { open_session(); });
-  on_session_end();
+  if (std::exchange(is_session_open_, false)) on_session_end();
 }
 
 void supervisor::retry(const call_error& error, std::function<void()> action) {

@@ -326,7 +326,9 @@ private:
   void send_next(::scheduler::instant now) {
     if (!is_registered_ || is_sending_) return;
     // The registration goes first: otherwise the scheduler would assign a returned task here again.
-    if (table_.is_draining() && !is_drain_announced_) {
+    // An idle pool only closes its session, which does not wait for a quorum.
+    const bool is_idle = table_.running() + table_.unreported() == 0;
+    if (table_.is_draining() && !is_drain_announced_ && !is_idle) {
       return send_in_turn(registration(),
                           [this](const register_result&) { is_drain_announced_ = true; });
     }

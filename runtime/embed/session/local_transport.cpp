@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "runtime/embed/engine.hpp"
+
 namespace troupe::actor_api {
 
 namespace coordinator = role::coordinator;
@@ -12,6 +14,7 @@ namespace {
 
 /// No request of the actor has this id.
 constexpr std::uint64_t close_token = 0;
+constexpr milliseconds close_probe_interval{250};
 
 }  // namespace
 
@@ -43,6 +46,7 @@ caf::message_handler local_transport::start() {
       },
       [this](const coordinator::opened& answer) { on_opened(answer); },
       [this](const coordinator::session_ended& ended) { on_session_ended(ended.cause); },
+      [this](const role::broadcast::inspection& ensemble) { on_quorum_probe(ensemble); },
   };
 }
 
@@ -83,12 +87,29 @@ void local_transport::close() {
   if (!session_) return listener_.on_closed(std::nullopt);
   options_.gateway.send(
       coordinator::write{client_number_, close_token, session_, nullptr, close_session_op{}});
+  probe_quorum();
+}
+
+void local_transport::probe_quorum() {
+  quorum_probe_ = ports_.timers.after(close_probe_interval, [this] {
+    const role::broadcast::asker reply_to{caf::actor_cast<caf::strong_actor_ptr>(&self_)};
+    if (const auto engine = options_.engine.lock())
+      engine->main_broadcast().send(role::broadcast::inspect{reply_to});
+  });
+}
+
+void local_transport::on_quorum_probe(const role::broadcast::inspection& ensemble) {
+  if (!quorum_probe_) return;
+  if (!ensemble.lacks_quorum) return probe_quorum();
+  lose(session_lost_error("this member has no quorum, so the session ends only when the ensemble "
+                          "has a leader again"));
 }
 
 void local_transport::on_wrote(coordinator::wrote& answer) {
   if (answer.token != close_token) return tree_.on_answer(answer);
   if (lost_) return;
   heartbeat_.reset();
+  quorum_probe_.reset();
   const auto error = answer.results.empty() ? error_code::ok : answer.results.front().error;
   if (error == error_code::ok || error == error_code::session_expired)
     return listener_.on_closed(std::nullopt);
@@ -131,6 +152,7 @@ void local_transport::check_liveness() {
 void local_transport::lose(const call_error& reason) {
   if (lost_) return;
   lost_ = reason;
+  quorum_probe_.reset();
   heartbeat_.reset();
   listener_.on_lost(reason);
   recipes_.fail_all(reason);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 
+#include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/coordinator.hpp>
 
 #include "runtime/embed/session/local_recipe_calls.hpp"
@@ -42,6 +43,9 @@ private:
   void on_wrote(role::coordinator::wrote& answer);
   void on_session_ended(close_cause cause);
   void check_liveness();
+  /// A close cannot commit without a quorum, so it then ends at once.
+  void probe_quorum();
+  void on_quorum_probe(const role::broadcast::inspection& ensemble);
   void lose(const call_error& reason);
 
   sdk::pinned_actor& self_;
@@ -57,6 +61,7 @@ private:
   /// The leader cannot expire the session earlier than `timeout_` after this time.
   monotonic_time confirmed_;
   sdk::timer heartbeat_;
+  sdk::timer quorum_probe_;  ///< Set from the start of a close until its outcome.
   bool is_closing_ = false;
   std::optional<call_error> lost_;
 };

@@ -33,7 +33,7 @@ public:
   void on_exit() override;
 
 protected:
-  /// `session()` is a new session.
+  /// `session()` is a new session, which the servers have opened.
   virtual void on_session() = 0;
   /// The session has ended. Its pending calls and retries never reach their handlers.
   virtual void on_session_end() = 0;
@@ -92,6 +92,7 @@ private:
 
   const settings options_;
   caf::actor session_;
+  bool is_session_open_ = false;  ///< `on_session` has been called for `session_`.
   std::uint64_t generation_ = 0;  ///< Grows whenever a session ends.
   std::map<caf::actor_addr, caf::actor> children_;
   std::map<std::uint64_t, std::function<void()>> timers_;
