@@ -74,6 +74,7 @@ public:
       }
       for (const auto& port : declared.ports)
         check_port(component, port);
+      check_hosted_recipes(component);
       for (const auto& reference : declared.mounts)
         check_mount_reference(component, reference);
       for (const auto& required : declared.roles)
@@ -128,6 +129,25 @@ private:
                {port.option, listens + ", which other hosts can use without authentication",
                 open_port_advice},
                true);
+  }
+
+  /// A host's port serves only the recipes that are wired to that host.
+  void check_hosted_recipes(const planned_component& host) {
+    if (host.declared.ports.empty() || host.type->gives.name != role::recipe::host_name) return;
+    for (const auto* other : all_) {
+      if (!share_role(host, *other)) continue;
+      std::vector<std::string> recipes;
+      for (const auto* user : all_)
+        if (mount_option(*user) != nullptr && uses(*user, *other))
+          recipes.push_back(quoted(user->name));
+      if (recipes.empty()) continue;
+      found_.add(severity::warning, host,
+                 {{},
+                  "the port of " + quoted(host.name) + " does not serve " +
+                      config::one_of(recipes) + "; only " + quoted(other->name) + " does",
+                  "connect the clients of each recipe to the gateway in its `wires.host`, or use "
+                  "one gateway"});
+    }
   }
 
   void check_mount_reference(const planned_component& component,
