@@ -43,6 +43,7 @@ struct deployment_request {
   std::vector<std::string> plugin_path;  ///< Directories of `--plugin-path`, in order.
   std::string supersede = {};            ///< The ensemble id of `run --supersede`, or empty.
   compose::running_plugins running = nullptr;  ///< Set while a server reloads the file.
+  compose::missing_code missing = compose::missing_code::refuse;
 };
 
 /// Plugins named on the command line.

@@ -47,7 +47,8 @@ std::optional<compose::plan> load(const deployment_request& request, const surro
                                               around.variables, around.types, request.plugin_path,
                                               compose::named_files::check, request.running)
                          : compose::load_file(request.path, request.settings, around.variables,
-                                              around.types, request.plugin_path);
+                                              around.types, request.plugin_path,
+                                              compose::named_files::warn, nullptr, request.missing);
   if (!result.value) around.err << result.errors;
   if (result.value && result.value->data_dir.starts_with('~'))
     around.err << "troupe: warning: node.data_dir is the existing directory ./"
@@ -161,7 +162,9 @@ int check(const deployment_request& request, const std::optional<compose::plan>&
 
 std::optional<compose::plan> load_deployment(const deployment_request& request,
                                              const surroundings& around) {
-  return load(request, around);
+  auto offline = request;
+  offline.missing = compose::missing_code::leave_out;
+  return load(offline, around);
 }
 
 int run(const deployment_request& request, const surroundings& around) {

@@ -18,6 +18,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path, named_files files,
-                      running_plugins running = nullptr);
+                      running_plugins running = nullptr,
+                      missing_code missing = missing_code::refuse);
 
 }  // namespace troupe::compose

@@ -82,6 +82,16 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
   }
 }
 
+/// Removes the components of unknown types, except those that look like a misspelt built-in type.
+void leave_out_unknown(config::deployment_file& file, const sdk::catalog& known) {
+  std::erase_if(file.components, [&](const auto& component) {
+    const auto& type = component.type.text;
+    if (type.empty() || known.find(type) != nullptr) return false;
+    const auto* const similar = known.find(known.suggest(type));
+    return similar == nullptr || !similar->plugin.empty();
+  });
+}
+
 }  // namespace
 
 bool is_zoo_cfg(const std::string& text) {
@@ -101,7 +111,7 @@ load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path, named_files files,
-                      running_plugins running) {
+                      running_plugins running, missing_code missing) {
   config::report errors;
   const auto source = errors.add_source({name, std::move(text)});
   if (is_zoo_cfg(errors.source_at(source).text)) {
@@ -113,14 +123,14 @@ load_result load_text(const std::string& name, std::string text,
   // As in Docker Compose, these keys only hold anchors.
   std::erase_if(root->entries, [](const auto& entry) { return entry.key.text.starts_with("x-"); });
   return load_tree(name, std::move(*root), errors, settings, variables, types, plugin_path, files,
-                   running);
+                   running, missing);
 }
 
 load_result load_tree(const std::string& name, config::located_value root, config::report& errors,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path, named_files files,
-                      running_plugins running) {
+                      running_plugins running, missing_code missing) {
   config::apply_overlays(root, settings, errors);
   std::error_code ignored;  // The working directory may be gone, which matters only to few files.
   config::expand_environment(root, variables, errors,
@@ -129,8 +139,14 @@ load_result load_tree(const std::string& name, config::located_value root, confi
   config::expand_home_paths(root, variables, errors);
   auto file = config::read_deployment(root, errors);
   const auto where = plugin::search_path::of_program(plugin_path, variables);
+  if (missing == missing_code::leave_out) {
+    std::erase_if(file.plugins, [&](const auto& entry) {
+      return !entry.is_path && !where.find(entry.what.text);
+    });
+  }
   auto brought = load_plugins(file, name, where, types, errors, running);
   const auto& known = brought.types ? *brought.types : types;
+  if (missing == missing_code::leave_out) leave_out_unknown(file, known);
   report_missing_plugins(file, where, known, errors, running != nullptr);
   auto result = make_plan(file, known, errors);
   if (errors.empty()) check_files(result, file, files, errors);
@@ -144,7 +160,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
 load_result load_file(const std::string& path, const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path, named_files files,
-                      running_plugins running) {
+                      running_plugins running, missing_code missing) {
   std::error_code ignored;  // what matters is told by opening and reading the file
   const auto status = std::filesystem::status(path, ignored);
   if (std::filesystem::is_directory(status)) {
@@ -166,7 +182,8 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
                   "check the file and its disk");
   }
   text.resize(static_cast<std::size_t>(file.gcount()));
-  return load_text(path, std::move(text), settings, variables, types, plugin_path, files, running);
+  return load_text(path, std::move(text), settings, variables, types, plugin_path, files, running,
+                   missing);
 }
 
 }  // namespace troupe::compose

@@ -19,6 +19,9 @@ struct load_result {
 /// For a reload, the plugins of the running server; else null. See `plugin::load_plugins`.
 using running_plugins = const std::vector<plugin::loaded_plugin>*;
 
+/// An offline tool needs no recipe, and cannot load those that an application has linked.
+enum class missing_code : bool { refuse, leave_out };
+
 /// Reads a deployment from text: YAML, `--set` values, environment variables, plugins, all checks,
 /// plan.
 /// @param name how errors call the text, usually the path of its file; paths of plugins are
@@ -29,12 +32,14 @@ load_result load_text(const std::string& name, std::string text,
                       const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path = {},
-                      named_files files = named_files::ignore, running_plugins running = nullptr);
+                      named_files files = named_files::ignore, running_plugins running = nullptr,
+                      missing_code missing = missing_code::refuse);
 
 /// The same from a file. A file that is missing, unreadable or a directory is an error like others.
 load_result load_file(const std::string& path, const std::vector<std::string>& settings,
                       const config::environment& variables, const sdk::catalog& types,
                       const std::vector<std::string>& plugin_path = {},
-                      named_files files = named_files::warn, running_plugins running = nullptr);
+                      named_files files = named_files::warn, running_plugins running = nullptr,
+                      missing_code missing = missing_code::refuse);
 
 }  // namespace troupe::compose
