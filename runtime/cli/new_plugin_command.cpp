@@ -119,8 +119,10 @@ int new_plugin(const new_plugin_request& request, const surroundings& around) {
     return refuse(target.string() + " already exists, and was not changed; choose another name");
   const auto templates = around.skeleton.empty() ? shipped_file("skeleton") : around.skeleton;
   if (!fs::is_directory(templates, unknown))
-    return refuse("the templates are missing in " + templates +
-                  "; install the package libtroupe-dev, which has them and the headers");
+    return refuse("this installation has no SDK (" + templates +
+                  " is missing), and the archive never has one. Install the packages troupe and "
+                  "libtroupe-dev, or run `./dev install PREFIX` in the source tree; then use the "
+                  "`troupe` of that installation");
   try {
     new_folder made{target};
     const auto files = write_files(templates, request.name, made.path());

@@ -11,6 +11,7 @@
 #include "runtime/cli/doctor/doctor_command.hpp"
 #include "runtime/cli/doctor/recipe_command.hpp"
 #include "runtime/cli/help/help_commands.hpp"
+#include "runtime/cli/help/outline.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/migrate/command.hpp"
 #include "runtime/cli/migrate/follow.hpp"
@@ -171,7 +172,7 @@ void add_new_plugin(command_spec& app, new_plugin_request& request, const surrou
 
 /// The parser only says that a command is missing, also where there is one that it does not know.
 int explain(const command_spec& app, const std::string& word, std::ostream& err) {
-  const auto meant = sdk::nearest(word, app.subcommand_names());
+  const auto meant = intended_command(word, app.subcommand_names());
   err << "troupe: there is no command " << config::quoted(word) << "; ";
   if (meant.empty())
     err << "`troupe --help` lists them. A recipe's commands need its plugin: if that is not "

@@ -70,6 +70,12 @@ std::vector<command_group> command_groups(const command_info& root) {
   return groups;
 }
 
+std::string intended_command(const std::string& word, const std::vector<std::string>& known) {
+  const bool means_run = word == "start" || word == "serve" || word == "start-foreground";
+  if (means_run && std::ranges::count(known, "run") > 0) return "run";
+  return sdk::nearest(word, known);
+}
+
 command_path find_command(const command_info& root, const std::vector<std::string>& names) {
   command_path path{&root};
   for (const auto& name : names) {
@@ -80,7 +86,7 @@ command_path find_command(const command_info& root, const std::vector<std::strin
     std::vector<std::string> known;
     for (const auto& command : path.back()->subcommands)
       known.push_back(command.name);
-    const auto nearest = sdk::nearest(name, known);
+    const auto nearest = intended_command(name, known);
     const auto parent = command_name(path);
     throw usage_error{
         (path.size() == 1 ? "there is no command " : "`" + parent + "` has no subcommand ") +

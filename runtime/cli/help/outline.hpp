@@ -16,6 +16,9 @@ struct command_group {
 /// Returns the root's commands, grouped by task. No group is empty.
 std::vector<command_group> command_groups(const command_info& root);
 
+/// Returns the command among `known` that an unknown `word` probably means, or an empty string.
+std::string intended_command(const std::string& word, const std::vector<std::string>& known);
+
 /// Follows `names`, which may be aliases, from the root.
 /// @throws usage_error if a name is unknown.
 command_path find_command(const command_info& root, const std::vector<std::string>& names);

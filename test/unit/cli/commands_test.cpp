@@ -56,6 +56,7 @@ TEST_CASE("a command that does not exist is named", "[cli]") {
   const auto near = troupe_program({"chek", good});
   CHECK(near.code == 2);
   CHECK(near.err == "troupe: there is no command \"chek\"; did you mean \"check\"?\n");
+  CHECK(troupe_program({"start"}).err.ends_with("did you mean \"run\"?\n"));
   const auto far = troupe_program({"telephone"});
   CHECK(far.code == 2);
   CHECK(far.err == "troupe: there is no command \"telephone\"; `troupe --help` lists them. A "

@@ -115,7 +115,7 @@ TEST_CASE("new-plugin leaves alone what is there, and says where it cannot write
 
   const auto no_templates = new_plugin("fine", folder.path, "/not/there");
   CHECK(no_templates.code == cli::exit_usage);
-  CHECK(no_templates.err.find("libtroupe-dev") != std::string::npos);
+  CHECK(no_templates.err.find("packages troupe and libtroupe-dev") != std::string::npos);
 
   // Where nobody can make a folder, not even root.
   const auto nowhere = new_plugin("fine", "/proc/self");
