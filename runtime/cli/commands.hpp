@@ -79,7 +79,8 @@ struct new_plugin_request {
 
 /// Declares `--set` and `--plugin-path`.
 void add_deployment_options(command_spec& command, deployment_request& request);
-/// Returns the plan, or nothing after it has printed the errors.
+/// For offline tools: returns the plan without the components whose code this program lacks, or
+/// nothing after it has printed the errors.
 std::optional<compose::plan> load_deployment(const deployment_request& request,
                                              const surroundings& around);
 

@@ -33,6 +33,13 @@ endfunction()
 troupe_example_test(orders Orders)
 troupe_example_test(singleton Singleton)
 
+if(TARGET plugin_barrier_static AND TARGET plugin_sync_static)
+  add_subdirectory(embedded/application)
+  troupe_do_not_optimise(box_office)
+  troupe_process_test(embedded:linked embedded/test_application.py 180 ARGUMENTS Linked
+                      ENVIRONMENT "BOX_OFFICE=$<TARGET_FILE:box_office>")
+endif()
+
 troupe_process_test(compat:feature_level compat/test_feature_level.py 120)
 troupe_process_test(compat:rolling_upgrade compat/test_rolling_upgrade.py 240)
 
@@ -62,6 +69,8 @@ if(TROUPE_SANITIZE)
 endif()
 
 troupe_example_test(installed Installed TIER long)
+troupe_process_test(embedded:second_release embedded/test_application.py 1200 TIER long
+                    ARGUMENTS SecondRelease ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
 foreach(part headers example)
   troupe_process_test(install:${part} plugins/test_install.py 600 TIER long
                       ARGUMENTS ${part} "${CMAKE_BINARY_DIR}")

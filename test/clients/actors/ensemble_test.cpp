@@ -10,6 +10,7 @@
 #include <set>
 #include <vector>
 
+#include <troupe/patterns/queue_pool.hpp>
 #include <troupe/recipes/lock_monitor.hpp>
 #include <troupe/recipes/queue.hpp>
 
@@ -133,6 +134,48 @@ TEST_CASE("session actor: a member without a quorum reports the loss of its sess
   ensemble.follower(0).stop();
   CHECK_THAT(actor.receive<session_lost>().reason, Catch::Contains("has had no leader"));
   CHECK(actor.receive<locks::lost>().token == held.token);
+}
+
+TEST_CASE("embedded ensemble: a subscribed actor follows the role and the health") {
+  embedded_ensemble ensemble{route::embedded};
+  auto& member = ensemble.follower(1);
+  REQUIRE_FALSE(member.wait_serving());
+  test_actor actor{ensemble.system, member};
+  member.subscribe(caf::actor_cast<caf::actor>(actor.self.ptr()));
+  const auto await_status = [&](const std::string& status) {
+    return eventually([&] { return actor.receive<embed::health_report>().status == status; });
+  };
+  CHECK(actor.receive<embed::role_changed>().role == embed::server_role::follower);
+  CHECK(await_status("serving"));
+  ensemble.follower(2).stop();
+  ensemble.follower(0).stop();
+  CHECK(actor.receive<embed::role_changed>().role == embed::server_role::none);
+  CHECK(await_status("starting"));
+  CHECK_THAT(member.wait_serving(milliseconds{1}).value().message, Catch::Contains("not serve"));
+  member.stop();
+  CHECK(await_status("stopped"));
+}
+
+TEST_CASE("embedded ensemble: without a quorum, an idle session or pool waits for no timeout") {
+  embedded_ensemble ensemble{route::embedded};
+  auto& member = ensemble.follower(1);
+  test_actor actor{ensemble.system, member, milliseconds{40'000}};
+  actor.expect(ensemble_lock);
+  ensemble.follower(2).stop();
+  ensemble.follower(0).stop();
+  const auto closed = actor.start<close_session_result>(close_session{})();
+  REQUIRE_FALSE(closed.ok());
+  CHECK_THAT(closed.error().message, Catch::Contains("has no quorum"));
+
+  // The gateway's clients are the four recipes and the sessions.
+  REQUIRE(eventually([&] { return fact_of(member, "local", "clients") == "4"; }));
+  const auto pool = queues::spawn_pool(ensemble.system, member,
+                                       {.queue = "orders", .stop_timeout = std::chrono::hours{1}},
+                                       [] { return caf::actor{}; });
+  CHECK(eventually([&] { return fact_of(member, "local", "clients") == "5"; }));
+  actor.self->monitor(pool);
+  caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
+  CHECK(actor.receive<caf::down_msg>().source == pool.address());
 }
 
 }  // namespace

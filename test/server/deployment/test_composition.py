@@ -142,6 +142,12 @@ class References(CompositionCase):
         self.expect("warning", "rules", r'recipe.topic, but of "rules" \(recipe.trigger\)',
                     **RECIPE_HOST, rules=triggers + ", topics: /rules")
 
+    def test_a_second_native_port_does_not_serve_the_recipes(self):
+        self.expect_nothing(**RECIPE_HOST, second=RECIPE_HOST["native"])
+        self.expect("warning", "second", 'does not serve "locks"; only "native" does',
+                    **RECIPE_HOST, second=RECIPE_HOST["native"],
+                    locks="recipe.lock, mount: /locks, wires: { host: native }")
+
     def test_the_api_needs_the_native_gateway(self):
         self.expect("warning", "http", "needs a gateway.rpc", http="gateway.http, api: true")
         self.expect_nothing(http="gateway.http")
