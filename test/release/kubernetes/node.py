@@ -264,6 +264,7 @@ class Nodes(contextlib.ExitStack):
                     own = [f"{endpoint['hostname']}.{service}"] if "hostname" in endpoint else []
                     names += "".join(f"{endpoint['addresses'][0]} {name} {name}.{NAMESPACE}.svc\n"
                                      for name in (service, *own))
+        names = "127.0.0.1 kubernetes.default.svc\n::1 kubernetes.default.svc\n" + names
         with open(self.hosts, "r+") as file:  # A reader never sees the file truncated.
             file.write(names.ljust(HOSTS_BYTES, "\n"))
 

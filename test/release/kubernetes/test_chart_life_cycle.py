@@ -198,12 +198,19 @@ class LifeCycle(unittest.TestCase):
         self.assertEqual([self.pod(name).uid for name in VOTERS], voters)
         self.troupe("troupe-0", "set", "/data/unsaved", "still served")
 
-    def fail_on_the_first_volume(self):
+    def start_again_when_a_restore_from_a_voter_fails(self):
+        self.assertIn("troupe-restore",
+                      self.fail_on_the_first_volume("troupe-1", "--rollback-on-failure"))
+        self.wait_for_members(1, 2, 3, 101)
+        self.wait_for_rollout()
+        self.assertEqual(self.troupe("troupe-0", "get", "/data/unsaved"), "still served")
+
+    def fail_on_the_first_volume(self, source="latest", *flags):
         """The job cannot delete this directory of an earlier restore, which belongs to root."""
         obstacle = self.volumes.directory("data-troupe-0") / "restore-old/file"
         obstacle.parent.mkdir(0o700)
         obstacle.touch()
-        error = self.upgrade(restore="latest", fails=True)
+        error = self.upgrade(*flags, restore=source, fails=True)
         self.cluster.kubectl("delete", "job/troupe-restore")
         obstacle.unlink()
         obstacle.parent.rmdir()
@@ -350,7 +357,9 @@ class LifeCycle(unittest.TestCase):
         self.start_cluster(NODE_LOCAL, ["a1", "b1", "c1"])
         self.take(self.install, self.switch_to_tls, self.add_observers_and_a_worker,
                   self.replace_a_voter, self.back_up_with_access_control,
-                  self.keep_serving_when_a_restore_fails, self.recover_from_the_last_voter,
+                  self.keep_serving_when_a_restore_fails,
+                  self.start_again_when_a_restore_from_a_voter_fails,
+                  self.recover_from_the_last_voter,
                   self.lose_all_volumes_and_restore, self.move_to_five_voters,
                   self.restore_without_pods_and_two_volumes)
 

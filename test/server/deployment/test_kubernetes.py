@@ -102,6 +102,7 @@ class PreStopHook(unittest.TestCase):
         uname() { echo troupe-2; }
         getent() {
           eval "$NO_DNS" && return 2
+          [ $2 != kubernetes.default.svc ] || echo api STREAM
           for pod in troupe-1 $([ $now -lt $BACK ] || echo troupe-0); do
             [ $2 != $pod ] && [ $2 != ready ] || echo $pod STREAM
           done
@@ -125,6 +126,13 @@ class PreStopHook(unittest.TestCase):
     def test_a_voter_that_is_not_needed_stops(self):
         self.assertEqual(self.stop_time(back=0), 0)
         self.assertEqual(self.stop_time(back=50, no_list="true"), 3)
+
+    def test_a_dns_error_stops_no_needed_voter(self):
+        self.assertEqual(self.stop_time(back=5, no_dns="[ $now -lt 4 ]"), 34)
+        self.assertEqual(self.stop_time(back=2, no_dns="[ $now-$2 = 0-troupe-1 ]"), 31)
+
+    def test_a_voter_stops_when_the_release_has_no_names(self):
+        self.assertEqual(self.stop_time(back=50, no_dns="[ $2 != kubernetes.default.svc ]"), 3)
 
     def test_a_short_outage_does_not_end_the_wait(self):
         outage = "[ $now -ge 5 ] && [ $now -lt 15 ]"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # usage: backups.sh save KEEP | verify SOURCE | send SOURCE | keep-salvaged (on the backup volume)
-#        backups.sh verify-voter | salvage ID | restore (on a voter's volume)
+#        backups.sh verify-voter | salvage | restore (on a voter's volume)
 #        backups.sh await-stop DOMAIN POD...
 # The jobs that save and restore; see templates/restore.yaml. None changes a voter's data directory.
 # SOURCE is `latest` or a file's name. KEY_FILE is the members' encryption_key_file, if any.
@@ -73,7 +73,7 @@ download() {
     base64 -d >"$1"
 }
 
-# Each restore starts far above the epoch of the one before, so that no fencing token repeats.
+# A restore into a new directory cannot see the one before, which may be only minutes old.
 choose_epoch() {
   record=$backups/restored-epoch
   previous=0
@@ -90,28 +90,14 @@ verify_voter() {
   [ -e "$data/ensemble" ] || fail "this voter has no data; set the value restore to another source"
 }
 
-# Saves a backup from a single server that runs on a copy of the voter's data.
-salvage() (
+# Turns the voter's data into a backup, which can travel to the first voter's volume.
+salvage() {
   verify_voter
   # A terminating server may still hold the directory's lock.
-  flock --timeout 120 "$data" cp -R "$data" "$TMPDIR/data" ||
-    fail "cannot copy the voter's data; make sure that its pod is gone, and repeat the upgrade"
-  hash=$(printf %s super:salvage | sha1sum | cut -c 1-40 | tr a-f A-F | basenc --base16 -d | base64)
-  troupe run /usr/share/troupe/configs/single.yaml --set "node.id=$1" \
-    --set "node.data_dir=$TMPDIR/data" --set broadcast.leave_ensemble=true \
-    --set clients.listen=127.0.0.1:0 --set "native.super_digest=super:$hash" \
-    --set "http.admins=digest:super:$hash" ${KEY_FILE:+--set "log.encryption_key_file=$KEY_FILE"} &
-  server=$!
-  unset TROUPE_SERVER TROUPE_TLS_CA
-  export TROUPE_AUTH=digest:super:salvage # The server listens only on this pod's loopback.
-  until troupe status; do
-    kill -0 "$server" || fail "the voter's data does not open; set restore to another source"
-    sleep 1
-  done
-  troupe backup save "$2"
-  kill "$server"
-  wait "$server"
-)
+  flock --timeout 120 "$data" true ||
+    fail "the voter's data is in use; make sure that its pod is gone, and repeat the upgrade"
+  backup save "$1" --from-data-dir "$data"
+}
 
 # The survivor may lack writes that the last backup has, so that backup is kept for good.
 keep_salvaged() {
@@ -141,12 +127,13 @@ restore() {
   sync /var/lib/troupe
 }
 
-# A pod has a DNS name until it is gone.
+# A pod has a DNS name until it is gone. The second lookup tells that from a DNS error.
 await_stop() {
   domain=$1
   shift
   for pod; do
-    while getent ahosts "$pod.$domain" >/dev/null; do
+    while getent ahosts "$pod.$domain" >/dev/null ||
+      ! getent ahosts kubernetes.default.svc >/dev/null; do
       echo "troupe: waiting for the pod $pod to stop. If its node is lost, delete the node" >&2
       sleep 2
     done
@@ -169,7 +156,7 @@ case $1 in
     ;;
   verify-voter) verify_voter ;;
   salvage)
-    salvage "$2" "$TMPDIR/backup"
+    salvage "$TMPDIR/backup"
     upload "$TMPDIR/backup"
     ;;
   keep-salvaged) keep_salvaged ;;

@@ -9,12 +9,15 @@ host=${host%%.*}
 self=$((${host##*-} + 1))
 
 addresses() { getent ahosts "$1" | awk '$2 == "STREAM" { print $1 }'; }
+# getent cannot tell a missing pod from a DNS error, but this name exists in every cluster.
+dns_works() { [ -n "$(addresses kubernetes.default.svc)" ]; }
 uptime_s() { cut -d . -f 1 /proc/uptime; }
 
 # Succeeds if the ensemble needs this voter. $1 is the output of `troupe member list`.
+# Sets `continues` if another voter's pod is meant to keep running.
 is_needed() {
   ready=$(addresses "$READY_VOTERS")
-  voters=0 staying=0 continues=false
+  voters=0 staying=0
   for row in $(echo "$1" | awk 'NR > 1 && $2 != "observer" { print $1 "," $3 "," $5 }'); do
     id=${row%%,*} name=${row##*,} state=${row#*,}
     state=${state%,*} voters=$((voters + 1))
@@ -37,18 +40,26 @@ is_needed() {
   $continues && [ "$staying" -le $((voters / 2)) ]
 }
 
-# One failure can be an election. After three, this voter is not part of a quorum. A wait that has
-# begun lasts until 30 s after the voter was last needed, so that a DNS error does not end it.
-failures=0 rounds=0 earliest_stop=0
-while [ "$failures" -lt 3 ] || [ "$(uptime_s)" -lt "$earliest_stop" ]; do
-  if ! members=$(timeout 8 troupe member list); then
-    failures=$((failures + 1))
-  elif is_needed "$members"; then
-    [ $((rounds % 60)) != 0 ] ||
-      echo "troupe: $host keeps running, because the other voters have no quorum without it." \
-        "Repair the voter that is not ready, or delete its pod; see" \
-        "docs/operate/kubernetes.md#upgrade-while-a-voter-is-down" >>/proc/1/fd/2
-    failures=0 rounds=$((rounds + 1)) earliest_stop=$(($(uptime_s) + 30))
+# Prints the reason $1 once a minute. A wait lasts until 30 s after its last reason.
+keep_running() {
+  [ $((rounds % 60)) != 0 ] ||
+    echo "troupe: $host keeps running, because $1; see" \
+      "docs/operate/kubernetes.md#upgrade-while-a-voter-is-down" >>/proc/1/fd/2
+  doubts=0 rounds=$((rounds + 1)) earliest_stop=$(($(uptime_s) + 30))
+}
+
+# A failed command can be an election, and a missing pod can be one lost DNS response, so each of
+# these must repeat.
+doubts=0 rounds=0 earliest_stop=0
+repair="Repair the voter that is not ready, or delete its pod"
+while [ "$doubts" -lt 3 ] || [ "$(uptime_s)" -lt "$earliest_stop" ]; do
+  continues=false
+  if members=$(timeout 8 troupe member list) && is_needed "$members"; then
+    keep_running "the other voters have no quorum without it. $repair"
+  elif ! dns_works; then
+    keep_running "DNS does not resolve kubernetes.default.svc. Repair the cluster's DNS"
+  elif ! $continues; then
+    doubts=$((doubts + 1))
   elif [ "$(uptime_s)" -ge "$earliest_stop" ]; then
     break
   fi

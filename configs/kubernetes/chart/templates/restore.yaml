@@ -70,7 +70,7 @@ No pod mounts two claims, because the volumes can be in different zones or on di
   {{- end }}
   {{- include "troupe.hookJob" (merge (dict "name" "salvage" "weight" 4 "voter" $survivor
     "affinity" (get $affinities $survivor)
-    "args" (list "salvage" (trimPrefix (print $name "-") $survivor | add1))) $job) }}
+    "args" (list "salvage")) $job) }}
   {{- include "troupe.hookJob" (merge (dict "name" "send" "weight" 5 "backups" true
     "args" (list "keep-salvaged")) $job) }}
 {{- end }}
