@@ -14,6 +14,7 @@
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/history/remote_history.hpp"
 #include "runtime/offline/backup_file.hpp"
+#include "runtime/offline/restore_source.hpp"
 
 namespace troupe::cli::backup {
 namespace {
@@ -22,7 +23,8 @@ namespace fs = std::filesystem;
 
 struct save_request {
   std::string file;
-  std::string point;  ///< Empty for the present.
+  std::string point;      ///< Empty for the present.
+  std::string directory;  ///< Empty for a running server.
   std::string key_file;
 };
 
@@ -92,13 +94,9 @@ std::string keep_old_backup(const fs::path& target, const offline::backup_info& 
   return kept;
 }
 
-int save_to_file(const save_request& request, workplace& at) {
-  const auto target = fs::weakly_canonical(fs::absolute(request.file));
-  pending_file output{target};
-  const int code = request.point.empty()
-                       ? download_backup(at, [&](std::string_view bytes) { output.append(bytes); })
-                       : rebuild_backup(at, request, output.readable_path());
-  if (code != exit_ok) return code;
+/// Checks `output`, gives it the name `target`, and returns the summary.
+json commit_backup(const save_request& request, const fs::path& target, pending_file& output,
+                   std::ostream& err) {
   const auto info = offline::verify_backup_checksums(output.readable_path());
   if (!info) {
     throw_failure({"cannot verify the new backup: " + info.error().message + ". " + request.file +
@@ -106,11 +104,34 @@ int save_to_file(const save_request& request, workplace& at) {
                    "server's, and retry"});
   }
   auto summary = save_summary(request.file, *info, fs::file_size(output.readable_path()));
-  summary["server"] = connected_server(at);
-  if (const auto kept = keep_old_backup(target, *info, at.err); !kept.empty())
-    summary["kept"] = kept;
+  if (const auto kept = keep_old_backup(target, *info, err); !kept.empty()) summary["kept"] = kept;
   output.commit();
+  return summary;
+}
+
+int save_to_file(const save_request& request, workplace& at) {
+  const auto target = fs::weakly_canonical(fs::absolute(request.file));
+  pending_file output{target};
+  const int code = request.point.empty()
+                       ? download_backup(at, [&](std::string_view bytes) { output.append(bytes); })
+                       : rebuild_backup(at, request, output.readable_path());
+  if (code != exit_ok) return code;
+  auto summary = commit_backup(request, target, output, at.err);
+  summary["server"] = connected_server(at);
   print_summary(at.show, summary);
+  return exit_ok;
+}
+
+int save_directory(const save_request& request, standalone_workplace& at) {
+  if (const auto bad = offline::check_stopped(request.directory)) throw_failure(*bad);
+  auto source = value_or_throw(offline::load_directory_source(request.directory, request.key_file));
+  const auto keys = value_or_throw(offline::read_keys(request.key_file));
+  const auto target = fs::weakly_canonical(fs::absolute(request.file));
+  pending_file output{target};
+  if (const auto bad = offline::write_backup(source.tree, source.info.source, keys,
+                                             output.readable_path(), [](std::uint64_t) {}))
+    throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
+  print_summary(at.show, commit_backup(request, target, output, at.err));
   return exit_ok;
 }
 
@@ -169,8 +190,17 @@ void declare_save(command_spec& parent, const runners& run) {
           "Save an earlier state: a zxid, a time, or a duration such as 10m for ten minutes ago")
       ->type_name("POINT")
       ->check(history::point_problem);
+  add_file_name(save, "--from-data-dir", request->directory,
+                "Save the data directory of a stopped server instead")
+      ->type_name("DIR");
   add_key_file(save, request->key_file);
   save.callback([request, run] {
+    if (!request->directory.empty()) {
+      if (request->file == "-" || !request->point.empty())
+        throw usage_error("--from-data-dir needs the name of a file to write, and excludes --at");
+      return run.offline("backup save --from-data-dir",
+                         [&](standalone_workplace& at) { return save_directory(*request, at); });
+    }
     run.online([&](workplace& at) {
       try {
         return request->file == "-" ? save_to_stdout(*request, at) : save_to_file(*request, at);

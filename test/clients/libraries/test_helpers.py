@@ -111,6 +111,7 @@ class Helpers(ProxiedCase):
             self.client.set(f"{root}/changed", "cut")
             wait_until(lambda: driver.proxy.outages[b"/watch/"] < 0, "the watch to reconnect")
             self.assertEqual(mirror.send("snapshot").result()[f"{root}/changed"], "0")
+            wait_until(lambda: mirror.send("stale").result(), "a stale mirror")
             for _ in range(6):
                 self.client.set(f"{root}/changed", "x" * (WINDOW_BYTES // 2))
             self.client.set(f"{root}/changed", "1")
@@ -121,6 +122,7 @@ class Helpers(ProxiedCase):
             self.expect_changes(mirror, root, "deleted ~/gone/child ", "deleted ~/gone ",
                                 "deleted ~/again ", "created ~/again 0", "created ~/again/new 0",
                                 "data_changed ~/changed 1")
+            self.assertIs(mirror.send("stale").result(), False)
             self.client.set(f"{root}/same", "1")
             self.expect_changes(mirror, root, "data_changed ~/same 1")
             self.expect_tree(mirror, root)

@@ -79,8 +79,8 @@ class Backup(BackupCase):
         self.assertIsNone(client.exists("/later"))
         self.assertEqual(client.create("/app/job-", sequence=True), "/app/job-0000000003")
         self.assertGreater(self.token(), last_token)
-        again = self.json("backup", "restore", "b", "--data-dir", "again", "--min-epoch", 50000)
-        self.assertEqual(again["epoch"], 50000)
+        again = self.json("backup", "restore", "b", "--data-dir", "again", "--min-epoch", 10**9)
+        self.assertEqual(again["epoch"], 10**9)
 
     def test_sessions_of_the_backup_cannot_be_resumed_and_expire(self):
         server = self.serve()

@@ -252,6 +252,17 @@ class Undo(BackupCase):
         self.assertEqual(contents(link, "/app"), mistaken)
         self.assertTrue(self.json(*words, "--auth", "digest:boss:pw")["applied"])
 
+    def test_a_full_quota_does_not_stop_the_way_back(self):
+        link = self.connect(self.serve({"tree.enforce_quota": "true"}).address)
+        pipelined(link, [wire.create("/app"), *(wire.create(f"/app/old-{n}") for n in range(8))])
+        self.troupe("setquota", "-N", 9, "/app")
+        before, point = contents(link, "/app"), hex(link.last_zxid)
+        pipelined(link, [wire.delete(f"/app/old-{n}") for n in range(8)])
+        pipelined(link, [wire.create(f"/app/new-{n}") for n in range(8)])
+        self.troupe("undo", "/app", "--to", point, "--apply")
+        self.assertEqual(contents(link, "/app"), before)
+        self.assertIn("QUOTAEXCEEDED", self.troupe("create", "/app/more", code=3).stderr)
+
     def test_a_secure_server_needs_an_admin_and_the_key_and_audits_the_undo(self):
         server = secure.SecureServer(self.enterContext(contextlib.ExitStack()))
         server.start()

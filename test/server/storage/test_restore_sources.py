@@ -1,0 +1,116 @@
+#!/usr/bin/python3
+"""`troupe backup restore` from a backup, a survivor and a copy, as clients see it."""
+
+import shutil
+import time
+
+from support import servers, wire
+from support.backups import BackupCase, contents, flip
+from support.case import main
+from support.python_package import troupe
+from support.servers import wait_until
+
+
+def minutes_since_2026():
+    return int(time.time() - 1_767_225_600) // 60
+
+
+class Sources(BackupCase):
+
+    def token(self, address):
+        link = self.connect(address)
+        link.ok(wire.create("/holder-", flags=2))
+        return link.last_zxid
+
+    def test_tokens_grow_and_a_mirror_follows_on_every_way_back(self):
+        server = self.serve()
+        data = server.data_dir
+        client = self.enterContext(troupe.Client(f"127.0.0.1:{self.http_port}"))
+        client.create("/kept")
+        self.troupe("backup", "save", "b")
+        server.stop()
+        shutil.copytree(data, self.home / "copy")
+        server.start()
+        mirror = self.enterContext(client.mirror("/kept"))
+
+        def copy_with_min_epoch():
+            shutil.rmtree(data)
+            shutil.copytree(self.home / "copy", data)
+            server.set_option("broadcast.min_epoch", 1_999_000_000)  # No double holds these zxids.
+
+        restore = ("backup", "restore", "--data-dir", data)
+        for go_back in (lambda: self.troupe(*restore, "b", "--replace"),
+                        lambda: self.troupe(*restore, "--from-data-dir", "copy"),
+                        copy_with_min_epoch):
+            client.create("/kept/lost")
+            wait_until(lambda: mirror.get("/kept/lost"), "the write in the mirror")
+            last = self.token(server.address)
+            server.stop()
+            wait_until(lambda: mirror.stale, "a stale mirror")
+            go_back()
+            self.assertGreater(self.token(server.start().address), last)
+            wait_until(lambda: not mirror.stale, "a current mirror", 30.0)
+            self.assertEqual(list(mirror.snapshot()), ["/kept"])
+        link = self.connect(server.address)
+        link.ok(wire.create("/kept/new"))
+        new = wait_until(lambda: mirror.get("/kept/new"), "the write in the mirror")
+        self.assertEqual(new.stat.czxid, link.last_zxid)
+        with self.assertRaisesRegex(troupe.Error, "overrun"):
+            client.watch("/kept", after=link.last_zxid + 2**32)
+
+    def test_the_newest_survivor_founds_an_ensemble_with_its_sessions(self):
+        ensemble = self.ensemble()
+        old_id, leader = self.ensemble_id(ensemble), ensemble.leader()
+        behind, lost = (number for number in (1, 2, 3) if number != leader)
+        holder = self.kazoo(ensemble.hosts_of(leader), timeout=40)
+        holder.create("/holder", ephemeral=True)
+        session = holder.client_id[0]
+        ensemble.end(behind)
+        self.create(ensemble.address(leader), range(3))
+        ensemble.end(lost)
+        older, newer = (self.directory(ensemble, number) for number in (behind, leader))
+        restore = ("backup", "restore", "--from-data-dir", newer, "--data-dir")
+        for target in (newer, "elsewhere"):
+            self.assertRegex(self.troupe(*restore, target, code=1).stderr, "in use|is using")
+        ensemble.end(leader)
+
+        self.assertEqual(self.json("inspect", older, newer)["newest"], str(newer))
+        before, minute = self.json("inspect", newer), minutes_since_2026()
+        self.assertEqual(before["ensemble"], old_id)
+        self.troupe("backup", "save", "b", "--from-data-dir", newer)
+        self.assertEqual(self.json("backup", "verify", "b")["zxid"], before["last_zxid"])
+        done = self.json(*restore, newer, "--supersede", old_id)
+        self.assertIn(done["epoch"], range(minute, minutes_since_2026() + 1))
+        self.assertEqual(done["lost_from"], before["last_time"])
+        self.assertEqual(self.json("inspect", done["kept"]), before | {"data_dir": done["kept"]})
+
+        for number in (behind, lost):
+            shutil.rmtree(self.directory(ensemble, number))
+        ensemble.start_all()
+        self.assertEqual(self.created(ensemble.address(behind)), [0, 1, 2])
+        wait_until(lambda: holder.connected, "the client to reconnect", 30.0)
+        self.assertEqual((holder.client_id[0], holder.exists("/holder").ephemeralOwner),
+                         (session, session))
+
+    def test_a_bad_source_changes_nothing(self):
+        shutil.copy(servers.ROOT / "test/frozen/release-0.4.0/state.backup", self.home / "b")
+        restore = ("backup", "restore", "--data-dir", "data")
+        self.assertRegex(self.troupe(*restore, "b").stderr,
+                         r"(?s)between 20\S+ and 20\S+ is lost.*are held.*--min-epoch \d+")
+        shutil.copytree(self.home / "data", self.home / "copy")
+        for file in (self.home / "b", *self.home.glob("copy/snapshots/*")):
+            flip(file, 200)
+
+        def state():
+            return contents(self.home / "data") | {str(self.home / "data/lock"): None}
+        before = state()
+        for source in (["b", "--replace"], ["--from-data-dir", "copy"], ["--from-data-dir", "no"]):
+            self.troupe(*restore, *source, code=1)
+        for sources in ([], ["b", "--from-data-dir", "copy"]):
+            self.troupe(*restore, *sources, code=2)
+        self.assertEqual(state(), before)
+        self.assertEqual(self.json("inspect", "copy", "data", code=1)["newest"], "data")
+
+
+if __name__ == "__main__":
+    main()
