@@ -89,6 +89,7 @@ bool job_monitor::note_event(const std::string& job, std::string_view event,
 }
 
 void job_monitor::clear() {
+  objects_at_limit_ = 0;
   unmatched_.clear();
   for (auto& named : jobs_)
     hide(named.second);
@@ -161,6 +162,11 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
     if (now < entry.overdue_until) overdue.push_back(&entry.health);
     if (now < entry.unannounced_until) unannounced.push_back(&entry.health);
   }
+  troupe::health::add_finding(
+      facts,
+      {"object_limit_reached", "reached its limit of jobs, workers or run_once names",
+       "delete unused jobs, or names below MOUNT/once, or mount another scheduler"},
+      objects_at_limit_);
   add_job_finding(facts,
                   {"scheduler_runs_failed", "failing jobs",
                    "run `troupe tasks runs --state failed`, and rerun or repair them"},

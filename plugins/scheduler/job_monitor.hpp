@@ -29,6 +29,7 @@ public:
   /// Takes a log event of this leader. Returns whether the job needs an `update` to show it.
   bool note_event(const std::string& job, std::string_view event, troupe::monotonic_time now);
   void set_unmatched(unmatched_jobs jobs) { unmatched_ = std::move(jobs); }
+  void set_objects_at_limit(std::size_t count) noexcept { objects_at_limit_ = count; }
   /// Forgets all jobs, and removes their series.
   void clear();
   /// Returns all jobs once a minute, and otherwise none. No event reports a change of an ACL.
@@ -57,6 +58,7 @@ private:
   const troupe::sdk::gauge omitted_;
   std::map<std::string, job_entry> jobs_;
   unmatched_jobs unmatched_;
+  std::size_t objects_at_limit_ = 0;
   std::size_t shown_ = 0;  ///< The entries with `has_series`.
   troupe::monotonic_time next_refresh_ = {};
 };

@@ -231,8 +231,8 @@ void serve_delete_pool(call_context& in, calls::DeletePoolParams::Reader params,
 
 void serve_run_once(call_context& in, calls::RunOnceParams::Reader params,
                     calls::RunOnceResults::Builder results) {
-  const auto reply =
-      run_once(in.with, string_of(params.getName()), params.getSlot(), in.call.session);
+  const auto reply = run_once(in.with, string_of(params.getName()), params.getSlot(),
+                              in.call.session, in.call.who);
   // Only a new name is new work.
   auto& tree = in.with.tree();
   const auto record = tree.node(in.with.paths().once(string_of(params.getName())));

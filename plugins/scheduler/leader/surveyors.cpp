@@ -1,11 +1,26 @@
 #include "leader/surveyors.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "decisions/calls/guard.hpp"
+#include "decisions/runs/queries.hpp"
+#include "decisions/runs/runs.hpp"
 
 namespace scheduler {
 namespace {
 
 constexpr troupe::milliseconds survey_pause{1'000}, queue_age_period{10'000};
+
+std::size_t count_objects_at_limit(book& with) {
+  const auto at_limit = [&](const char* kind, std::size_t limit) -> std::size_t {
+    const auto parent = with.tree().node(with.paths().folder(kind));
+    const auto count = static_cast<std::size_t>(parent ? parent->stat.num_children : 0);
+    return count >= limit ? count : 0;
+  };
+  return at_limit("jobs", most_jobs) + at_limit("workers", most_workers) +
+         at_limit("once", most_once);
+}
 
 }  // namespace
 
@@ -61,6 +76,10 @@ load_surveyor::load_surveyor(const term_context& term, job_monitor& monitor)
 
 void load_surveyor::measure_age_later() {
   age_timer_ = term_.actor.after(queue_age_period, [this] {
+    term_.decide("limits", count_objects_at_limit,
+                 [this](const troupe::sdk::decided<std::size_t>& count) {
+                   if (count.value != nullptr) monitor_.set_objects_at_limit(*count.value);
+                 });
     term_.decide(
         "measure",
         [from = age_.after](book& with) {

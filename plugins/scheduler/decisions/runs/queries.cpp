@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/shared_limit.hpp>
 
 #include "codec/record_codec.hpp"
 #include "decisions/calls/rights.hpp"
@@ -197,7 +198,7 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
 }
 
 once_reply run_once(book& with, const std::string& name, std::int64_t slot,
-                    troupe::session_id session) {
+                    troupe::session_id session, const troupe::identities& caller) {
   if (!is_name(name)) {
     refuse(error_code::bad_arguments,
            "\"" + name.substr(0, 80) +
@@ -215,8 +216,9 @@ once_reply run_once(book& with, const std::string& name, std::int64_t slot,
     must(with.tree().set_data(path, bytes, troupe::any_version), "write", path);
     return {true, slot};
   }
-  const auto all = with.tree().node(with.paths().folder("once"));
-  if (all && static_cast<std::size_t>(all->stat.num_children) >= most_once) {
+  troupe::sdk::txn in{with.tree(), with.paths().root(), session, caller};
+  const auto names = in.mount() / "once";
+  if (!troupe::sdk::has_share(in, {{}, most_once, names, names})) {
     refuse(error_code::quota_exceeded,
            "runOnce has reached its limit of " + std::to_string(most_once) +
                " names; delete unused ones below " + with.paths().folder("once"));

@@ -71,6 +71,6 @@ struct once_reply {
 /// So many names there are at most.
 inline constexpr std::size_t most_once = 4096;
 once_reply run_once(book& with, const std::string& name, std::int64_t slot,
-                    troupe::session_id session);
+                    troupe::session_id session, const troupe::identities& caller = {});
 
 }  // namespace scheduler
