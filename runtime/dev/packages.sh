@@ -52,7 +52,7 @@ lint_packages=(
 package_packages=(dpkg-dev file patchelf "${pip_packages[@]}")
 long_test_packages=(
   "${integration_packages[@]}" "${lint_packages[@]}" "${package_packages[@]}" lintian patch systemd
-  cron
+  cron locales
 )
 # Debian 12's default clang, 14, lacks parts of C++20 that Troupe uses.
 fuzz_packages=(clang-19 libclang-rt-19-dev)
