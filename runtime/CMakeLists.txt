@@ -67,7 +67,10 @@ target_link_libraries(troupe PUBLIC troupe_client CAF::core $<BUILD_INTERFACE:tr
 
 # The part of libtroupe.so that reads deployments and starts them.
 sources_below(sources compose config plugin)
-add_library(troupe_startup OBJECT ${sources})
+# The offline tools and the simulator both read and create data directories.
+set(directory_sources new_directory.cpp stored_history.cpp stored_tree.cpp)
+list(TRANSFORM directory_sources PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/offline/")
+add_library(troupe_startup OBJECT ${sources} ${directory_sources})
 add_custom_target(troupe_sdk_abi DEPENDS "${sdk_abi_header}")
 add_dependencies(troupe_startup troupe_sdk_abi)
 add_dependencies(troupe troupe_sdk_abi)
@@ -114,7 +117,8 @@ sources_below(sources cli offline)
 set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")
 set(allocator_source "${CMAKE_CURRENT_SOURCE_DIR}/cli/allocator.cpp")
-list(REMOVE_ITEM sources ${program_sources} ${allocator_source} ${zoo_cfg_sources})
+list(REMOVE_ITEM sources ${program_sources} ${allocator_source} ${zoo_cfg_sources}
+     ${directory_sources})
 # `troupe migrate` adapts the package's unit.
 set(unit_source "${CMAKE_CURRENT_BINARY_DIR}/generated/packaged_unit.c++")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS packaging/troupe-zookeeper.service)

@@ -85,8 +85,13 @@ result<stored_history> stored_history::open(const std::string& directory,
   if (!std::filesystem::is_directory(directory, ignored))
     return failure{directory +
                    " is not a directory, or is not accessible; name a server's node.data_dir"};
+  return open(std::make_unique<reactor::posix_disk>(directory), std::move(keys));
+}
+
+result<stored_history> stored_history::open(std::unique_ptr<sdk::disk> disk,
+                                            storage::shared_keys keys) {
   stored_history history;
-  history.disk_ = std::make_unique<reactor::posix_disk>(directory);
+  history.disk_ = std::move(disk);
   history.keys_ = std::move(keys);
   if (auto bad = history.read_small_files()) return *bad;
   if (auto bad = history.check_pending_repairs()) return *bad;

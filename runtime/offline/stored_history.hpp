@@ -36,6 +36,7 @@ class stored_history {
 public:
   /// Fails if a server could not start from the directory, or would first have to repair it.
   static result<stored_history> open(const std::string& directory, storage::shared_keys keys);
+  static result<stored_history> open(std::unique_ptr<sdk::disk> disk, storage::shared_keys keys);
 
   [[nodiscard]] const storage::directory_identity& identity() const noexcept { return identity_; }
   [[nodiscard]] const storage::epoch_facts& epochs() const noexcept { return epochs_; }

@@ -79,6 +79,14 @@ void recipe_actor::support_quotas(std::vector<object_parts> parts) {
 
 void recipe_actor::inherit_acls() noexcept { driver_->declared().inherits_acls = true; }
 
+void recipe_actor::on_restore(restore_step step) {
+  driver_->restores().set_hook([body = std::move(step)](decision_tree& tree, txn&,
+                                                        const restore_info& restore,
+                                                        const std::string& position) {
+    return body(tree, restore, position);
+  });
+}
+
 // ---------------------------------------------------------------- calls
 
 void recipe_actor::answer(std::uint64_t call, blob results,

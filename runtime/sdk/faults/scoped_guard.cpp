@@ -7,6 +7,8 @@
 #include <troupe/base/health.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/sdk/leader/restore_runner.hpp"
+
 namespace troupe::sdk::faults {
 namespace {
 
@@ -20,9 +22,11 @@ quarantine::handler_run guard_run(std::string_view name, std::string_view path) 
 class scoped_guard final : public mount_guard {
 public:
   scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
-               std::shared_ptr<const quarantine::recipe_gate> gate, bool checks_senders)
+               std::shared_ptr<const quarantine::recipe_gate> gate, bool checks_senders,
+               bool has_restore_hook)
       : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)),
-        checks_senders_(checks_senders), name_(inner_->name()) {
+        checks_senders_(checks_senders), has_restore_hook_(has_restore_hook),
+        name_(inner_->name()) {
     try {
       elsewhere_ = inner_->elsewhere();
     } catch (const std::exception& error) {
@@ -65,6 +69,8 @@ public:
     const auto& call = running.handler().call;
     gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}});
     if (!checks_senders_) tree.require(owner_->mount, {}, grant_write, message.sender);
+    if (has_restore_hook_ && !message.check_only)
+      leader::require_restores_handled(tree, owner_->mount);
     return inner_->receive(tree, message);
   }
   std::vector<std::string> elsewhere() const override { return elsewhere_; }
@@ -89,6 +95,7 @@ private:
   const std::shared_ptr<const handler_owner> owner_;
   const std::shared_ptr<const quarantine::recipe_gate> gate_;
   const bool checks_senders_;  ///< Otherwise a message needs a grant on the whole mount.
+  const bool has_restore_hook_;
   // The recipe's actor asks for these once, so that a fault has an owner and spares the tree.
   const std::string name_;
   std::vector<std::string> elsewhere_;
@@ -100,9 +107,9 @@ private:
 std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,
                                                std::shared_ptr<const handler_owner> owner,
                                                std::shared_ptr<const quarantine::recipe_gate> gate,
-                                               bool checks_senders) {
+                                               bool checks_senders, bool has_restore_hook) {
   return std::make_shared<scoped_guard>(std::move(inner), std::move(owner), std::move(gate),
-                                        checks_senders);
+                                        checks_senders, has_restore_hook);
 }
 
 void add_guard_finding(const mount_guard* guard,

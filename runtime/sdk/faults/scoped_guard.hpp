@@ -17,7 +17,7 @@ namespace troupe::sdk::faults {
 std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,
                                                std::shared_ptr<const handler_owner> owner,
                                                std::shared_ptr<const quarantine::recipe_gate> gate,
-                                               bool checks_senders);
+                                               bool checks_senders, bool has_restore_hook);
 
 /// Adds a finding to a recipe's status if its guard, which may be null, has failed in that way.
 void add_guard_finding(const mount_guard* guard,

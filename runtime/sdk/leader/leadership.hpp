@@ -16,7 +16,7 @@ namespace troupe::sdk::leader {
 
 enum class lead_state : std::uint8_t {
   following,  ///< This server does not lead. Calls are refused.
-  starting,   ///< The mount's watch is requested. Calls are queued, or they would miss changes.
+  starting,   ///< Calls are queued until the mount's watch is set and the restore hook is done.
   serving,    ///< Handlers and hooks run.
   halted,     ///< A fault has stopped the recipe for this term. Only essential methods run.
 };

@@ -1,7 +1,6 @@
 #include "runtime/sdk/leader/recipe_driver.hpp"
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 #include <kj/common.h>
@@ -9,6 +8,7 @@
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
+#include "runtime/sdk/faults/exception_text.hpp"
 #include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/leader/release_ticket.hpp"
 
@@ -25,16 +25,6 @@ constexpr std::size_t max_decisions_before_turns = 256;
 /// The tree filters events by the watcher's identities. A recipe must receive all of them.
 identities recipe_identity() {
   return std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
-}
-
-std::string current_exception_text() {
-  try {
-    throw;
-  } catch (const std::exception& error) {
-    return error.what();
-  } catch (...) {
-    return "the thrown object is not a std::exception";
-  }
 }
 
 }  // namespace
@@ -110,6 +100,7 @@ adapter::job::resume_result recipe_driver::resume(adapter::run_context* unit,
 
 void recipe_driver::exit() {
   keeper_.reset();
+  restores_.stop();
   lead_.exit();
   calls_.end_all();
   decisions_.clear();
@@ -142,7 +133,8 @@ void recipe_driver::serve(recipe_method what, std::function<void(const recipe_ca
 void recipe_driver::guard(std::shared_ptr<const mount_guard> how) {
   // Before the start there is no gate, and `attached` wraps the guard.
   if (how && gate_)
-    how = faults::with_scopes(std::move(how), owner_, gate_, declared_.handlers_check_permissions);
+    how = faults::with_scopes(std::move(how), owner_, gate_, declared_.handlers_check_permissions,
+                              restores_.has_hook());
   guard_ = std::move(how);
 }
 
@@ -343,7 +335,7 @@ void recipe_driver::submit(std::shared_ptr<const decision> what,
   if (decisions_.size() > max_decisions_)
     return reject(error_code::throttled,
                   "too many decisions of the recipe are in progress (max_decisions); retry later");
-  if (!declared_.decisions_check_gate && gate_ && gate_->may_deny()) {
+  if (!declared_.decisions_check_gate && gate_ && gate_->may_deny() && !restores_.is_running()) {
     const auto name = what->name().substr(decision_prefix_.size());
     if (const auto denied =
             gate_->check({handler_kind::decision, name, {}, {}, asked_by_ == call_identity{}}))
@@ -444,7 +436,11 @@ void recipe_driver::on(const role::broadcast::serving_changed& message) {
 void recipe_driver::on(const role::coordinator::read_done& message) {
   lead_.saw(message.zxid);
   if (keeper_) keeper_->on(message);
-  if (!lead_.watch_answered(message.token, message.result.error)) return;
+  if (lead_.watch_answered(message.token, message.result.error))
+    restores_.start([this] { begin_term(); });
+}
+
+void recipe_driver::begin_term() {
   lead_.begin_term(gate_->check_recipe().has_value());
   run_hook("on_leader", [this] { actor_.on_leader(true); });
   for (const auto number : calls_.attempt_numbers())
@@ -452,6 +448,7 @@ void recipe_driver::on(const role::coordinator::read_done& message) {
 }
 
 void recipe_driver::step_down() {
+  restores_.stop();
   const bool had_term = lead_.leads();
   const bool was_serving = lead_.step_down() == lead_state::serving;
   if (had_term) decisions_.clear();
@@ -492,6 +489,7 @@ void recipe_driver::report_status(std::uint64_t token) {
   report_.set_open(calls_.attempts(), decisions_.size());
   if (keeper_) keeper_->add_facts(facts);
   faults::add_guard_finding(guard_.get(), facts);
+  restores_.add_finding(facts);
   if (!gate_ || !gate_->check({handler_kind::message, "add_facts"}))
     guarded(handler_kind::message, "add_facts", [&] { actor_.add_facts(facts); });
   actor_.supervisor_.send(role::component::status_report{token, actor_.number_, std::move(facts)});

@@ -21,6 +21,7 @@
 #include "runtime/sdk/leader/pending_decisions.hpp"
 #include "runtime/sdk/leader/recipe_declarations.hpp"
 #include "runtime/sdk/leader/recipe_report.hpp"
+#include "runtime/sdk/leader/restore_runner.hpp"
 #include "runtime/sdk/leader/served_methods.hpp"
 #include "runtime/sdk/quarantine/keeper.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
@@ -56,6 +57,7 @@ public:
   [[nodiscard]] leader::call_table& calls() noexcept { return calls_; }
   [[nodiscard]] leader::call_responder& responder() noexcept { return responder_; }
   [[nodiscard]] leader::leadership& lead() noexcept { return lead_; }
+  [[nodiscard]] leader::restore_runner& restores() noexcept { return restores_; }
   [[nodiscard]] const auto& gate() const noexcept { return gate_; }
   [[nodiscard]] const auto& releasing() const noexcept { return releasing_; }
 
@@ -88,6 +90,7 @@ private:
   void reconfigure(const option_values& options);
   void on(const role::broadcast::serving_changed& message);
   void on(const role::coordinator::read_done& message);
+  void begin_term();
   void step_down();
   void quarantines_changed();
   void report_status(std::uint64_t token);
@@ -115,6 +118,7 @@ private:
   leader::recipe_report report_;
   leader::served_methods methods_;
   leader::leadership lead_;
+  leader::restore_runner restores_{*this};
   leader::call_admission admission_;
   leader::call_table calls_;
   leader::call_responder responder_;

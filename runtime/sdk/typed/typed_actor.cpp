@@ -79,6 +79,13 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   if (handlers_->hides_private_znode) hide_child(".sdk");
   declare_object_kinds(handlers_->object_kinds);
   if (handlers_->parts) support_quotas(*handlers_->parts);
+  if (handlers_->restore_handler) {
+    detail::recipe_driver::of(*this).restores().set_hook(
+        [step = handlers_->restore_handler](decision_tree&, txn& in, const auto&... rest) {
+          return step(in, rest...);
+        },
+        versions_->supported());
+  }
   for (std::size_t i = 0; i < handlers_->methods.size(); ++i)
     serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
   if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||

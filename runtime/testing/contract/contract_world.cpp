@@ -163,11 +163,19 @@ void contract_world::change_leader() {
     throw std::runtime_error{"the ensemble does not recover from a leader change"};
 }
 
+void contract_world::restore(const sim_backup& source) {
+  ensemble_.restore(source);
+  ++restores_;
+  if (!ensemble_.start() || !ensemble_.client(1).open() || !stranger().open())
+    throw std::runtime_error{"the ensemble does not start after a restore"};
+  session_ = ensemble_.client(1).session();
+}
+
 void contract_world::require_healthy() {
   for (std::uint32_t member = 1; member <= ensemble_.size(); ++member) {
     if (!ensemble_.server(member).running())
       throw std::runtime_error{"a server has ended: " + ensemble_.server(member).failure()};
-    if (ensemble_.host().times_mounted(member, mount_) > 1)
+    if (ensemble_.host().times_mounted(member, mount_) > 1 + restores_)
       throw std::runtime_error{"the recipe has failed and restarted"};
   }
 }

@@ -79,6 +79,8 @@ public:
 
   /// Lets another member lead. Sessions survive.
   void change_leader();
+  /// Restores the ensemble, and gives both callers new sessions.
+  void restore(const sim_backup& source);
   /// Throws if a server has ended or the recipe has restarted.
   void require_healthy();
 
@@ -93,6 +95,7 @@ private:
   session_id session_;                        ///< The owner's.
   std::map<const sdk::json_method*, std::string> latest_results_;
   std::uint64_t last_request_id_ = 0;
+  int restores_ = 0;
 };
 
 }  // namespace troupe::testing

@@ -10,6 +10,7 @@
 
 #include "runtime/testing/contract/abandoned_calls.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
+#include "runtime/testing/contract/restore_check.hpp"
 
 namespace troupe::testing {
 namespace {
@@ -44,6 +45,7 @@ public:
     run("garbage", [this] { check_unrelated_garbage(); });
     for (std::size_t index = 0; index < contract_.samples.size(); ++index)
       run("garbage", [this, index] { check_damaged_state(index); });
+    run("restore", [this] { check_restores(contract_, *world_, method_); });
     run("denied caller", [this] { check_denied_caller(); });
     run("cancellation", [this] { check_cancellation(); });
     for (auto& violation : abandoned_call_violations(contract_, *schema_, seed_))

@@ -3,6 +3,7 @@
 
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/restore_info.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -46,6 +47,13 @@ void server_files(std::string_view input) {
     const auto origin = decode_origin(text);
     TROUPE_CHECK(!origin || encode_origin(*origin) == internal::with_ungrouped_ids(text),
                  "only what was written by us is read");
+    return;
+  }
+  if (which == 'R') {
+    const auto all = decode_restores(text);
+    if (all.empty()) return;
+    TROUPE_CHECK(decode_restores(append_restore(text, all.back())).back() == all.back(),
+                 "the newest restore is read as it was written");
     return;
   }
   if (which % 3 == 0) return round_trip(identity_file, text, read_identity, write_identity);

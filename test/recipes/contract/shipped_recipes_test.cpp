@@ -6,6 +6,8 @@
 #include <troupe/testing/recipe_contract.hpp>
 #include <troupe/testing/sim_client.hpp>
 
+#include "runtime/testing/contract/restore_check.hpp"
+
 namespace troupe::testing {
 namespace {
 
@@ -64,6 +66,7 @@ TEST_CASE("recipe.lock") {
                              "await_revoke"};
   contract.keeps_retry_records = false;
   contract.ignores_late_attempts = true;
+  contract.tokens = {"acquire/locks/0/token", "observe/token", "acquire_permits/locks/0/token"};
   require_contract(contract);
 }
 
@@ -104,6 +107,7 @@ TEST_CASE("recipe.scheduler") {
   contract.garbage = {"garbage", "jobs/bad", "runs/etl/k-bad", "pools/bad", "workers/bad"};
   contract.session_scoped = {"poll", "report", "append_logs"};
   contract.idempotent = {"report"};
+  contract.tokens = {"poll/assignments/0/fence"};
   require_contract(contract);
 }
 
@@ -160,8 +164,18 @@ TEST_CASE("recipe.topic") {
       {"delete", frees, R"({"topic": "news"})"},
   };
   contract.garbage = {"garbage", "bad", ".sdk/data/topics/bad"};
+  contract.tokens = {"join/token"};
   contract.garbage_cleanup = {{"delete", frees, R"({"topic": "bad"})"}};
   require_contract(contract);
+}
+
+TEST_CASE("a number that a restore repeats is no token") {
+  auto contract = contract_of("topic");
+  contract.samples = {{"publish", adds, R"({"topic": "news", "data": "a"})"}};
+  contract.tokens = {"publish/offsets/0"};
+  contract_world world{contract, 1};
+  std::string method;
+  CHECK_THROWS_WITH(check_restores(contract, world, method), Catch::Contains("goes from 0 to 0"));
 }
 
 TEST_CASE("recipe.trigger") {
@@ -268,6 +282,7 @@ TEST_CASE("recipe.group") {
   contract.garbage = {"garbage", "bad", ".sdk/data/groups/bad"};
   contract.garbage_cleanup = {{"delete", frees, R"({"group": "bad"})"}};
   contract.session_scoped = {"release", "leave"};
+  contract.tokens = {"join/incarnation", "assignment/owned/0/token"};
   require_contract(contract);
 }
 

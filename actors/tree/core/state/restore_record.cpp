@@ -19,18 +19,19 @@ wall_time last_transaction_time(const state& source) {
 restore_info record_restore(state& source, std::uint32_t epoch, wall_time now, bool run_missed) {
   const restore_info restore{epoch, source.applied(), last_transaction_time(source), now,
                              run_missed};
+  const auto at = zxid::of(epoch, 1);
   const std::string path{restores_path};
   const node* record = source.find(path);
   const blob text{append_restore(record != nullptr ? source.nodes().data(*record) : "", restore)};
   if (record != nullptr) {
-    source.apply(change::set_data{path, text, 0}, restore.source_zxid, restore.source_time, record);
+    source.apply(change::set_data{path, text, 0}, at, restore.source_time, record);
   } else if (const node* parent = source.find(parent_path(path))) {
     change::create_node creation;
     creation.path = path;
     creation.data = text;
     creation.acl = {{permission_read, {"world", "anyone"}}};
     creation.parent_children_created = source.nodes().children_created(*parent) + 1;
-    source.apply(creation, restore.source_zxid, restore.source_time, record);
+    source.apply(creation, at, restore.source_time, record);
   }
   return restore;
 }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/base/restore_info.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/coordinator.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -92,6 +93,11 @@ struct decided {
   refusal_facts about = {};
 };
 
+/// One transaction of a restore hook. It gets the empty position first, and returns the next
+/// position, or the empty one when it is done.
+using restore_step =
+    std::function<std::string(decision_tree&, const restore_info&, const std::string& position)>;
+
 /// The base of a recipe's actor. A recipe serves calls only while its server leads, and only then
 /// hears of changes; elsewhere its calls are answered `not_leader`.
 ///
@@ -162,6 +168,8 @@ protected:
   /// Declares that the znodes of clients inherit ACLs as with the option `inherit_acl`, whatever
   /// its value. In the constructor.
   void inherit_acls() noexcept;
+  /// As `recipe::on_restore`. The steps are decisions, and precede `on_leader`. In the constructor.
+  void on_restore(restore_step step);
   /// Null in the constructor.
   [[nodiscard]] const std::shared_ptr<const quarantine::recipe_gate>& gate() const noexcept;
 

@@ -183,6 +183,13 @@ public:
       std::function<std::set<std::string>(txn&)> subtrees,
       std::function<std::size_t(txn&, std::span<const change>)> handler,
       std::function<void(txn&, zxid after, std::span<const role::tree::lost_changes>)> gap);
+  /// Adapts the recipe's state after a restore has lost writes (docs/extend/restores.md). Each step
+  /// is a transaction, and the last one commits before any call, timer, change or message is
+  /// handled. `step` gets the empty position first, and returns the next one, or the empty one.
+  void on_restore(
+      std::function<std::string(txn&, const restore_info&, const std::string& position)> step) {
+    handlers_.restore_handler = std::move(step);
+  }
   /// Handles what other recipes pass to `txn::send`. The sender is the txn's caller.
   void on_message(std::function<void(txn&, const recipe_message&)> handler);
   /// Lets the recipe keep clients from deleting a child of the mount, such as one that carries the
@@ -253,6 +260,7 @@ public:
     std::vector<std::pair<health::recipe_finding, gauge>> findings = {};
     std::vector<std::string> object_kinds = {};
     std::optional<std::vector<object_parts>> parts = {};
+    std::function<std::string(txn&, const restore_info&, const std::string&)> restore_handler = {};
     std::vector<upgrade_step> upgrades = {};  ///< To version 2, 3 and so on.
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }

@@ -62,6 +62,8 @@ struct recipe_contract {
   /// Methods whose overlapping attempts may get different results, such as "accepted" and
   /// "duplicate".
   std::vector<std::string> idempotent = {};
+  /// Results that are fencing tokens, such as "join/token". They must grow across a restore.
+  std::vector<std::string> tokens = {};
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for

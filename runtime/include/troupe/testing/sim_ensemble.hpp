@@ -4,10 +4,12 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include <troupe/base/restore_info.hpp>
 #include <troupe/sdk/component_type.hpp>
 #include <troupe/testing/sim_client.hpp>
 #include <troupe/testing/sim_host.hpp>
@@ -34,6 +36,15 @@ struct sim_ensemble_options {
   std::string peer_options = {};
   /// Options of `tree.znode`, with commas between them: "max_bytes: 1MiB".
   std::string tree_options = {};
+};
+
+/// The state of an ensemble at one moment: the files of its leader, by path.
+struct sim_backup {
+  std::map<std::string, std::string> files;
+};
+
+struct sim_restore_options {
+  bool run_missed = false;  ///< As `--run-missed`.
 };
 
 /// Three servers, or as many as wanted, in one thread and in virtual time, each with a client in
@@ -96,6 +107,14 @@ public:
   /// is `lost` or they are cut off. To stall the member after a `slow` notice, `pause` it.
   sdk::fault_notice inject_fault(std::uint32_t member, const sdk::fault_notice& notice,
                                  bool lost = false);
+
+  /// Returns a backup with every acknowledged write.
+  /// @throws std::runtime_error if no member leads within a minute.
+  [[nodiscard]] sim_backup backup();
+  /// Crashes all members, replaces their disks, and restores member 1. Call `start` next. The
+  /// backup's sessions last until their timeout.
+  /// @throws std::runtime_error if the restore fails.
+  restore_info restore(const sim_backup& source, sim_restore_options options = {});
 
   /// For so long, one thing after another happens to a minority of members: their power goes, they
   /// are paused, or cut off. It happens while the world is run by this object or its clients.

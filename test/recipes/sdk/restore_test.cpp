@@ -1,0 +1,105 @@
+/// The restore hook, on three simulated servers.
+#include <catch2/catch.hpp>
+
+#include <string>
+
+#include <troupe/testing/recipe_fixture.hpp>
+
+#include "schemas/mailbox.capnp.h"
+
+namespace troupe::testing {
+namespace {
+
+using journal_calls = mailbox::Mailbox::Client;
+constexpr std::size_t journal_steps = 100;
+
+std::string append_to_journal(sdk::txn& txn, const std::string& entry) {
+  const auto found = txn.find(txn.mount() / "journal");
+  auto text = std::string{found ? found->data.view() : ""} + entry;
+  txn.put(txn.mount() / "journal", text);
+  return text;
+}
+
+/// Each handler adds a letter to the journal. The hook fails while `/obstacle` exists.
+void define_journal(sdk::recipe& recipe) {
+  recipe.serve(&journal_calls::takeRequest, [](sdk::txn& txn, auto, auto results) {
+    results.setText(append_to_journal(txn, "c"));
+  });
+  recipe.serve(&journal_calls::attendRequest, [](sdk::txn& txn, auto, auto) {
+    txn.set_timer("timer", "", txn.now() + milliseconds{1000});
+  });
+  recipe.serve(&journal_calls::purgeRequest, [](sdk::txn& txn, auto, auto) {
+    txn.send({"/journal", "target", "id", "", txn.caller()});
+  });
+  recipe.on_timer("timer", [](sdk::txn& txn, const std::string&) { append_to_journal(txn, "t"); });
+  recipe.on_message([](sdk::txn& txn, const recipe_message&) { append_to_journal(txn, "m"); });
+  if (recipe.options().text("mount") != "/journal") return;
+  recipe.on_restore([](sdk::txn& txn, const restore_info& restore, const std::string& position) {
+    if (txn.find(sdk::znode{"/obstacle"})) sdk::txn::refuse(error_code::bad_arguments, "obstacle");
+    append_to_journal(txn, restore.run_missed ? "R" : "r");
+    return position.size() + 1 == journal_steps ? std::string{} : position + " ";
+  });
+}
+
+void add_journal_type(sdk::catalog& types) {
+  types.add(sdk::recipe_type(
+      {.name = "recipe.journal", .summary = "A journal.", .define = define_journal}));
+}
+
+struct journal_world : recipe_fixture {
+  explicit journal_world(std::uint64_t seed = 1)
+      : recipe_fixture(seed, add_journal_type, "/journal", "type: recipe.journal",
+                       "  sender: { type: recipe.journal, mount: /sender }\n") {}
+
+  auto begin_call() {
+    return begin(&journal_calls::takeRequest, {}, [](auto) {});
+  }
+  std::string journal() { return finish(begin_call())->getText(); }
+  error_code send() {
+    return call(&journal_calls::purgeRequest, {.mount = "/sender"}, [](auto) {}).error;
+  }
+};
+
+TEST_CASE("each step of the restore hook commits once, before calls and timers") {
+  for (std::uint64_t seed = 1; seed <= seed_count(30); ++seed) {
+    CAPTURE(seed);
+    journal_world world{seed};
+    auto& ensemble = world.ensemble();
+    world.call(&journal_calls::attendRequest, {}, [](auto) {});
+    const auto saved = ensemble.backup();
+    const auto saved_at = ensemble.server(1).clock().wall();
+    world.run_for(milliseconds{2000});
+    REQUIRE(world.journal() == "tc");
+    const auto record = ensemble.restore(saved);
+    CHECK((record.source_time.ms > saved_at.ms - 1000 && record.source_time.ms <= saved_at.ms));
+    REQUIRE(ensemble.start());
+    ensemble.run_for(milliseconds{seed * 10});
+    ensemble.crash(ensemble.leader().value());
+    CHECK(world.journal().find_first_not_of('r') == journal_steps);
+    REQUIRE(ensemble.heal());
+    ensemble.crash(ensemble.leader().value());
+    world.run_for(milliseconds{3000});
+    CHECK(world.journal().size() == journal_steps + 3);
+  }
+}
+
+TEST_CASE("a failing restore hook holds back calls and messages, and misses no restore") {
+  journal_world world;
+  auto& ensemble = world.ensemble();
+  REQUIRE(ensemble.client(1).create("/obstacle") == error_code::ok);
+  for (const bool run_missed : {false, true}) {
+    ensemble.restore(ensemble.backup(), {run_missed});
+    REQUIRE(ensemble.start());
+  }
+  const auto waiting = world.begin_call();
+  world.run_for(milliseconds{3000});
+  CHECK_FALSE(world.is_answered(waiting));
+  CHECK(world.send() == error_code::throttled);
+  REQUIRE(ensemble.client(1).remove("/obstacle") == error_code::ok);
+  CHECK(std::string{world.finish(waiting)->getText().cStr()} ==
+        std::string(journal_steps, 'r') + std::string(journal_steps, 'R') + "c");
+  CHECK(world.send() == error_code::ok);
+}
+
+}  // namespace
+}  // namespace troupe::testing
