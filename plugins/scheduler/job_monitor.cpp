@@ -150,6 +150,21 @@ void job_monitor::add_quarantine_finding(std::vector<std::pair<std::string, std:
                   known, scopes - known.size());
 }
 
+void job_monitor::add_held_finding(std::vector<std::pair<std::string, std::string>>& facts) const {
+  std::vector<const job_health*> holding;
+  std::map<std::string, std::string> fire_times;
+  for (const auto& [job, entry] : jobs_) {
+    if (entry.health.held.empty()) continue;
+    holding.push_back(&entry.health);
+    fire_times[job] = entry.health.held;
+  }
+  add_job_finding(
+      facts,
+      {"scheduler_runs_held", "jobs with fire times that may have run before a restore",
+       "check whether they ran. Then run `troupe tasks backfill` or `troupe tasks dismiss`"},
+      holding, 0, fire_times);
+}
+
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
   std::vector<const job_health*> failing, missing, full, cut_short, unmatched, overdue, unannounced;
@@ -198,6 +213,7 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                    "jobs with a recent failure that did not reach their on_failure",
                    "the event of this name in the leader's log gives the run and the reason"},
                   unannounced);
+  add_held_finding(facts);
 }
 
 }  // namespace scheduler

@@ -50,6 +50,7 @@ private:
     std::uint64_t failed_runs = 0;
   };
 
+  void add_held_finding(std::vector<std::pair<std::string, std::string>>& facts) const;
   void show(job_entry& entry);
   void hide(job_entry& entry);
 

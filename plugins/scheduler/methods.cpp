@@ -14,6 +14,7 @@
 #include "decisions/runs/backfill_report.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/following.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/logs.hpp"
@@ -199,6 +200,9 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
     return delete_job(in.with, job_param(params));
   case Action::STOP_BACKFILL:
     return stop_backfill(in.with, job_param(params));
+  case Action::DISMISS_HELD:
+    return dismiss_held(in.with, job_param(params),
+                        params.getRun().size() > 0 ? run_param(params) : std::string{});
   case Action::CANCEL_RUN:
     return cancel_all(in.with, job_param(params), run_param(params));
   case Action::DELETE_RUN:

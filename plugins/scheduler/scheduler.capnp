@@ -192,6 +192,7 @@ struct JobFacts {
   failing @10 :Bool;            # The newest finished run has failed.
   lastSuccessMs @11 :Int64 $Recipe.timestamp;  # The end of the newest successful run.
   jobSet @12 :Text;             # The set of files that `troupe tasks apply` took the job from.
+  heldFireTimes @13 :UInt32 $Recipe.addedIn(5);  # They may have run before a restore.
 }
 
 struct WorkerFacts {
@@ -286,6 +287,7 @@ enum Action {
   pauseAll @12;                 # The mount starts no runs and assigns no tasks.
   resumeAll @13;
   stopBackfill @14;             # Stops a job's backfill. Its active runs continue.
+  dismissHeld @15;              # Drops a job's held fire times, or only the one that `run` names.
 }
 
 struct WorkerSettings {
@@ -491,6 +493,9 @@ struct TriggerRecord {
   backfillForce @21 :Bool;
   backfillUser @22 :Text;
   stoppingUntil @23 :Int64;     # Workers may still run a deleted run's tasks; elapsed time.
+  fenceEpoch @24 :UInt32;       # The upper 32 bits of `fence`.
+  lostUntil @25 :Int64;         # Only in the znode `triggers`: the end of a restore's lost interval.
+  held @26 :List(Int64);        # Fire times of a lost interval that wait for an operator.
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
@@ -507,6 +512,8 @@ struct DroppedRecord {          # instants that became no runs, oldest first
     repeated @6 :Bool;          # They came again after a clock step backwards, and had runs.
     stepSeconds @7 :Int32;      # The clock step forwards that skipped them.
     noRoom @8 :Bool;            # Their runs did not fit the tree or the mount.
+    restored @9 :Bool;          # They may have run in a restore's lost interval.
+    dismissed @10 :Bool;        # They were held, and an operator has dropped them.
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include "alerts.hpp"
 #include "decisions/calls/guard.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "leader/leader_term.hpp"
 
 namespace scheduler {
@@ -17,6 +18,15 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
   if (context.options.has("alerts"))
     alerts_ = std::make_unique<alert_sender>(context.options.text("alerts"), mount(), context);
   declare_mount();
+  on_restore([paths = layout{mount()}](troupe::decision_tree& tree,
+                                       const troupe::restore_info& restore,
+                                       const std::string& position) {
+    const settings common{paths, {}, {}};
+    book with{tree, common, tree.next_zxid().value};
+    auto next = handle_restore(with, restore, position);
+    with.commit();
+    return next;
+  });
   for (const auto& served : scheduler_methods()) {
     serve(served.method, [this, &served](const troupe::sdk::recipe_call& call) {
       if (term_) return term_->calls().add(call, served);

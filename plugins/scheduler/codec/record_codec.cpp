@@ -5,6 +5,8 @@
 #include <capnp/any.h>
 #include <schemas/scheduler.capnp.h>
 
+#include <troupe/base/ids.hpp>
+
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 
@@ -56,10 +58,14 @@ troupe::blob encode(const trigger_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
     const bool is_extended = record.gaps != schedule_gaps{} || !record.newest_finished.empty() ||
                              record.last_success != 0;
+    const troupe::zxid fence{record.fence};
+    const bool is_restored = fence.epoch() != 0 || record.lost_until != 0 || !record.held.empty();
     const bool is_newest =
         record.catching_up || record.backfill != backfill_options{} || record.stopping_until != 0;
-    auto root = init_record<wire::TriggerRecord>(pointer, is_newest, is_extended ? 13 : 5,
-                                                 is_extended ? 5 : 4);
+    auto root = is_newest ? init_record<wire::TriggerRecord>(pointer, is_restored, 14, 6)
+                          : init_record<wire::TriggerRecord>(pointer, is_restored,
+                                                             is_extended ? 13 : 5,
+                                                             is_extended ? 5 : 4);
     root.setLast(record.last);
     root.setNext(record.next);
     put_texts(root.initActive(static_cast<unsigned>(record.active.size())), record.active);
@@ -71,7 +77,12 @@ troupe::blob encode(const trigger_record& record) {
     root.setBackfillActive(record.backfill_active);
     root.setTimer(text_of(record.timer));
     put_texts(root.initFollowing(static_cast<unsigned>(record.following.size())), record.following);
-    root.setFence(record.fence);
+    root.setFence(fence.counter());
+    if (is_restored) {
+      root.setFenceEpoch(fence.epoch());
+      root.setLostUntil(record.lost_until);
+      root.setHeld(kj::arrayPtr(record.held.data(), record.held.size()));
+    }
     if (is_newest) {
       root.setCatchingUp(record.catching_up);
       root.setStoppingUntil(record.stopping_until);
@@ -107,7 +118,10 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.timer = string_of(root.getTimer());
     for (const auto one : root.getFollowing())
       to.following.push_back(string_of(one));
-    to.fence = root.getFence();
+    to.fence = troupe::zxid::of(root.getFenceEpoch(), root.getFence()).value;
+    to.lost_until = root.getLostUntil();
+    for (const auto due : root.getHeld())
+      to.held.push_back(due);
     to.gaps = {root.getClockOffset(), root.getMissedUntil(), root.getRepeatedUntil(),
                root.getSteppedAt(), root.getStep()};
     to.newest_finished = string_of(root.getNewestFinished());
@@ -140,6 +154,8 @@ troupe::blob encode(const dropped_record& record) {
       ranges[i].setRepeated(one.repeated);
       ranges[i].setStepSeconds(one.step_seconds);
       ranges[i].setNoRoom(one.no_room);
+      ranges[i].setRestored(one.restored);
+      ranges[i].setDismissed(one.dismissed);
       if (has_runs) root.getRuns().set(i, text_of(one.run));
     }
   });
@@ -160,6 +176,8 @@ bool decode(std::string_view bytes, dropped_record& to) {
                         from.getRepeated(),
                         from.getStepSeconds(),
                         from.getNoRoom()};
+      one.restored = from.getRestored();
+      one.dismissed = from.getDismissed();
       if (next_run < runs.size()) one.run = string_of(runs[next_run++]);
       // A reason that is not known here stops no job: all this is for people.
       if (read_enum(from.getWhy(), drop_reasons, one.why)) to.ranges.push_back(std::move(one));

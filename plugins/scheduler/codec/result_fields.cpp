@@ -116,6 +116,7 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setFailing(job.failing);
   to.setLastSuccessMs(job.last_success);
   to.setJobSet(text_of(job.job_set));
+  to.setHeldFireTimes(job.held_fire_times);
   put_each(job.runs, to.initRuns(list_size(job.runs)));
 }
 

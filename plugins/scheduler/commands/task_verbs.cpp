@@ -145,6 +145,17 @@ int remove(const task_wish& wish, task_door& door, workplace& at) {
 int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::stop_backfill, wish, door, at);
 }
+int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
+  if (!wish.on.job.empty()) return act(tasks::action::dismiss_held, wish, door, at);
+  if (!wish.all) return wrong(at, "name a JOB, or pass --all");
+  for (const auto& listed : all_jobs(wish.mount, door)) {
+    if (listed.held_fire_times == 0) continue;
+    door.call(tasks::control{
+        .action = tasks::action::dismiss_held, .job = listed.job, .mount = wish.mount});
+  }
+  at.show.done();
+  return exit_ok;
+}
 int skip(const task_wish& wish, task_door& door, workplace& at) {
   return mark_task(tasks::action::skip_task, wish, door, at);
 }
@@ -347,6 +358,11 @@ void add_beginnings(declarer& to) {
       ->show_default();
   range.add_flag("--force", to.wish().force,
                  "Include fire times whose history was evicted, although they may have run");
+  auto& dismiss = to.about(
+      to.add("dismiss", "Drop fire times that are held after a restore", dismiss_fire_times, "etl"),
+      0, 2);
+  dismiss.add_flag("--all", to.wish().all, "Drop the held fire times of all jobs")
+      ->excludes(dismiss.get_option("JOB"));
 }
 
 void add_controls(declarer& to) {

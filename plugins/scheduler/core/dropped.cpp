@@ -49,6 +49,9 @@ bool remember(dropped_record& record, dropped_range more) {
 }
 
 std::string why_dropped(const dropped_range& what) {
+  if (what.dismissed) return "it was held after a restore, and then dismissed";
+  if (what.restored)
+    return "it may have run in the lost interval of a restore, and is too old to be held (misfire)";
   if (what.repeated) {
     return "the clock stepped back, and this fire time already has a run from before that step";
   }

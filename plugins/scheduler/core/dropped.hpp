@@ -41,6 +41,8 @@ struct dropped_range {
   std::int32_t step_seconds = 0;  ///< The clock step forwards that skipped them; 0 for none.
   bool no_room = false;           ///< Their runs did not fit the tree or the mount.
   std::string run = {};           ///< Set for an event or a followed run, which is no fire time.
+  bool restored = false;          ///< They may have run in the lost interval of a restore.
+  bool dismissed = false;         ///< They were held, and an operator has dropped them.
   bool operator==(const dropped_range&) const = default;
 };
 

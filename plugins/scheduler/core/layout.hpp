@@ -2,7 +2,7 @@
 ///
 ///     <root>/jobs/<job>                      which definition counts
 ///           /jobs/<job>/<revision>           a definition; never changes
-///           /triggers                        the fence with which new jobs begin
+///           /triggers                        the fence with which new jobs begin; lost fire times
 ///           /triggers/<job>                  when it is due, which runs are active
 ///           /triggers/<job>/dropped          instants that became no runs
 ///           /runs/<job>/<run>                a run

@@ -53,7 +53,7 @@ struct trigger_record {
   std::vector<std::string> following;  ///< runs of other jobs that are to be followed
   /// Of the tasks of new runs. Runs that are gone had none above it, so that whoever still works on
   /// one of them has no right to another one with the same name.
-  std::uint32_t fence = 1;
+  std::uint64_t fence = 1;
   schedule_gaps gaps = {};
   std::string newest_finished = {};  ///< Of the finished runs, the one that began last.
   instant newest_begun = 0;          ///< When that run began.
@@ -62,6 +62,8 @@ struct trigger_record {
   bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
   backfill_options backfill = {};
   instant stopping_until = 0;  ///< Workers may still run a deleted run's tasks; elapsed time.
+  instant lost_until = 0;  ///< Only in the parent znode: the end of a restore's lost interval.
+  std::vector<instant> held = {};  ///< Fire times that may have run in a lost interval; ascending.
   bool operator==(const trigger_record&) const = default;
 };
 

@@ -1,6 +1,7 @@
 #include "decisions/surveys.hpp"
 
 #include "decisions/runs/eviction.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/runs/triggers.hpp"
 
 namespace scheduler {
@@ -21,9 +22,10 @@ job_health health_of_job(book& with, const std::string& job) {
   health.is_quota_full =
       with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
   health.is_retention_cut_short = is_retention_cut_short(with, job);
+  health.held = held_range(*trigger);
   if (const auto* const dropped = with.dropped(job)) {
     for (const auto& range : dropped->ranges)
-      if (!range.repeated) health.last_missed = range.noticed;
+      if (!range.repeated && !range.dismissed) health.last_missed = range.noticed;
   }
   return health;
 }

@@ -19,6 +19,7 @@ struct job_health {
   bool is_quota_full = false;
   bool is_retention_cut_short = false;
   std::string path = {};  ///< The znode whose grants govern the job.
+  std::string held = {};  ///< The range of its held fire times; empty if there are none.
 };
 
 struct job_survey {

@@ -166,6 +166,12 @@ void for_each_record(F f) {
   delayed.backfill = {true, true, "ops"};
   delayed.stopping_until = 7;
   f("trigger-3", delayed);
+  delayed.fence = 0x8'0000'0009;
+  delayed.lost_until = 10;
+  delayed.held = {11, 12};
+  f("trigger-4", delayed);
+  f("dropped-3",
+    dropped_record{{{1, 2, 3, drop_reason::missed, "", false, false, 0, false, "", true, true}}});
   f("dropped-2",
     dropped_record{{{1, 1, 3, drop_reason::missed, "", false, false, 0, true, "k-2"}}});
   auto stale = fuller_task();

@@ -78,12 +78,14 @@ public:
 
   void run() {
     add_worker();
+    const bool has_restores = random_.chance(1, 3);
     for (int i = 0; i < 200; ++i) {
       both_.loses_decisions = random_.chance(1, 10);
       both_.pass(1);
       step();
       both_.check();
       if (i % 10 == 0) both_.audit();
+      if (has_restores && random_.chance(1, 25)) back_up_or_restore();
     }
     finish();
   }
@@ -224,6 +226,20 @@ private:
     }
   }
 
+  /// One backup may be restored several times. Sessions survive, as they do on a survivor.
+  void back_up_or_restore() {
+    if (!backup_ || random_.chance(1, 4)) {
+      backup_.emplace(both_.backup(), sessions_);
+      return;
+    }
+    if (random_.chance(1, 3)) return both_.dismiss("etl");
+    both_.pass(static_cast<duration>(random_.below(20'000)));
+    both_.restore(backup_->first, random_.chance(1, 4));
+    sessions_ = backup_->second;
+    both_.check();
+    both_.audit();
+  }
+
   void raise_priority() {
     const auto names = both_.tasks_where([](const auto& task) { return !is_over(task.state); });
     if (names.empty()) return;
@@ -270,6 +286,7 @@ private:
   lockstep& both_;
   troupe::prng& random_;
   std::map<std::string, std::uint64_t> sessions_;
+  std::optional<std::pair<lockstep_backup, decltype(sessions_)>> backup_;
   std::vector<std::pair<task_name, claim>> claims_;
   std::uint64_t last_key_ = 100, last_session_ = 0;
 };

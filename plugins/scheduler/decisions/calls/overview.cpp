@@ -74,6 +74,7 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
     status.next = trigger->next;
     status.failing = trigger->failing;
     status.last_success = trigger->last_success;
+    status.held_fire_times = static_cast<std::uint32_t>(trigger->held.size());
   }
   status.job_set = definition.job_set;
   return status;

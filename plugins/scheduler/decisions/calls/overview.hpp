@@ -22,6 +22,7 @@ struct job_status {
   bool failing = false;              ///< The newest finished run has failed.
   instant last_success = 0;
   std::string job_set = {};
+  std::uint32_t held_fire_times = 0;
 };
 
 struct job_page {

@@ -39,6 +39,20 @@ holding_record* book::holding(std::string_view worker) {
   return holdings_.find(tree_, paths().inbox(worker));
 }
 
+const trigger_record& book::mount_trigger() {
+  if (mount_trigger_) return *mount_trigger_;
+  const auto parent = tree_.node(paths().folder("triggers"));
+  trigger_record stored;
+  const bool is_valid = parent && parent->data.size() > 0 && decode(parent->data.view(), stored);
+  return mount_trigger_.emplace(is_valid ? std::move(stored) : trigger_record{});
+}
+
+void book::set_mount_trigger(trigger_record record) {
+  const auto path = paths().folder("triggers");
+  must(tree_.set_data(path, encode(record), troupe::any_version), "set", path);
+  mount_trigger_ = std::move(record);
+}
+
 record_zxids book::run_zxids(std::string_view job, std::string_view run) const {
   return runs_.zxids(tree_, paths().run(job, run));
 }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -102,6 +103,10 @@ public:
   task_record* task(const task_name& name);
   pool_record* pool(std::string_view pool);
   holding_record* holding(std::string_view worker);
+  /// The record in the znode `triggers`, whose `fence` and `lost_until` apply to all jobs.
+  const trigger_record& mount_trigger();
+  /// Writes it at once.
+  void set_mount_trigger(trigger_record record);
 
   /// Of a record that this decision has read or added.
   [[nodiscard]] record_zxids run_zxids(std::string_view job, std::string_view run) const;
@@ -164,6 +169,7 @@ private:
   std::uint64_t random_;
   table<job_record> jobs_;
   table<trigger_record> triggers_;
+  std::optional<trigger_record> mount_trigger_;
   table<dropped_record> dropped_;
   table<run_record> runs_;
   table<bulk_record> bulks_;

@@ -4,12 +4,17 @@
 
 #include "decisions/runs/archive.hpp"
 #include "decisions/runs/queries.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 
 namespace scheduler {
 
 namespace {
+
+constexpr const char* why_held =
+    "it is held, because it may have run in the lost interval of a restore; start it with `troupe "
+    "tasks backfill`, or drop it with `troupe tasks dismiss`";
 
 /// The newest series of dropped instants that this one belongs to.
 const dropped_range* series_of(const dropped_record* dropped, instant due) {
@@ -39,6 +44,7 @@ std::string why_not_yet(book& with, const std::string& job, instant due) {
 std::string why_none(book& with, const std::string& job, instant due) {
   const auto& definition = newest_definition(with, job);
   const auto& trigger = trigger_of(with, job);
+  if (std::ranges::binary_search(trigger.held, due)) return why_held;
   if (due < with.now() - static_cast<duration>(definition.days_kept) * one_day) {
     return "that time is older than the history that the job keeps (history_days)";
   }
@@ -86,8 +92,9 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   const auto run = what.run.empty() ? run_of(what.last) : what.run;
   const std::string subject = what.run.empty() ? "the fire time" : "the event or followed run";
   const std::string advice =
-      what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
-                    : "; to avoid this, change the settings in parentheses";
+      what.restored ? "; backfill it only if it has not run"
+      : what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
+                      : "; to avoid this, change the settings in parentheses";
   if (remember(record, std::move(what))) {
     with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
                                  subject + " started no run: " + why + advice});
@@ -117,6 +124,7 @@ std::string explain_job(book& with, const std::string& job) {
               " queued=" + std::to_string(trigger.queued.size()) +
               (trigger.backfill_from == 0 ? "" : " backfill=" + run_of(trigger.backfill_from)) +
               "\n";
+  if (!trigger.held.empty()) text += "no run " + held_range(trigger) + ": " + why_held + "\n";
   if (const auto* dropped = with.dropped(job))
     for (auto one = dropped->ranges.rbegin(); one != dropped->ranges.rend(); ++one)
       text += line_of(*one);

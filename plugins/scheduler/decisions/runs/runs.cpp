@@ -15,17 +15,6 @@ namespace scheduler {
 
 using troupe::error_code;
 
-namespace {
-
-/// Of a new job: no job that is gone had one above it.
-std::uint32_t first_fence(book& with) {
-  const auto folder = with.tree().node(with.paths().folder("triggers"));
-  trigger_record kept;
-  return folder && decode(folder->data.view(), kept) ? kept.fence : 1;
-}
-
-}  // namespace
-
 trigger_record& trigger_of(book& with, const std::string& job) {
   auto* trigger = with.trigger(job);
   if (trigger == nullptr) {
@@ -38,16 +27,15 @@ trigger_record& trigger_of(book& with, const std::string& job) {
 void keep_fence(book& with, const std::string& job, const task_record& task) {
   auto* trigger = with.trigger(job);
   if (trigger == nullptr) return;
-  trigger->fence = std::max(trigger->fence, static_cast<std::uint32_t>(task.fence));
+  trigger->fence = std::max(trigger->fence, task.fence);
 }
 
 void bequeath_fence(book& with, const std::string& job) {
   const auto* trigger = with.trigger(job);
-  if (trigger == nullptr || trigger->fence <= first_fence(with)) return;
-  trigger_record kept;
+  if (trigger == nullptr || trigger->fence <= with.mount_trigger().fence) return;
+  auto kept = with.mount_trigger();
   kept.fence = trigger->fence;
-  const auto path = with.paths().folder("triggers");
-  must(with.tree().set_data(path, encode(kept), troupe::any_version), "set", path);
+  with.set_mount_trigger(std::move(kept));
 }
 
 const job_definition& newest_definition(book& with, const std::string& job) {
@@ -101,7 +89,7 @@ void make_job(book& with, const std::string& job) {
   with.add_job(job, {});
   trigger_record trigger;
   trigger.last = with.now();
-  trigger.fence = first_fence(with);
+  trigger.fence = with.mount_trigger().fence;
   with.add_trigger(job, std::move(trigger));
   create_node(with.tree(), with.paths().runs(job), {});
   create_node(with.tree(), with.paths().events(job), {});

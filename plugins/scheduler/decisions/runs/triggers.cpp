@@ -12,6 +12,7 @@
 #include "decisions/runs/failure_event.hpp"
 #include "decisions/runs/following.hpp"
 #include "decisions/runs/history.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/stepping.hpp"
 #include "decisions/tasks/settle.hpp"
@@ -44,6 +45,15 @@ void note_evicted(book& with, const std::string& job, instant first, instant las
 /// `step` is the clock step that has just been noticed, or 0.
 void note_missed(book& with, const std::string& job, const schedule& when, dropped_range missed,
                  duration step) {
+  const auto lost_until = std::min(missed.last, with.mount_trigger().lost_until);
+  if (missed.first <= lost_until) {
+    auto lost = missed;
+    lost.last = last_within(when, missed.first - 1, lost_until).value_or(missed.first);
+    lost.restored = true;
+    note_dropped(with, job, std::move(lost));
+    if (missed.last == lost_until) return;
+    missed.first = next_after(when, lost_until).value_or(missed.last);
+  }
   ++with.seen.missed;
   with.seen.missed_fire_times += count_within(when, missed.first - 1, missed.last);
   missed.step_seconds = static_cast<std::int32_t>(
@@ -89,6 +99,7 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
       note_evicted(with, job, one, one);
       continue;
     }
+    if (!later && hold_if_lost(with, job, one)) continue;
     if (!later) end_catching_up_if_slow(with, job, *when, one);
     const run_offer offer{{run_source::fire_time}, run_of(one), one};
     if (later || offer_run(with, job, offer) == admission::hold) {
@@ -128,6 +139,7 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
       if (offer_run(with, job, offer) == admission::hold) return;
       std::erase(trigger.queued, *due);  // else it would begin again when this run is history
     }
+    std::erase(trigger.held, *due);
     trigger.backfill_from = *due + 1;
   }
 }

@@ -9,6 +9,7 @@
 #include "core/text.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "decisions/tasks/suspects.hpp"
@@ -205,6 +206,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
               const std::string& explanation) {
   const auto& definition = with.definition(name, task);
   ++task.attempt;
+  task.fence = std::max(task.fence, fence_floor(with));
   attempt_record attempt;
   attempt.number = task.attempt;
   attempt.fence = task.fence;

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 
 #include "run_model.hpp"
@@ -104,6 +105,8 @@ public:
   std::map<std::string, origin> events;
   std::vector<ended_run> ended;  ///< The caller passes these on to followers and handlers.
   bool quota_full = false;
+  instant lost_until = 0;      ///< The end of the newest restore's lost interval.
+  std::set<std::string> held;  ///< Fire times that only a backfill starts.
 
 private:
   template <class Predicate>
@@ -212,6 +215,10 @@ private:
 
   bool offer_fire_time(const std::string& name, instant due) {
     if (runs.contains(name)) return true;
+    if (due <= lost_until) {
+      held.insert(name);
+      return true;
+    }
     const auto is_slow = [&](const auto& run) {
       return !run.waiting && !run.is_backfill && run.since < due - fire_interval;
     };
@@ -229,6 +236,7 @@ private:
       if (backfill.front().empty() || runs.contains(backfill.front())) continue;
       if (quota_full) return;
       create(backfill.front(), origin::backfill);
+      held.erase(backfill.front());
       catching_up_ = catching_up_ || backfill_takes_turns_;
     }
   }

@@ -11,6 +11,7 @@
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/explaining.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "guarantees.hpp"
@@ -30,7 +31,15 @@ struct lockstep_state {
   std::vector<std::string> undelivered;  ///< Failure events on their way to the handler.
   std::size_t expected_undelivered = 0;
   std::string full_job;
+  std::map<std::string, bool> backfill_may_overlap;
   std::string trace;
+};
+
+struct lockstep_backup {
+  troupe::testing::memory_tree::state tree;
+  lockstep_state state;
+  std::vector<modelled_job> jobs;
+  troupe::wall_time time;
 };
 
 class lockstep {
@@ -59,6 +68,42 @@ public:
   void change_leader() {
     server.common = settings{server.common.paths, server.common.zones, {}};
     server.common.announcements = {"tasks", "/triggers"};
+  }
+
+  lockstep_backup backup() {
+    note("backup");
+    return {server.tree.contents(), state, jobs, server.tree.now()};
+  }
+
+  /// Everything but the clock goes back.
+  void restore(const lockstep_backup& source, bool run_missed) {
+    const troupe::restore_info info{
+        ++epoch_, {source.tree.last_zxid}, source.time, server.tree.now(), run_missed};
+    auto tree = source.tree;
+    tree.last_zxid = info.token_floor();
+    server.tree.restore(tree);
+    state.trace = std::exchange(state, source.state).trace;
+    note(run_missed ? "restore --run-missed" : "restore");
+    std::ranges::copy(source.jobs, jobs.begin());
+    lost_fence_ = max_fence_;
+    change_leader();
+    server.tree.set_time(source.time);
+    pass(info.time.ms - source.time.ms);
+    for (auto& [job, model] : state.models)
+      if (!run_missed) model.lost_until = info.time.ms;
+    const auto assigned = held_tasks();
+    std::string next;
+    do {
+      decide([&, position = next](book& with) { next = handle_restore(with, info, position); });
+    } while (!next.empty());
+    for (const auto& name : assigned)
+      follow_attempt(name);
+  }
+
+  void dismiss(const std::string& job) {
+    note("dismiss " + job);
+    call(!std::exchange(state.models.at(job).held, {}).empty(),
+         [&](book& with) { dismiss_held(with, job, ""); });
   }
 
   void fill_quota(const std::string& full_job) {
@@ -99,7 +144,7 @@ public:
     const auto names = runs_due(from - 1, std::min(until, server.tree.now().ms));
     for (const auto& name : names)
       state.open_requests[job][name] = origin::backfill;
-    backfill_may_overlap_[job] = now || at_a_time > 1;
+    state.backfill_may_overlap[job] = now || at_a_time > 1;
     state.models.at(job).begin_backfill(names, at_a_time, now);
     decide([&](book& with) { backfill(with, job, from, until, at_a_time, {now}); });
   }
@@ -247,6 +292,7 @@ public:
       }
     }
     MODEL_EXPECT(state.undelivered.size() == state.expected_undelivered, "failure events differ");
+    check_restore_rules();
   }
 
   void audit() {
@@ -265,7 +311,7 @@ public:
     return names;
   }
   std::vector<task_name> held_tasks() {
-    return tasks_where([](const auto& task) { return is_held(task.state); });
+    return tasks_where([](const auto& task) { return is_held(task.state) && !is_revoked(task); });
   }
   claim claim_of(const task_name& name) {
     const auto& task = stored(name);
@@ -385,6 +431,7 @@ private:
   }
 
   bool is_named_as_dropped(const std::string& job, const std::string& run, origin from) {
+    if (from == origin::fire_time && state.models.at(job).held.contains(run)) return true;
     if (from > origin::event || !server.has_node(server.common.paths.dropped(job))) return false;
     return server.decide([&](book& with) {
       if (from != origin::fire_time)
@@ -402,12 +449,30 @@ private:
         return is_named_as_dropped(job, request.first, request.second);
       auto& run = found->second;
       if (run.changed && run.cause == run_cause::backfill)
-        run.may_overlap = backfill_may_overlap_[job];
+        run.may_overlap = state.backfill_may_overlap[job];
       return true;
     });
   }
 
-  std::map<std::string, bool> backfill_may_overlap_;
+  /// Each fire time that the model holds is held, and every live fence exceeds the lost ones.
+  void check_restore_rules() {
+    for (const auto& [job, model] : state.models) {
+      if (model.lost_until == 0) continue;
+      trigger_record trigger;
+      MODEL_EXPECT(decode(server.node_data(server.common.paths.trigger(job)), trigger), "corrupt");
+      MODEL_EXPECT(std::ranges::equal(trigger.held, model.held, {}, run_of),
+                   "the held fire times differ: " + job);
+    }
+    for (const auto& name : held_tasks()) {
+      const auto& task = stored(name);
+      MODEL_EXPECT(task.fence > lost_fence_ || task.state == task_state::cancelling,
+                   "a fence from before a restore is live: " + entry_of(name));
+      max_fence_ = std::max(max_fence_, task.fence);
+    }
+  }
+
+  std::uint64_t max_fence_ = 0, lost_fence_ = 0;  ///< The highest so far, and before the restore.
+  std::uint32_t epoch_ = 0;
 };
 
 }  // namespace scheduler_model

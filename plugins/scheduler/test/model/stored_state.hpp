@@ -35,6 +35,11 @@ struct stored_run : run_record {
 using stored_runs = std::map<std::string, stored_run>;
 using stored_jobs = std::map<std::string, stored_runs>;
 
+/// A restore has taken the task from its worker, whose grace period still runs.
+inline bool is_revoked(const task_record& task) {
+  return task.state == task_state::lost && task.attempts.back().fence < task.fence;
+}
+
 inline void read_task(std::string_view data, stored_task& task, std::uint64_t zxid) {
   task_record record;
   MODEL_EXPECT(decode(data, record), "a task is corrupt");
@@ -86,7 +91,9 @@ public:
     for (const auto& worker : with_.tree().children(with_.paths().folder("inbox"))) {
       const auto &stored = *with_.holding(worker), &counted = holdings_[worker];
       MODEL_EXPECT(stored.tasks == counted.tasks && stored.spread == counted.spread &&
-                       with_.tree().children(with_.paths().inbox(worker)).size() == stored.tasks,
+                       with_.tree().children(with_.paths().inbox(worker)).size() +
+                               revoked_[worker] ==
+                           stored.tasks,
                    "the inbox of " + worker + " is wrong");
     }
   }
@@ -114,9 +121,11 @@ private:
 
   void add_held(const task_name& name, const task_record& task) {
     const auto& attempt = task.attempts.back();
-    MODEL_EXPECT(attempt.fence == task.fence &&
-                     with_.tree().node(with_.paths().assignment(attempt.worker, name)),
-                 entry_of(name) + " has no live assignment");
+    const bool is_assigned =
+        with_.tree().node(with_.paths().assignment(attempt.worker, name)).has_value();
+    MODEL_EXPECT(is_revoked(task) ? !is_assigned : is_assigned && attempt.fence == task.fence,
+                 entry_of(name) + " has a wrong assignment");
+    if (is_revoked(task)) ++revoked_[attempt.worker];
     const auto& needs = with_.definition(name, task).needs;
     auto& holding = holdings_[attempt.worker];
     ++holding.tasks;
@@ -141,6 +150,7 @@ private:
   book& with_;
   std::set<std::string> ready_, timers_;
   std::map<std::string, holding_record> holdings_;
+  std::map<std::string, std::size_t> revoked_;
   std::size_t in_pool_ = 0;
 };
 
