@@ -68,10 +68,13 @@ bool service_view::refresh(sdk::txn& txn, const sdk::znode& service, const troup
     stale_.erase(stale_.begin());
   }
   for (; log_.size() > max_log_entries; log_.pop_front())
-    log_start_ = log_.front().first;
+    log_start_ = std::max(log_start_, log_.front().first);
   // The previous leader may have missed a ZooKeeper client's last change of an instance.
-  if (version_ == 0)
-    log_start_ = newest_change_ = current.value + (current.epoch() == txn.id().epoch() ? 0 : 1);
+  if (version_ == 0) {
+    newest_change_ = current.value + (current.epoch() == txn.id().epoch() ? 0 : 1);
+    // A watcher's higher version of an earlier epoch is one that a restore has lost.
+    log_start_ = std::max(newest_change_, troupe::zxid::of(txn.id().epoch(), 0).value);
+  }
   version_ = current.value;
   return true;
 }

@@ -72,6 +72,14 @@ void scan_groups(sdk::txn& txn, const settings& options, const std::string& afte
   if (names.size() > 1) txn.start_batch(scan_batch, names.front());
 }
 
+/// Handles a few groups, whose records can be large, and returns the name of the last one.
+std::string renew_group_tokens(sdk::txn& txn, const settings& options, const std::string& after) {
+  const auto names = txn.children(group_headers(txn), 3, after);
+  for (const auto& name : names)
+    if (is_usable_name(name)) group_store{txn, options, name}.renew_tokens();
+  return names.empty() ? std::string{} : names.back();
+}
+
 /// ZooKeeper clients and the end of a session change the members' znodes without a call.
 void follow_members(sdk::recipe& recipe, const shared_settings& options) {
   recipe.on_change(
@@ -161,6 +169,10 @@ void define(sdk::recipe& recipe) {
   serve_methods(recipe, options);
   follow_members(recipe, options);
   bound_groups(recipe, options);
+  recipe.on_restore(
+      [options](sdk::txn& txn, const troupe::restore_info&, const std::string& after) {
+        return renew_group_tokens(txn, *options, after);
+      });
   recipe.on_timer(settle_timer, [options](sdk::txn& txn, const std::string& name) {
     if (group_store group{txn, *options, name}; group.exists()) group.end_settle_period();
   });

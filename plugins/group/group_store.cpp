@@ -309,6 +309,15 @@ void group_store::end_settle_period() {
   save();
 }
 
+void group_store::renew_tokens() {
+  for (auto& partition : partitions_) {
+    if (partition.owner == no_member) continue;
+    partition.token = txn_.id().value;
+    dirty_ = true;
+  }
+  save();
+}
+
 bool group_store::erase() {
   for (const auto& name : txn_.children(root_, options_.max_members)) {
     const sdk::znode member{root_.path() + "/" + name};

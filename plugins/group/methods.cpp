@@ -105,10 +105,11 @@ void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Rea
   const auto after =
       params.getAfter() == -1 ? std::max<std::int64_t>(current - 1, 0) : params.getAfter();
   if (after < 0 || after > current) {
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "the group " + group.name() + " has no view " + std::to_string(after) +
-                         "; its current view is " + std::to_string(current) +
-                         ". If the group was deleted, start again without the parameter `after`");
+    sdk::txn::refuse(
+        error_code::bad_arguments,
+        "the group " + group.name() + " has no view " + std::to_string(after) +
+            "; its current view is " + std::to_string(current) +
+            ". If the group was deleted or restored, start again without the parameter `after`");
   }
   std::vector<sdk::record<api::View>> found;
   std::size_t bytes = 0;

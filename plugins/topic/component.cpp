@@ -90,6 +90,20 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
       });
 }
 
+/// Handles some topics, and returns the name of the last one.
+std::string restore_topics(sdk::txn& txn, const settings& options, std::uint32_t epoch,
+                           std::string after) {
+  constexpr std::size_t max_writes = 200;
+  const auto names = txn.children(txn.private_data() / "topics", max_writes, after);
+  if (names.empty()) return {};
+  for (auto name = names.begin(); name != names.end() && txn.writes() < max_writes; ++name) {
+    after = *name;
+    if (after.size() <= sdk::znode::max_name_bytes && after != ".sdk")
+      topic_store{txn, options, after}.note_restore(epoch);
+  }
+  return after;
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.hold_bulk_data();
@@ -98,6 +112,10 @@ void define(sdk::recipe& recipe) {
   serve_methods(recipe, options);
   sdk::report_limits(recipe, "reached max_topics",
                      [options](sdk::txn& txn) { return std::vector{topic_limit(txn, *options)}; });
+  recipe.on_restore(
+      [options](sdk::txn& txn, const troupe::restore_info& restore, const std::string& after) {
+        return restore_topics(txn, *options, restore.epoch, after);
+      });
   // Topics from below feature level 4 lack the name that quotas need.
   recipe.patrol(10s, [options](sdk::txn& txn, const std::string& after) {
     constexpr std::size_t page = 16;

@@ -39,7 +39,13 @@ void check_offset(const topic_store& topic, std::int64_t offset) {
   sdk::txn::refuse(error_code::bad_arguments,
                    "the offset " + std::to_string(offset) + " is outside the topic " +
                        topic.name() + ", whose next offset is " + std::to_string(topic.next()) +
+                       (topic.epoch() > 1 ? "; a restore may have lost later messages" : "") +
                        "; use an offset from 0 to that one");
+}
+
+/// A reader returns the epoch in its next call, which a leader of release 0.4.0 would refuse.
+std::uint32_t epoch_for_reader(sdk::txn& txn, const topic_store& topic) {
+  return txn.has_level(troupe::feature_level::v0_5) ? topic.epoch() : 0;
 }
 
 // ---------------------------------------------------------------- messages
@@ -98,8 +104,8 @@ void publish_from_recipe(sdk::txn& txn, const settings& options,
   topic.save();
 }
 
-/// Waits if there is nothing to report.
-void write_page(sdk::txn& txn, topic_store& topic, std::int64_t offset, std::uint32_t max,
+/// Returns false if there is nothing to report.
+bool write_page(topic_store& topic, std::int64_t offset, std::uint32_t max,
                 api::Page::Builder page) {
   if (max == 0) sdk::txn::refuse(error_code::bad_arguments, "max must be at least 1");
   sdk::txn::check_limit("the maximum number of messages in a batch", max, max_batch, topic.root());
@@ -121,7 +127,7 @@ void write_page(sdk::txn& txn, topic_store& topic, std::int64_t offset, std::uin
   }
   page.setNextOffset(start + messages.size());
   page.setMissed(start - offset);
-  if (page.getNextOffset() == offset) txn.wait_for(topic.header());
+  return page.getNextOffset() != offset;
 }
 
 void read_messages(sdk::txn& txn, const settings& options, Topics::ReadParams::Reader params,
@@ -129,9 +135,16 @@ void read_messages(sdk::txn& txn, const settings& options, Topics::ReadParams::R
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
   const bool is_stale =
       params.getGeneration() != 0 && params.getGeneration() != topic.generation_number();
-  const auto offset = is_stale || params.getOffset() == -1 ? topic.first() : params.getOffset();
+  const bool starts_over = is_stale || params.getOffset() == -1;
+  const auto lost = starts_over || params.getEpoch() == 0
+                        ? 0
+                        : topic.lost_before(params.getOffset(), params.getEpoch());
+  const auto offset = starts_over ? topic.first() : params.getOffset() - lost;
   results.setGeneration(topic.generation_number());
-  write_page(txn, topic, offset, params.getMax(), results.initPage());
+  results.setEpoch(epoch_for_reader(txn, topic));
+  results.setLost(lost);
+  if (!write_page(topic, offset, params.getMax(), results.initPage()) && lost == 0)
+    txn.wait_for(topic.header());
 }
 
 // ---------------------------------------------------------------- groups
@@ -146,6 +159,11 @@ bool is_active(sdk::txn& txn, const topic_store& topic, std::string_view group,
 std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view group,
                             std::uint64_t token) {
   if (is_active(txn, topic, group, token)) return topic.cursor(group).value();
+  if (topic.epoch() > 1 && troupe::zxid{token}.epoch() < topic.epoch()) {
+    sdk::txn::refuse(error_code::fenced,
+                     "this consumer joined the group " + std::string{group} +
+                         " before a restore, which may have lost messages and commits; join again");
+  }
   sdk::txn::refuse(error_code::fenced,
                    "this consumer is not active in the group " + std::string{group} +
                        ", for example because its session has ended, another consumer has taken "
@@ -187,8 +205,8 @@ void fetch(sdk::txn& txn, const settings& options, Topics::FetchParams::Reader p
            Topics::FetchResults::Builder results) {
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
   const auto cursor = require_active(txn, topic, view_of(params.getGroup()), params.getToken());
-  write_page(txn, topic, params.getOffset() == -1 ? cursor : params.getOffset(), params.getMax(),
-             results.initPage());
+  const auto offset = params.getOffset() == -1 ? cursor : params.getOffset();
+  if (!write_page(topic, offset, params.getMax(), results.initPage())) txn.wait_for(topic.header());
 }
 
 void commit(sdk::txn& txn, const settings& options, Topics::CommitParams::Reader params,
@@ -246,13 +264,14 @@ void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupPar
 
 // ---------------------------------------------------------------- administration
 
-void write_stats(const topic_store& topic, api::Stats::Builder stats) {
+void write_stats(sdk::txn& txn, const topic_store& topic, api::Stats::Builder stats) {
   stats.setTopic(topic.name());
   stats.setFirstOffset(topic.first());
   stats.setNextOffset(topic.next());
   stats.setMessages(topic.next() - topic.first());
   stats.setBytes(topic.bytes());
   stats.setGeneration(topic.generation_number());
+  stats.setEpoch(epoch_for_reader(txn, topic));
   auto limits = stats.initRetention();
   limits.setMaxMessages(topic.limits().max_messages);
   limits.setMaxBytes(topic.limits().max_bytes);
@@ -263,7 +282,7 @@ void stats(sdk::txn& txn, const settings& options, Topics::StatsParams::Reader p
            Topics::StatsResults::Builder results) {
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
   topic.require_exists();
-  write_stats(topic, results.initStats());
+  write_stats(txn, topic, results.initStats());
   const auto cursors = topic.cursors();
   auto groups = results.initGroups(static_cast<unsigned>(cursors.size()));
   unsigned count = 0;
@@ -304,7 +323,7 @@ void list(sdk::txn& txn, const settings& options, Topics::ListParams::Reader par
   results.setNext(next);
   auto all = results.initTopics(static_cast<unsigned>(names.size()));
   for (unsigned i = 0; i < all.size(); ++i)
-    write_stats(topic_store{txn, options, names[i]}, all[i]);
+    write_stats(txn, topic_store{txn, options, names[i]}, all[i]);
 }
 
 void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader params,

@@ -54,6 +54,8 @@ struct Stats {
   retention @5 :Retention;
   generation @6 :UInt64;
   # Differs from that of every earlier topic with this name.
+  epoch @7 :UInt32 $Recipe.addedIn(5);
+  # Grows with each restore. Zero below feature level 5.
 }
 
 enum Start {
@@ -71,12 +73,15 @@ interface Topics {
   # A duplicate gets the offset of the first message.
 
   read @1 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired, offset :Int64 = -1,
-           max :UInt32 = 100, generation :UInt64)
-       -> (page :Page $Recipe.jsonInline, generation :UInt64) $Recipe.sessionless;
+           max :UInt32 = 100, generation :UInt64, epoch :UInt32 $Recipe.addedIn(5))
+       -> (page :Page $Recipe.jsonInline, generation :UInt64, epoch :UInt32 $Recipe.addedIn(5),
+           lost :Int64 $Recipe.addedIn(5)) $Recipe.sessionless;
   # Returns messages without a group, or none when the wait is over. Without `offset`, it begins
   # with the oldest message. Pass each answer's `generation` with its `next_offset`: if the topic
   # has been deleted since, the offset is ignored, and the answer begins with the oldest message of
   # the new generation. The generation of a missing topic is zero, and zero matches every topic.
+  # Also pass each answer's `epoch`, unless it is zero. If a restore has since lost messages before
+  # `offset`, `lost` counts them, and the answer begins with the first message after the restore.
 
   join @2 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired,
            group :Text $Recipe.jsonRequired, consumer :Text, from :Start, takeover :Bool)
@@ -140,4 +145,10 @@ struct StoredTopic {
   timerAtMs @6 :Int64;
   defaults @7 :Retention;
   # Stands in for the zeros of `retention`. Set if the topic was created under a hard quota.
+  restores @8 :List(Restore);
+
+  struct Restore {
+    epoch @0 :UInt32;
+    nextOffset @1 :Int64;
+  }
 }

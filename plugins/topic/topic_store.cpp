@@ -59,6 +59,7 @@ bool topic_store::load(const troupe::blob& record) {
       return false;
     const auto own = stored.getRetention();
     const auto defaults = stored.getDefaults();
+    const auto restores = stored.getRestores();
     timer_ = stored.getTimer();  // The last access that can throw.
     timer_at_ms_ = stored.getTimerAtMs();
     own_ = {own.getMaxMessages(), own.getMaxBytes(), own.getMaxAgeMs()};
@@ -67,6 +68,9 @@ bool topic_store::load(const troupe::blob& record) {
     first_ = stored.getFirstOffset();
     next_ = stored.getNextOffset();
     bytes_ = stored.getBytes();
+    for (const auto point : restores)
+      restores_.push_back(
+          {point.getEpoch(), std::clamp<std::int64_t>(point.getNextOffset(), 0, next_)});
     return true;
   };
   try {
@@ -102,6 +106,28 @@ retention topic_store::limits_with(const retention& defaults) const noexcept {
   };
   return {limit(&retention::max_messages), limit(&retention::max_bytes),
           limit(&retention::max_age_ms)};
+}
+
+std::uint32_t topic_store::epoch() const noexcept {
+  return restores_.empty() ? 1 : restores_.back().epoch;
+}
+
+std::int64_t topic_store::lost_before(std::int64_t offset, std::uint32_t known_epoch) const {
+  const auto point = std::ranges::find_if(
+      restores_, [&](const restore_point& next) { return next.epoch > known_epoch; });
+  return point == restores_.end() || offset <= point->next ? 0 : offset - point->next;
+}
+
+void topic_store::note_restore(std::uint32_t new_epoch) {
+  if (!exists()) return;
+  restores_.push_back({new_epoch, next_});
+  if (restores_.size() > troupe::max_listed_restores) {
+    // A very old reader must repeat messages rather than skip some.
+    restores_[1].next = restores_[0].next;
+    restores_.erase(restores_.begin());
+  }
+  txn_.remove_some(contents() / "consumers");
+  store_header();
 }
 
 void topic_store::require_valid() const {
@@ -189,6 +215,10 @@ void topic_store::save() {
     timer_ = txn_.set_elapsed_timer(trim_timer, name_, *due);
     timer_at_ms_ = due->ms;
   }
+  store_header();
+}
+
+void topic_store::store_header() {
   sdk::write_record<StoredTopic>(txn_, header_, [&](auto record) {
     record.setGeneration(generation_);
     record.setFirstOffset(first_);
@@ -202,6 +232,12 @@ void topic_store::save() {
     if (defaults_.max_bytes != 0) record.getDefaults().setMaxBytes(defaults_.max_bytes);
     record.setTimer(timer_);
     record.setTimerAtMs(timer_at_ms_);
+    if (restores_.empty()) return;
+    auto points = record.initRestores(static_cast<unsigned>(restores_.size()));
+    for (unsigned i = 0; i < points.size(); ++i) {
+      points[i].setEpoch(restores_[i].epoch);
+      points[i].setNextOffset(restores_[i].next);
+    }
   });
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/txn.hpp>
@@ -59,6 +60,14 @@ public:
   /// The topic's own limits, or else its defaults, but at most the mount's.
   [[nodiscard]] retention limits() const noexcept { return limits_with(defaults_); }
 
+  /// The epoch of the topic's newest restore, or 1.
+  [[nodiscard]] std::uint32_t epoch() const noexcept;
+  /// Returns how many of the offsets below `offset` the restores after `known_epoch` have lost.
+  [[nodiscard]] std::int64_t lost_before(std::int64_t offset, std::uint32_t known_epoch) const;
+  /// Notes the first offset that a restore reuses, and fences the consumers, because their next
+  /// commit could skip new messages.
+  void note_restore(std::uint32_t new_epoch);
+
   /// Refuses the call if the header is corrupt.
   void require_valid() const;
   /// Refuses the call with `no_node` if the topic is missing.
@@ -95,6 +104,12 @@ public:
   void set_cursor(std::string_view group, std::int64_t offset);
 
 private:
+  struct restore_point {
+    std::uint32_t epoch = 0;
+    std::int64_t next = 0;
+  };
+
+  void store_header();
   /// Returns false, and changes nothing, if the record is not valid.
   [[nodiscard]] bool load(const troupe::blob& record);
   /// For a corrupt header. Returns zero unless the generation is certain.
@@ -117,6 +132,7 @@ private:
   std::int64_t appended_ = 0;  ///< Messages of this transaction.
   std::string timer_;
   std::int64_t timer_at_ms_ = 0;
+  std::vector<restore_point> restores_;  ///< Oldest first.
 };
 
 /// The parent of a topic's messages and groups.

@@ -218,6 +218,17 @@ std::size_t capture(sdk::txn& txn, const settings& options, std::span<const sdk:
   return handled;
 }
 
+void report_restore_gaps(sdk::txn& txn, const settings& options,
+                         const troupe::restore_info& restore) {
+  event_writer events{txn, options};
+  for (auto& affected : all_rules(txn)) {
+    events.add_gap(affected, "a restore has lost changes", restore.source_zxid);
+    // The change window begins at the restore, which must not cause a second gap.
+    affected.since = std::max(affected.since, troupe::zxid::of(restore.epoch + 1, 0).value);
+    save_rule(txn, affected);
+  }
+}
+
 }  // namespace
 
 /// A job's changes may fire a message, but a message's changes fire only webhooks.
@@ -229,6 +240,11 @@ bool could_loop(const settings& options, action kind, std::string_view path) {
 }
 
 void define_capture(sdk::recipe& recipe, const shared_settings& options) {
+  recipe.on_restore(
+      [options](sdk::txn& txn, const troupe::restore_info& restore, const std::string&) {
+        report_restore_gaps(txn, *options, restore);
+        return std::string{};
+      });
   recipe.on_tree_changes(
       [](sdk::txn& txn) {
         std::set<std::string> subtrees;

@@ -121,12 +121,17 @@ private:
     if (position_.contains("generation") && has_other_generation(*page))
       client_.at.err << "troupe: the topic was deleted; continuing with the first message of a new "
                         "topic with its name\n";
+    const auto lost = page->value("lost", std::int64_t{0});
+    if (lost != 0)
+      client_.at.err
+          << "troupe: a restore has lost " << lost << " of the messages before this "
+          << "reader's position; continuing with the new messages that reuse their offsets\n";
     if (page->at("missed") != 0)
       client_.at.err << "troupe: the topic's retention limits have deleted " << page->at("missed")
                      << " unread " << (page->at("missed") == 1 ? "message" : "messages")
                      << "; consume faster, or raise these limits in the deployment file and with "
                         "`troupe topic configure`\n";
-    else if (page->at("messages").empty())
+    else if (page->at("messages").empty() && lost == 0)
       return cli::exit_ok;
     if (has_group() && options_.command.empty()) return print_and_commit(*page);
     for (const auto& message : page->at("messages"))
@@ -220,6 +225,7 @@ private:
   /// Moves a reader without a group behind a page, or behind the messages that `stats` has counted.
   void advance(const json_value& results) {
     position_["offset"] = results.at("next_offset");
+    if (results.value("epoch", 0) != 0) position_["epoch"] = results.at("epoch");
     if (has_other_generation(results)) position_["generation"] = results.at("generation");
   }
 

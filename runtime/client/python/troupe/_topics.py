@@ -48,6 +48,9 @@ class Page:
     #: Differs from that of every earlier topic with this name. Zero if the topic is missing, or if
     #: the server is of release 0.2.0.
     generation: int = dataclasses.field(default=0, compare=False)
+    #: Grows with each restore. Zero below feature level 5.
+    epoch: int = dataclasses.field(default=0, compare=False)
+    lost: int = 0  #: The messages before the requested offset that a restore has lost.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,7 +77,7 @@ class TopicStats:
 def _page_from(fields: Json) -> Page:
     return Page([Record(message["offset"], bytes_in(message, "data"), message["time_ms"])
                  for message in fields["messages"]], fields["next_offset"], fields["missed"],
-                int(fields.get("generation", 0)))
+                int(fields.get("generation", 0)), fields.get("epoch", 0), fields.get("lost", 0))
 
 
 class Consumer:
@@ -192,7 +195,7 @@ class Topic:
         self._sessions = sessions
         self._call = Calls(sessions.shared, component, topic=name)
         self._component = component
-        self._last_read = (0, 0)  # The next offset and the generation of the last page.
+        self._last_read = (0, 0, 0)  # The next offset, the generation and the epoch of the last page.
 
     def publish(self, data: bytes | str, *, dedup_id: str = "") -> int:
         """Appends a message and returns its offset. A duplicate gets that of the first message."""
@@ -204,25 +207,33 @@ class Topic:
         return list(self._call("publish", messages=batch(items, dedup_ids))["offsets"])
 
     def read(self, offset: int | None = None, *, count: int = 100, wait: float | None = 0,
-             generation: int | None = None) -> Page:
+             generation: int | None = None, epoch: int | None = None) -> Page:
         """Reads without a group, from `offset` or the oldest message. `wait=None` sets no limit.
 
         If `generation` is not the topic's, the topic was deleted, and the page begins with the
-        oldest message. A read that continues this object's last page has that page's generation.
+        oldest message. If a restore after `epoch` has lost messages before `offset`, the page
+        begins with the first new message. A read that continues this object's last page has that
+        page's generation and epoch.
         """
+        last_offset, last_generation, last_epoch = self._last_read
+        if epoch is None:
+            epoch = last_epoch if offset == last_offset else 0
         if generation is None:
-            last_offset, last_generation = self._last_read
             generation = last_generation if offset == last_offset else 0
         for wait_ms in polls(wait):
-            page = self._read_page(generation, offset=offset, max=count, wait_ms=wait_ms)
+            page = self._read_page(generation, offset=offset, max=count, wait_ms=wait_ms,
+                                   epoch=epoch or None)
             if generation and page.generation not in (0, generation):
                 log.warning("the topic %s was deleted and created again, so the read starts at its "
                             "oldest message", self.name)
-            if page.messages or page.missed:
+            if page.lost:
+                log.warning("a restore has lost %d messages of the topic %s before offset %s, so "
+                            "their offsets repeat", page.lost, self.name, offset)
+            if page.messages or page.missed or page.lost:
                 break
             if offset is not None:
-                offset, generation = page.next_offset, page.generation
-        self._last_read = (page.next_offset, page.generation)
+                offset, generation, epoch = page.next_offset, page.generation, page.epoch
+        self._last_read = (page.next_offset, page.generation, page.epoch)
         return page
 
     def _read_page(self, generation: int, **parameters: object) -> Page:

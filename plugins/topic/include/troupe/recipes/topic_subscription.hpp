@@ -29,6 +29,8 @@ struct delivery {
   std::optional<std::chrono::system_clock::time_point> time;  ///< Of the publish.
   /// The messages before this one that the retention has deleted before they could be delivered.
   std::int64_t missed = 0;
+  /// The delivered messages that a restore has lost. Their offsets repeat from this one on.
+  std::int64_t lost = 0;
 };
 
 }  // namespace troupe::topics
@@ -55,18 +57,20 @@ public:
     next_.offset = page->next_offset;
     next_.generation = page->generation;
     missed_ += page->missed;
+    next_.epoch = page->epoch;
+    lost_ += page->lost;
     step next;
     for (auto& received : page->messages) {
-      next.messages.push_back(
-          caf::make_message(delivery{next_.topic, received.offset, std::move(received.data),
-                                     received.time, std::exchange(missed_, 0)}));
+      next.messages.push_back(caf::make_message(
+          delivery{next_.topic, received.offset, std::move(received.data), received.time,
+                   std::exchange(missed_, 0), std::exchange(lost_, 0)}));
     }
     return next;
   }
 
 private:
   read next_;
-  std::int64_t missed_ = 0;  ///< Not yet reported in a delivery.
+  std::int64_t missed_ = 0, lost_ = 0;  ///< Not yet reported in a delivery.
 };
 
 }  // namespace troupe::topics
