@@ -487,6 +487,16 @@ groups:
           summary: "A group in {{ $labels.component }} of {{ $labels.job }} excludes a member."
           description: Run `troupe group show`. Correct the member's name, or raise the limit.
 
+      - alert: TroupeRestoreUnfinished
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding=~"scheduler_runs_held|restore_hook_failed"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.component }} of {{ $labels.job }} holds back work after a restore."
+          description: Run `troupe doctor`, and see docs/operate/after-a-restore.md.
+
       - alert: TroupeNoWorker
         expr: >-
           max by (job, component, finding)

@@ -1,5 +1,5 @@
 #include <catch2/catch.hpp>
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include <fstream>
 #include <iterator>
@@ -20,7 +20,7 @@ TEST_CASE("the frozen list of restores keeps its meaning") {
 }
 
 TEST_CASE("the list of restores keeps the newest ones") {
-  rc::prop("after any text", [](std::string text, const std::vector<std::int64_t>& values) {
+  const bool holds = rc::check([](std::string text, const std::vector<std::int64_t>& values) {
     std::vector<restore_info> expected;
     std::uint32_t epoch = 0;
     for (const auto value : values) {
@@ -31,6 +31,7 @@ TEST_CASE("the list of restores keeps the newest ones") {
     }
     RC_ASSERT(decode_restores(text) == expected);
   });
+  CHECK(holds);
 }
 
 }  // namespace

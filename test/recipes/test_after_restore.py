@@ -1,0 +1,166 @@
+#!/usr/bin/python3
+"""The shipped recipes after a restore of a real server."""
+
+import json
+import re
+import shutil
+import subprocess
+
+from support.api import Api
+from support.case import main
+from support.commands import CommandCase
+from support.ports import free_port
+from support.python_package import troupe
+from support.servers import troupe_program, wait_until
+
+HTTP_PORT = free_port()
+
+
+class AfterRestore(CommandCase):
+
+    options = {"http.listen": f"127.0.0.1:{HTTP_PORT}"}
+
+    def setUp(self):
+        super().setUp()
+        self.api = Api(HTTP_PORT)
+
+    def call(self, component, method, /, **parameters):
+        return self.api.call(component, method, **parameters).ok()
+
+    def start(self):
+        self.server.start()
+        wait_until(self.api.serves, "the HTTP port")
+
+    def back_up(self):
+        self.troupe("backup", "save", "saved")
+
+    def copy_directory(self):
+        self.server.stop()
+        shutil.copytree(self.server.data_dir, self.home / "copy")
+        self.start()
+
+    def restore(self, words="saved --replace"):
+        self.server.stop()
+        self.troupe("backup", "restore", *words.split(), "--data-dir", str(self.server.data_dir))
+        self.start()
+
+    def background(self, *words):
+        """Returns a function that reads the command's output so far."""
+        with open(self.home / "output", "w", encoding="utf-8") as output:
+            process = self.enterContext(subprocess.Popen(
+                [troupe_program(), *words], env=self.environment, cwd=self.home, stdout=output,
+                stderr=output))
+        self.addCleanup(process.kill)
+        return (self.home / "output").read_text
+
+    def held_finding(self):
+        return "".join(found["message"] for found in self.api.get("/health").json[
+            "ensemble_findings"] if found["name"] == "scheduler_runs_held")
+
+    def runs(self, job):
+        return {run["run"] for run in self.call("tasks", "list_runs", job=job)["runs"]}
+
+    def test_fire_times_of_the_lost_interval_wait_for_the_operator(self):
+        self.define("pay", {"name": "t", "command": "echo $TROUPE_RUN $TROUPE_FENCE >> paid"},
+                    schedule="@every 1s")
+        self.addCleanup(self.troupe, "tasks", "delete", "pay")
+        self.back_up()
+        known = self.runs("pay")
+        wait_until(lambda: len(self.runs("pay") - known) >= 3, "three runs", poll_s=0.2)
+        first, second, third = sorted(self.runs("pay") - known)[:3]
+        self.restore()
+        self.assertRegex(wait_until(self.held_finding, "the finding", poll_s=0.2), r"pay \(\w+ to ")
+        wait_until(lambda: self.runs("pay") - known, "a later fire time", poll_s=0.2)
+        self.assertIn("it is held", self.troupe("tasks", "explain", "pay").stdout)
+        self.troupe("tasks", "dismiss", "pay", first)
+        self.assertIn("no held", self.troupe("tasks", "dismiss", "pay", first, code=3).stderr)
+        self.troupe("tasks", "backfill", "pay", second, second)
+        (paid := self.home / "paid").touch()
+        self.background("worker", "--shell", "--job=pay")
+        line = wait_until(lambda: re.search(second + r" (\d+)\n", paid.read_text()), "the backfill")
+        self.assertGreater(int(line[1]), 1 << 32)
+        self.troupe("tasks", "dismiss", "--all")
+        wait_until(lambda: not self.held_finding(), "the end of the finding", poll_s=0.2)
+        self.assertEqual(self.runs("pay") & {first, second, third}, {second})
+        self.restore("saved --replace --run-missed")
+        wait_until(lambda: self.runs("pay") >= {first, second, third}, "the missed runs")
+
+    def test_a_surviving_session_gets_tokens_above_the_lost_ones(self):
+        def fence():
+            polled = wait_until(lambda: self.call("tasks", "poll", worker="w", wait_ms=1000)[
+                "assignments"], "an assignment")
+            return int(polled[0]["fence"])
+
+        def token():
+            return int(self.call("groups", "assignment", **member)["owned"][0]["token"])
+
+        self.api = self.api.session(40_000)
+        self.define("etl", {"name": "t", "backoff": "1ms"}, worker_grace="100ms")
+        self.troupe("tasks", "run", "etl", "--key", "1")
+        self.call("tasks", "register", worker="w", jobs=["etl"])
+        self.call("groups", "configure", group="g", partitions=1, settle_ms=0)
+        member = {"group": "g", "member": "ann"}
+        member["incarnation"] = self.call("groups", "join", **member)["incarnation"]
+        report = {"name": "etl.k-1.t", "attempt": 1, "fence": str(fence()), "state": "failed"}
+        self.copy_directory()
+        self.call("tasks", "report", worker="w", reports=[report])
+        self.call("groups", "release", grants=[{"partition": 0, "token": str(token())}], **member)
+        for _ in range(2):
+            lost_fence, lost_token = fence(), token()
+            self.restore("--from-data-dir copy")
+            self.assertEqual(self.call("tasks", "report", worker="w", reports=[report])["replies"],
+                             ["stale"])
+            self.assertGreater(fence(), lost_fence)
+            self.assertGreater(token(), lost_token)
+
+    def test_readers_of_a_topic_skip_no_new_message(self):
+        self.api = self.api.session(40_000)
+        topic = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}")).topic("news")
+        topic.publish("kept")
+        consumer = {"topic": "news", "group": "g"}
+        consumer["token"] = self.call("topics", "join", **consumer)["token"]
+        output = self.background("topic", "consume", "news")
+        wait_until(lambda: "kept" in output(), "the reader")
+        self.copy_directory()
+        topic.publish_many(["lost-1", "lost-2"])
+        wait_until(lambda: "lost-2" in output(), "the lost messages")
+        before = topic.read()
+        self.restore("--from-data-dir copy")
+        self.assertEqual(topic.publish_many(["a", "b", "c"]), [1, 2, 3])
+        page = topic.read(before.next_offset)
+        self.assertEqual((page.lost, len(page.messages), page.generation), (2, 3, before.generation))
+        self.assertEqual(topic.read(page.next_offset).lost, 0)
+        wait_until(lambda: output().endswith("a\nb\nc\n"), "the new messages")
+        self.assertIn("a restore has lost 2 ", output())
+        self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1], "fenced")
+
+    def test_a_trigger_sends_one_gap_that_names_the_restore(self):
+        def next_event():
+            taken = self.call("queues", "take", queue="events", wait_ms=20_000)
+            return json.loads(taken["messages"][0]["data"])
+
+        self.call("triggers", "define", name="conf", path="/conf", queue="events")
+        self.back_up()
+        self.restore()
+        self.troupe("create", "/conf")
+        self.assertEqual(next_event()["reason"], "a restore has lost changes")
+        self.assertEqual(next_event()["event"], "created")
+        self.assertEqual(self.troupe("delete", "/zookeeper/restores", code=3).stdout, "")
+
+    def test_a_watcher_of_a_service_forgets_a_lost_instance(self):
+        def register(name):
+            self.call("services", "register", service="web", id=name, address="host", port=80,
+                      ttl_ms=600_000)
+
+        register("kept")
+        self.back_up()
+        register("lost")
+        version = self.call("services", "list", service="web")["version"]
+        self.restore()
+        self.call("services", "list", service="web")
+        register("new")
+        self.assertTrue(self.call("services", "list", service="web", version=version)["complete"])
+
+
+if __name__ == "__main__":
+    main()
