@@ -58,8 +58,9 @@ troupe::sdk::component_type component_type() {
           .by_default(1h)
           .between(0s, 30 * 24h));
   options.push_back(option_spec::bytes("max_log_bytes",
-                                       "Maximum total size of all task logs. The job with the most "
-                                       "output loses its oldest first. 0 stores no logs.")
+                                       "Maximum total size of all task logs. The team with the "
+                                       "most output loses the oldest of its largest job first. 0 "
+                                       "stores no logs.")
                         .must_agree()
                         .by_default(std::int64_t{32} << 20)
                         .between(0, std::int64_t{1} << 30));

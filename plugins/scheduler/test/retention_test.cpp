@@ -6,7 +6,7 @@
 #include "decisions/runs/eviction.hpp"
 #include "decisions/runs/repair.hpp"
 #include "decisions/tasks/logs.hpp"
-#include "desk.hpp"
+#include "fed_desk.hpp"
 
 namespace scheduler {
 namespace {
@@ -314,6 +314,36 @@ TEST_CASE("retention: a talkative job loses its own logs, and its failures last"
   CHECK(desk.log_of("k-failed") == "output");
   CHECK(desk.log_of("k-0").empty());
   CHECK(desk.log_of("k-7").size() == max_log_tail_bytes);
+}
+
+TEST_CASE("retention: a team with many jobs loses its own logs", "[retention]") {
+  scheduler_tests::fed_desk desk;
+  desk.common.max_log_bytes = 2 * max_log_tail_bytes;
+  const auto grant = [&](const std::string& name, const char* jobs, std::int32_t permissions) {
+    auto granted = std::make_shared<troupe::access_role>();
+    granted->grants.push_back({std::string{"/tasks/eu/jobs/"} + jobs, permissions});
+    desk.policy.set_role(name, granted);
+  };
+  grant("all", "*", troupe::grant_admin);
+  grant("few", "few", troupe::grant_write);
+  grant("many", "many-*", troupe::grant_admin);
+  const auto print = [&](const std::string& job, std::size_t bytes) {
+    desk.change([&](book& with) {
+      log_store logs{with};
+      REQUIRE(logs.append(job + ".k-1.a.1", 0, std::string(bytes, 'x')) == 0);
+      logs.trim();
+    });
+  };
+  const auto stored = [&](const std::string& job) {
+    return desk.decide([&](book& with) { return log_store{with}.read(job + ".k-1.a.1", 0); })
+        .text.size();
+  };
+  print("few", max_log_tail_bytes / 2);
+  for (int i = 10; i < 60; ++i)
+    print("many-" + std::to_string(i), 1);
+  CHECK(stored("few") == max_log_tail_bytes / 2);
+  CHECK(stored("many-10") == 0);
+  CHECK(stored("many-59") == 1);
 }
 
 TEST_CASE("retention: a large past goes in bounded decisions", "[retention][long]") {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/object_owners.hpp>
 
 namespace scheduler {
 namespace {
@@ -49,6 +50,48 @@ std::string log_index_entry(std::int64_t created_ms, const std::string& segment)
 void remove_if_present(troupe::decision_tree& tree, const std::string& path) {
   const auto error = tree.remove(path, troupe::any_version);
   if (error != troupe::error_code::no_node) must(error, "remove", path);
+}
+
+/// The segments of a job, or of all jobs of a team.
+struct log_share {
+  std::string_view name;
+  std::string_view oldest;  ///< An entry of the index.
+  std::size_t segments = 0, trimmed = 0;
+};
+
+/// Takes `count` segments, each from the share that is then the largest.
+void trim_largest_shares(std::vector<log_share>& shares, std::size_t count) {
+  const auto is_smaller = [](const log_share& left, const log_share& right) {
+    const auto order = left.segments - left.trimmed <=> right.segments - right.trimmed;
+    return order != 0 ? order < 0 : left.oldest > right.oldest;
+  };
+  for (std::ranges::make_heap(shares, is_smaller); count > 0; --count) {
+    std::ranges::pop_heap(shares, is_smaller);
+    ++shares.back().trimmed;
+    std::ranges::push_heap(shares, is_smaller);
+  }
+}
+
+/// Divides the loss of `count` segments among the teams, and then among each team's jobs.
+std::vector<log_share>
+divide_log_loss(const std::map<std::string, std::vector<std::string>>& by_job,
+                const troupe::object_owners& owners, std::size_t count) {
+  std::map<std::string_view, std::vector<log_share>> by_team;
+  for (const auto& [job, entries] : by_job)
+    by_team[owners.of(job)].push_back({job, entries.front(), entries.size()});
+  std::vector<log_share> teams, divided;
+  for (const auto& [team, jobs] : by_team) {
+    teams.push_back({team, std::ranges::min(jobs, {}, &log_share::oldest).oldest});
+    for (const auto& job : jobs)
+      teams.back().segments += job.segments;
+  }
+  trim_largest_shares(teams, count);
+  for (const auto& team : teams) {
+    auto& jobs = by_team.at(team.name);
+    trim_largest_shares(jobs, team.trimmed);
+    divided.insert(divided.end(), jobs.begin(), jobs.end());
+  }
+  return divided;
 }
 
 }  // namespace
@@ -136,27 +179,10 @@ void log_store::trim() {
     auto& entries = by_job[log_name_part(entry, 1)];
     entries.push_back(std::move(entry));
   }
-  struct share {
-    const std::vector<std::string>* entries;
-    std::size_t trimmed = 0;
-  };
-  std::vector<share> shares;
-  shares.reserve(by_job.size());
-  for (const auto& named : by_job)
-    shares.push_back({&named.second});
-  const auto is_smaller = [](const share& left, const share& right) {
-    const auto order =
-        left.entries->size() - left.trimmed <=> right.entries->size() - right.trimmed;
-    return order != 0 ? order < 0 : left.entries->front() > right.entries->front();
-  };
-  for (std::ranges::make_heap(shares, is_smaller); excess > 0; --excess) {
-    std::ranges::pop_heap(shares, is_smaller);
-    ++shares.back().trimmed;
-    std::ranges::push_heap(shares, is_smaller);
-  }
+  const troupe::object_owners owners{tree_.policy(), paths_.folder("jobs")};
   auto lookups = max_trim_lookups;
-  for (const auto& [entries, trimmed] : shares)
-    trim_job(*entries, trimmed, lookups);
+  for (const auto& job : divide_log_loss(by_job, owners, excess))
+    trim_job(by_job.at(std::string{job.name}), job.trimmed, lookups);
 }
 
 void log_store::trim_job(const std::vector<std::string>& entries, std::size_t count,

@@ -35,8 +35,9 @@ public:
   /// Adds the bytes of `data` that lie beyond the end of the log. Returns the number of such bytes
   /// that it has dropped, because the mount or the tree is full.
   std::size_t append(const std::string& log, std::uint64_t offset, std::string_view data);
-  /// Restores `max_log_bytes` after a decision's appends. The job with the most segments loses its
-  /// oldest ones. Those of failed runs are spared, up to half of the job's and at most 1,000.
+  /// Restores `max_log_bytes` after a decision's appends. The team with the most segments loses the
+  /// oldest ones of its largest job. Those of failed runs are spared, up to half of the job's and
+  /// at most 1,000.
   void trim();
 
   /// Returns the first stored bytes at or after `offset`, up to the next gap. `complete` says that
