@@ -12,7 +12,7 @@
 namespace services {
 namespace {
 
-constexpr std::size_t max_probes_at_once = 64, max_check_bytes = 1024, max_failure_bytes = 200;
+constexpr std::size_t max_check_bytes = 1024, max_failure_bytes = 200;
 constexpr std::int64_t max_starting_interval_ms = 1000;
 constexpr std::string_view http_prefix = "http:";
 
@@ -52,23 +52,27 @@ std::optional<std::string> check_objection(const settings& options, const instan
          " are not allowed; add its range to check_ranges in the deployment file";
 }
 
-void health_checker::track(const std::string& service, const instance& current) {
+void health_checker::track(const std::string& service, const std::string& team,
+                           const instance& current) {
   const key name{service, current.endpoint.id};
   const auto known = probes_.find(name);
   if (known != probes_.end() && current.is_probed() &&
       known->second.target.token == current.token) {
     known->second.target = current;
+    known->second.team = team;
     return;
   }
   forget(service, current.endpoint.id);
   if (!current.is_probed()) return;
   probes_[name].target = current;
+  probes_[name].team = team;
   schedule(name, troupe::milliseconds{0});
 }
 
 void health_checker::forget(const std::string& service, const std::string& id) {
-  probes_.erase({service, id});
-  if (running_.erase({service, id}) > 0) start_due_probes();
+  if (probes_.erase({service, id}) == 0) return;
+  turns_.remove({service, id});
+  start_due_probes();
 }
 
 void health_checker::forget_all_except(const std::string& service,
@@ -83,24 +87,21 @@ void health_checker::forget_all_except(const std::string& service,
 
 void health_checker::schedule(const key& name, troupe::milliseconds delay) {
   probes_.at(name).pause = context_.start_timer(delay, [this, name] {
-    probes_.at(name).queued = true;
-    due_.push_back(name);
+    turns_.add(name, probes_.at(name).team);
     start_due_probes();
   });
 }
 
 void health_checker::start_due_probes() {
-  for (; !due_.empty() && running_.size() < max_probes_at_once; due_.pop_front()) {
-    const auto due = probes_.find(due_.front());
-    if (due == probes_.end() || !std::exchange(due->second.queued, false)) continue;
-    running_.insert(due->first);
-    due->second.attempt =
+  while (const auto next = turns_.start_next()) {
+    auto& due = probes_.at(*next);
+    due.attempt =
         context_.ports()
             .kj_timer
             .timeoutAfter(options_.check_timeout.count() * kj::MILLISECONDS,
-                          kj::evalNow([&] { return connect(due->second.target); }))
+                          kj::evalNow([&] { return connect(due.target); }))
             .catch_([](kj::Exception&& error) { return "no answer: " + sdk::reason_of(error); })
-            .then([this, name = due->first](const std::string& failure) {
+            .then([this, name = *next](const std::string& failure) {
               finished(name, std::string{troupe::utf8_prefix(failure, max_failure_bytes)});
             })
             .eagerlyEvaluate(nullptr);
@@ -138,7 +139,7 @@ void health_checker::finished(const key& name, const std::string& failure) {
   else if (stored != state::available && done.passes >= (starting ? 1 : options_.check_rise))
     on_verdict_(name.first, done.target, state::available, {});
   schedule(name, troupe::milliseconds{pause_ms});
-  running_.erase(name);
+  turns_.remove(name);
   start_due_probes();
 }
 

@@ -1,7 +1,6 @@
 /// TCP and HTTP checks, to the address ranges that the deployment file allows.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -14,6 +13,7 @@
 
 #include <troupe/sdk/leader_task.hpp>
 
+#include "core/probe_turns.hpp"
 #include "instance.hpp"
 #include "settings.hpp"
 
@@ -34,16 +34,16 @@ public:
       : context_(context), options_(options), on_verdict_(std::move(on_verdict)) {}
 
   /// Starts, continues or ends the probes of an instance, as its `check` says.
-  void track(const std::string& service, const instance& current);
+  void track(const std::string& service, const std::string& team, const instance& current);
   void forget(const std::string& service, const std::string& id);
   void forget_all_except(const std::string& service, const std::set<std::string>& ids);
 
 private:
-  using key = std::pair<std::string, std::string>;  ///< The service and the id.
+  using key = probe_turns::key;
   struct probe {
     instance target;
     std::uint32_t passes = 0, failures = 0;  ///< In a row; one of them is zero.
-    bool queued = false;                     ///< The probe is in `due_`.
+    std::string team;
     sdk::timer pause;
     kj::Promise<void> attempt = nullptr;
   };
@@ -59,8 +59,7 @@ private:
   const verdict on_verdict_;
   const kj::HttpHeaderTable header_table_;
   std::map<key, probe> probes_;
-  std::deque<key> due_;
-  std::set<key> running_;
+  probe_turns turns_;
 };
 
 }  // namespace services

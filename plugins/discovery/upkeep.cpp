@@ -1,10 +1,12 @@
 #include "upkeep.hpp"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include <troupe/base/object_owners.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "health_checker.hpp"
@@ -27,6 +29,7 @@ struct round_result {
   std::uint64_t version = 0;
   std::vector<instance> instances;
   std::vector<std::string> removed;
+  std::string team = {};  ///< Set if one of `instances` is probed.
 };
 
 round_result run_round(sdk::txn& txn, const registry& shared, const std::string& service,
@@ -41,6 +44,8 @@ round_result run_round(sdk::txn& txn, const registry& shared, const std::string&
   round_result result{true, changes.complete, view->version(), {}, std::move(changes.removed)};
   for (const auto* current : changes.instances)
     if (!changes.complete || current->is_probed()) result.instances.push_back(*current);
+  if (std::ranges::any_of(result.instances, &instance::is_probed))
+    result.team = troupe::object_owners{txn.policy(), txn.mount().path()}.of(service);
   service_store{txn, shared, root}.reconcile(*view);
   return result;
 }
@@ -127,7 +132,7 @@ private:
       own.wanted = true;
     std::set<std::string> ids;
     for (const auto& current : result.instances) {
-      checker_.track(service, current);
+      checker_.track(service, result.team, current);
       ids.insert(current.endpoint.id);
     }
     if (result.complete) checker_.forget_all_except(service, ids);

@@ -119,6 +119,7 @@ public:
   kj::Promise<void> request(kj::HttpMethod /*method*/, kj::StringPtr url,
                             const kj::HttpHeaders& /*headers*/, kj::AsyncInputStream& /*body*/,
                             Response& response) override {
+    if (url == "/hang") return kj::NEVER_DONE;
     const auto status = script.at(std::min(requests++, script.size() - 1));
     response.send(url == "/up" ? status : 404, "", kj::HttpHeaders{headers_}, std::uint64_t{0});
     return kj::READY_NOW;
@@ -308,6 +309,19 @@ TEST_CASE("an unchanged instance keeps its passed check", "[simulation]") {
   CHECK(test.state_of("a") == State::AVAILABLE);
   test.add("a", {.check = "http:/other"})->getId();
   CHECK(test.state_of("a") == State::STARTING);
+}
+
+TEST_CASE("hung instances do not delay the checks of another service", "[simulation]") {
+  world test{", check_timeout: 1m"};
+  backend server{test.ensemble().world(), "127.0.0.1"};
+  test.add("a", {.check = "http:/up"})->getId();
+  for (int i = 0; i < 130; ++i)
+    test.add(std::to_string(i), {.check = "http:/hang", .service = "hung"})->getId();
+  test.run_for(1s);
+  REQUIRE(test.state_of("a") == State::AVAILABLE);
+  server.script = {500};
+  test.run_for(4s);
+  CHECK(test.state_of("a") == State::FAILING);
 }
 
 TEST_CASE("limits and bad registrations are refused", "[simulation]") {
