@@ -92,6 +92,24 @@ class Applying(FileCase):
         self.assertIn("- user search\n", self.apply(smaller + ROOT, "--prune").stdout)
         self.access.troupe("whoami", token=search, code=EXIT_REFUSED)
 
+    def test_the_plan_names_what_a_pruned_team_leaves_behind(self):
+        self.apply(TEAMS)
+        api = self.access.api()
+        api.put("/tree/billing").ok()
+        for job in ("billing-etl", "search-etl"):
+            api.call("tasks", "define_job", job={"name": job, "tasks": [{"name": "t"}]}).ok()
+        for number in range(10, 21):
+            api.call("queues", "put", queue=f"billing-{number}", data="x").ok()
+        heir = "teams: { find: { owns: search-* } }\n" + ROOT
+        for flags in (["--dry-run"], []):
+            warnings = self.apply(heir, "--prune", *flags).stderr
+            for text in ("billing leaves behind /troupe/tasks/jobs/billing-etl\n",
+                         "billing leaves behind /billing\n", "/troupe/queues/billing-19 and more\n",
+                         "schedules keep running"):
+                self.assertIn(text, warnings)
+            self.assertNotIn("search-etl", warnings)
+        self.assertEqual(self.apply(heir, "--prune").stderr, "")
+
     def test_an_export_has_no_secret_and_changes_nothing(self):
         self.apply(TEAMS)
         token = self.access.add_user("ann", "read,write /a b: #c*", identities=[

@@ -68,7 +68,7 @@ error_code draft_quota(const check_context& in, const std::string& subject,
 
 document_scope scope_of(const check_context& in) {
   return {in.pending.access().policy(), in.committed.quotas(), in.committed.mounts(),
-          in.options.enforce_quota, in.options.max_bytes};
+          in.options.enforce_quota,     in.options.max_bytes,  &in.committed};
 }
 
 /// For the actions `plan` and `apply`.

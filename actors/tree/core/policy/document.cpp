@@ -420,6 +420,7 @@ private:
         changes.push_back("+ " + line);
       TROUPE_CHECK(changes.empty() == (plan_.records.empty() && plan_.quotas.empty()),
                    "a plan shows a change exactly if it makes one");
+      std::ranges::move(leftover_warnings(scope_, after_), std::back_inserter(warnings_));
       plan_.id = token_id(token_hash(document_json(changes)));
     } else {
       plan_ = {};

@@ -14,6 +14,8 @@
 
 namespace troupe::tree {
 
+class state;
+
 /// The state that a document describes.
 struct document_scope {
   const access_policy& policy;
@@ -21,6 +23,7 @@ struct document_scope {
   const mount_table& mounts;
   bool enforces_quotas = false;
   std::uint64_t max_tree_bytes = 0;  ///< Zero: no limit.
+  const state* committed = nullptr;  ///< For the warnings that name znodes. May be null.
 };
 
 /// The changes that make the state equal to a document.

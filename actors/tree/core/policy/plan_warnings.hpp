@@ -13,4 +13,7 @@ namespace troupe::tree {
 std::optional<std::string> overcommit_warning(const document_scope& scope,
                                               const document_plan& plan);
 
+/// Names the objects whose owner loses its grant `admin`, unless another role has the same grant.
+std::vector<std::string> leftover_warnings(const document_scope& scope, const access_policy& after);
+
 }  // namespace troupe::tree
