@@ -35,8 +35,8 @@ std::vector<option_spec> options() {
           .between(1, 10'000)
           .reloadable(),
       option_spec::duration("request_timeout",
-                            "A client that takes longer to send a request's headers or body, or "
-                            "to read a response or a chunk of a stream, is disconnected.")
+                            "A client that takes longer to send a request's headers, or to "
+                            "transfer the next 32KiB of a body or a response, is disconnected.")
           .by_default(5s)
           .between(10ms, 1h),
       option_spec::duration("idle_timeout", "Maximum idle time between two requests.")

@@ -260,6 +260,36 @@ TEST_CASE("api record: a large body waits for room, up to the timeout", "[http]"
   CHECK(rig.api.input.held() == 20'000);
 }
 
+TEST_CASE("http connection: a body needs a minimum rate, and has no total time", "[http]") {
+  gateway_rig rig;
+  const std::string head = "PUT /v1/tree/a HTTP/1.1\r\nContent-Length: 900000\r\n\r\n";
+  const auto& trickling = rig.connect(head);
+  const auto& steady = rig.connect(head);
+  for (int second = 0; second < 9; ++second) {
+    rig.run(1s);
+    trickling.send("x");
+    steady.send(std::string(100'000, 'x'));
+  }
+  CHECK(rig.run(1s) == message_names{"request"});
+  CHECK(steady.take_output().empty());
+  CHECK(trickling.take_output().starts_with("HTTP/1.1 408 "));
+}
+
+TEST_CASE("http connection: a response needs a minimum rate, and has no total time", "[http]") {
+  gateway_rig rig;
+  const bool is_steady = GENERATE(true, false);
+  const auto& client = rig.connect(read_request, 0);
+  rig.run();
+  rig.reply_with_data(rig.sent.token, std::string(850'000, 'x') + "end");
+  for (int second = 0; second < 9; ++second) {
+    rig.run(1s);
+    client.stream->room = is_steady ? 100'000 : 100;
+    client.events->writable();
+  }
+  client.make_room();
+  CHECK(client.take_output().ends_with("end") == is_steady);
+}
+
 TEST_CASE("api record: status 100 invites only an acceptable body", "[http]") {
   gateway_rig rig;
   const std::string head = "PUT /v1/tree/a HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: ";

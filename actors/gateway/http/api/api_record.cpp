@@ -255,8 +255,8 @@ void api_record::on_timeout() {
     if (!body_error_) {
       body_error_ = std::make_unique<api_error>(
           api_error{408, "request_timeout",
-                    "the body did not arrive within request_timeout; retry, or raise that option "
-                    "of gateway.http"});
+                    "the body has stalled, or arrives too slowly for request_timeout; retry, or "
+                    "raise that option of gateway.http"});
     }
     return dispatch();
   case request_state::awaiting_room:

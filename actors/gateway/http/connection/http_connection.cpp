@@ -21,6 +21,8 @@ constexpr std::size_t max_skipped_bytes = 64 << 10;
 constexpr std::chrono::seconds skip_timeout{1};
 
 using parser_stage = request_parser::stage;
+/// A body or a response must advance by so much within each `request_timeout`.
+constexpr std::size_t min_progress_bytes = 32 << 10;
 
 }  // namespace
 
@@ -138,6 +140,7 @@ bool http_connection::read_body() {
   if (input.empty()) return await_input();
   while (!input.empty() && request_->state() == request_state::receiving) {
     const auto data = parser_.read_body(input);
+    note_progress(data.size());
     request_->apply([&] {
       if (parser_.current() == parser_stage::failed)
         return request_->on_invalid_body(parser_.error());
@@ -178,9 +181,20 @@ bool http_connection::await_request() {
 bool http_connection::flush() {
   if (!socket_.has_output()) return true;
   const bool is_connected = socket_.flush();
-  if (const auto sent = socket_.take_sent(); sent > 0)
+  if (const auto sent = socket_.take_sent(); sent > 0) {
     identity_.report(gateway_.traffic, gateway_.ports.clock.now(), socket_.take_received(), sent);
+    if (request_ && (request_->state() == request_state::writing ||
+                     request_->state() == request_state::finishing))
+      note_progress(sent);
+  }
   return is_connected;
+}
+
+void http_connection::note_progress(std::size_t bytes) {
+  progress_bytes_ += bytes;
+  if (progress_bytes_ < min_progress_bytes) return;
+  progress_bytes_ = 0;
+  deadline_.set(gateway_.request_timeout);
 }
 
 void http_connection::drop_request() {

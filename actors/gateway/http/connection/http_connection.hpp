@@ -68,6 +68,7 @@ private:
   void drop_request();
   /// Returns false if the connection is lost.
   bool flush();
+  void note_progress(std::size_t bytes);
 
   const std::uint64_t number_;
   gateway_context& gateway_;
@@ -78,8 +79,9 @@ private:
   request_parser parser_;
   phase phase_ = phase::reading_head;
   monotonic_time silent_since_;
-  std::size_t skipped_bytes_ = 0;  ///< In the phase `skipping_body`.
-  sdk::timer next_turn_;           ///< Continues after the other connections have had a turn.
+  std::size_t skipped_bytes_ = 0;   ///< In the phase `skipping_body`.
+  std::size_t progress_bytes_ = 0;  ///< Since `note_progress` last moved the deadline.
+  sdk::timer next_turn_;            ///< Continues after the other connections have had a turn.
   std::unique_ptr<request_record> request_;
 };
 
