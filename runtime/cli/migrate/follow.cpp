@@ -322,15 +322,22 @@ private:
       const auto server = query_server(address);
       if (!server || server->version.empty()) continue;
       is_known = true;
-      if (server->version.starts_with("3.8.") || server->version.starts_with("3.9.")) continue;
-      return trial_failure(sdk::to_string(address) + " runs ZooKeeper " + server->version +
-                           ", but Troupe follows only 3.8 and 3.9; upgrade ZooKeeper, or rehearse "
-                           "the switch with `troupe migrate --check` instead");
+      const auto release = server->version.substr(0, 4);
+      if (release == "3.8." || release == "3.9.") continue;
+      const auto found = sdk::to_string(address) + " runs ZooKeeper " + server->version;
+      if (release.ends_with('.') && release < "3.6.") {
+        return trial_failure(found +
+                             ", but a trial needs the digests of 3.6 or later; upgrade "
+                             "ZooKeeper, or rehearse the switch with `troupe migrate --check`");
+      }
+      around_.err << "troupe follow: warning: " << harmless(found)
+                  << ", and Troupe is tested with 3.8 and 3.9; the trial serves only what matches "
+                     "ZooKeeper's digests\n";
     }
     if (!is_known) {
       around_.err << "troupe follow: warning: ZooKeeper's version is unknown, because no member "
                      "answers the command srvr on a known client port without TLS; check that "
-                     "every member runs 3.8 or 3.9\n";
+                     "every member runs 3.6 or later\n";
     }
     return std::nullopt;
   }

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What `troupe follow` refuses, and what it shows while it reaches no ZooKeeper."""
 
+import contextlib
 import re
 import socket
 
@@ -49,18 +50,30 @@ class FollowCommand(ZooCfgCase):
                        jaas_conf=f"QuorumLearner {{ {AUTH}Krb5LoginModule required; }};"),
             "members that use Kerberos")
 
-    def assert_version_refused(self, ensemble, address):
+    @contextlib.contextmanager
+    def member_of_version(self, address, version):
         with socket.create_server(address) as listener:
             def answer():
                 with listener.accept()[0] as link:
                     link.recv(4)
-                    link.sendall(b"Zookeeper version: 3.6.4--d65253d\nZxid: 0x1\nMode: leader\n")
+                    link.sendall(b"Zookeeper version: %s--d65\nZxid: 0x1\nMode: leader\n" % version)
 
             server = Worker(answer)
-            self.assert_not_followed(ensemble, "{}:{} runs ZooKeeper 3.6.4, but".format(*address))
+            yield
             server.finish()
 
-    def test_an_untested_version(self):
+    def assert_version_refused(self, ensemble, address):
+        with self.member_of_version(address, b"3.5.10"):
+            self.assert_not_followed(ensemble, "{}:{} runs ZooKeeper 3.5.10, but".format(*address))
+
+    def test_an_untested_version_gets_a_warning(self):
+        for version in ("3.6.4", "3.10.0"):
+            trial = Trial(self.home / version, self.write(self.ensemble, 1))
+            with self.member_of_version(("127.0.0.1", self.port), version.encode()):
+                self.start(trial)
+            self.assertRegex(trial.log(), f"warning: .* runs ZooKeeper {version}, and")
+
+    def test_a_version_without_digests(self):
         self.assert_version_refused(self.write(self.ensemble, 1), ("127.0.0.1", self.port))
 
     def test_it_asks_every_member_for_the_version(self):
