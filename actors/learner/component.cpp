@@ -23,9 +23,11 @@ std::vector<sdk::option_spec> observer_options() {
                                    "Use ZooKeeper's tickTime times initLimit.")
           .by_default(20s)
           .between(10ms, 24h),
-      spec::duration("sync_limit", "The server stops serving when the leader has answered no sync "
-                                   "for this long, or for a third of a client's session timeout. "
-                                   "Use ZooKeeper's tickTime times syncLimit.")
+      spec::duration(
+          "sync_limit",
+          "The server stops serving when the leader has answered no sync "
+          "for this long. It disconnects each client after a third of its session timeout. "
+          "Use ZooKeeper's tickTime times syncLimit.")
           .by_default(10s)
           .between(10ms, 24h),
       spec::duration("snapshot_backoff", "The pause before the leader is asked for a further "

@@ -13,6 +13,9 @@ sections:
       action: Unless ZooKeeper's own log shows digest mismatches, report a bug.
     zookeeper_leader_found:
       meaning: ZooKeeper's leader has accepted this server as an observer.
+    zookeeper_leader_stalled:
+      meaning: ZooKeeper's leader has been silent for a third of some clients' session timeout. The server disconnects those clients, so that they try a member.
+      action: If this recurs, check ZooKeeper and the network.
     zookeeper_link_lost:
       meaning: The link to ZooKeeper's leader has ended. The server serves no client until it has a new one.
       action: If this recurs, check ZooKeeper and the network.

@@ -218,6 +218,8 @@ void observer_actor::carry_out_effects() {
     deliver(std::move(effects.deliveries));
     if (!effects.answers.empty())
       sessions_.send(role::broadcast::claims_answered{std::move(effects.answers)});
+    if (!effects.disconnects.empty())
+      sessions_.send(role::broadcast::sessions_moved{std::move(effects.disconnects)});
     if (effects.load_tree) begin_conversion(true);
     status_.update(effects.events, ports_.clock.now());
     socket_.flush();

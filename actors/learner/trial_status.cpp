@@ -60,6 +60,11 @@ void trial_status::update(
     } else if (kind == event::link_lost) {
       log::warning("zookeeper_link_lost",
                    {{"reason", text}, {"do", "if this recurs, check ZooKeeper and the network"}});
+    } else if (kind == event::stalled) {
+      log::warning("zookeeper_leader_stalled",
+                   {{"address", text},
+                    {"effect", "the clients with the shortest session timeouts are disconnected"},
+                    {"do", "if this recurs, check ZooKeeper and the network"}});
     } else if (kind == event::mismatch) {
       log::error("zookeeper_digest_mismatch",
                  {{"reason", text},

@@ -159,6 +159,26 @@ class Plain(EnsembleCase):
         self.assertEqual(status["mismatches"], "0")
         self.assertGreater(int(status["verified"]), 0)
 
+    def test_sessions_outlast_a_stalled_and_a_hung_leader(self):
+        self.start_zookeeper()
+        trial = self.new_trial("trial", self.members[0].config).start()
+        brief, patient = self.kazoo(trial.hosts, timeout=6), self.kazoo(trial.hosts, timeout=30)
+        interruptions = []
+        patient.add_listener(interruptions.append)
+        leader = wait_for_leader(self.members)
+        self.addCleanup(leader.unpause)
+        brief.sync("/")
+        leader.pause()
+        wait_until(lambda: not brief.connected, "the brief client's disconnection", DEADLINE_S)
+        leader.unpause()
+        brief.retry(brief.create, "/brief", ephemeral=True)
+        patient.sync("/")
+        self.assertEqual(interruptions, [])
+        leader.pause()
+        wait_for_leader([member for member in self.members if member is not leader])
+        brief.retry(brief.set, "/brief", b"alive")
+        self.assertNotIn(KazooState.LOST, self.states)
+
     def test_from_the_trial_to_the_migration(self):
         self.start_zookeeper()
         self.direct = self.kazoo(self.hosts, auth_data=[("digest", SUPER_LOGIN)])

@@ -52,6 +52,7 @@ struct observer_rig {
       for (auto& next : effects.deliveries)
         std::visit([this](auto& outcome) { served.deliver(std::move(outcome)); }, next);
       answers.insert(answers.end(), effects.answers.begin(), effects.answers.end());
+      disconnects.insert(disconnects.end(), effects.disconnects.begin(), effects.disconnects.end());
       if (effects.load_tree) load_tree();
       if (thaws) core.thaw();
       core.tree_caught_up();
@@ -104,6 +105,7 @@ struct observer_rig {
   std::vector<std::string> dialed;
   std::vector<troupe::tree::effect::write_outcome> outcomes;
   std::vector<claim_answer> answers;
+  std::vector<session_id> disconnects;
 };
 
 }  // namespace troupe::test

@@ -59,8 +59,15 @@ std::string leader_search::member_report() const {
   return text;
 }
 
+void leader_search::skip_leader() {
+  const auto leader = std::ranges::find(addresses_, address_) - addresses_.begin();
+  next_ = (static_cast<std::size_t>(leader) + 1) % addresses_.size();
+}
+
 nanoseconds leader_search::connect_limit() const {
-  return std::chrono::seconds{2 * (1 + std::min(rounds_, 4U))};
+  // While the members replace a hung leader, a long wait for it would use up the sessions' time.
+  const unsigned quick_rounds = has_succeeded_ ? 15 : 0;
+  return std::chrono::seconds{2 * (1 + std::min(rounds_ - std::min(rounds_, quick_rounds), 4U))};
 }
 
 nanoseconds leader_search::failed(bool was_accepted) {
@@ -77,6 +84,7 @@ nanoseconds leader_search::failed(bool was_accepted) {
 
 void leader_search::succeeded() {
   next_ = rounds_ = rejected_rounds_ = 0;
+  has_succeeded_ = true;
   round_was_accepted_ = found_no_leader_ = false;
 }
 

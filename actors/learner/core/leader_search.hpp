@@ -36,7 +36,10 @@ public:
   /// The address of the present or next attempt.
   [[nodiscard]] const std::string& address() const { return address_; }
   const std::string& begin_attempt() { return address_ = addresses_.at(next_); }
-  /// The first round skips a silent machine soon. Later ones allow for a slow TLS handshake.
+  [[nodiscard]] bool has_alternatives() const noexcept { return addresses_.size() > 1; }
+  /// The leader has become silent, so the search begins with the next member.
+  void skip_leader();
+  /// The first rounds skip a silent machine soon. Later ones allow for a slow TLS handshake.
   [[nodiscard]] nanoseconds connect_limit() const;
 
   /// The attempt has ended without serving. `was_accepted`: the port was open. Returns the pause
@@ -53,6 +56,7 @@ private:
   std::string address_;
   std::size_t next_ = 0;
   unsigned rounds_ = 0, rejected_rounds_ = 0;
+  bool has_succeeded_ = false;
   bool round_was_accepted_ = false;
   bool found_no_leader_ = false;
 };

@@ -18,17 +18,6 @@ constexpr std::uint32_t tree_digest_interval = 512;
 /// A session id has 24 bits of its start's number. A new data directory begins at a random one.
 constexpr std::uint32_t start_mask = 0xff'ffff, max_earlier_starts = 4096;
 
-/// Names the first znode that a transaction has changed.
-std::string place_of(const txn& decided) {
-  if (decided.changes.empty()) return {};
-  return std::visit(
-      [](const auto& change) -> std::string {
-        if constexpr (requires { change.path; }) return " (path " + change.path + ")";
-        return {};
-      },
-      decided.changes.front());
-}
-
 }  // namespace
 
 observer::observer(observer_settings settings, replica& copy)
@@ -54,17 +43,24 @@ void observer::continue_backoff(nanoseconds age, nanoseconds wait) {
 
 void observer::at(monotonic_time now) {
   now_ = now;
-  if (state_ == state::serving && now_ > serves_until())
-    link_lost("the leader has answered no probe within sync_limit or a third of a client's "
-              "session timeout, or this process was paused");
+  if (state_ != state::serving || now_ <= serves_until()) return;
+  link_lost("the leader has answered no probe within sync_limit or a third of the clients' longest "
+            "session timeout, or this process was paused");
+  search_.skip_leader();
 }
 
-/// ZooKeeper expires sessions while this server is cut off. A client pings after a third of its
-/// timeout, and needs another third to reach a member.
+/// Once no client can wait any longer, looking for another leader costs nothing.
 monotonic_time observer::serves_until() const {
-  if (!min_timeout_) return confirmed_at_ + settings_.sync_limit;
-  return confirmed_at_ +
-         std::clamp<nanoseconds>(*min_timeout_ / 3, 4 * probe_interval(), settings_.sync_limit);
+  const auto wait = clients_.max_wait();
+  if (!wait) return confirmed_at_ + settings_.sync_limit;
+  return confirmed_at_ + std::clamp<nanoseconds>(*wait, 4 * probe_interval(), settings_.sync_limit);
+}
+
+void observer::disconnect_overdue_clients() {
+  if (state_ != state::serving || now_ - confirmed_at_ <= 4 * probe_interval()) return;
+  clients_.take_overdue(now_ - confirmed_at_, out_.disconnects);
+  if (!out_.disconnects.empty())
+    out_.events.emplace_back(observer_event::stalled, search_.address());
 }
 
 void observer::tick(bool may_connect) {
@@ -74,6 +70,10 @@ void observer::tick(bool may_connect) {
     out_.link.emplace_back(to_leader::connect{search_.begin_attempt()});
   } else if (state_ == state::connecting && silence() > search_.connect_limit()) {
     link_lost("the connection or its login has timed out", false);
+  } else if (state_ == state::discovery && search_.has_alternatives() &&
+             silence() > search_.connect_limit()) {
+    // The kernel still accepts connections for a leader that hangs.
+    link_lost("the port is open, but the member does not answer", false);
   } else if (state_ > state::connecting && silence() > settings_.init_limit &&
              state_ != state::serving) {
     link_lost("the leader was silent for init_limit");
@@ -81,6 +81,7 @@ void observer::tick(bool may_connect) {
              now_ - probe_at_ > settings_.init_limit) {
     link_lost("the leader has answered no probe within init_limit");
   }
+  disconnect_overdue_clients();
   probe_if_due();
 }
 
@@ -120,7 +121,7 @@ void observer::close_link(const std::string& reason, bool was_accepted) {
   held_.clear();
   held_bytes_ = 0;
   is_probing_ = false;
-  min_timeout_.reset();
+  clients_ = {};
 }
 
 void observer::detach_tree(copy_state next) {
@@ -261,6 +262,7 @@ void observer::process(const packet& from_leader) {
              claims_.front().session == from_leader.session) {
     out_.answers.push_back({claims_.front().token, from_leader.is_valid, claims_.front().timeout});
     requests_.resumed(from_leader.session);
+    if (from_leader.is_valid) clients_.heard(from_leader.session, claims_.front().timeout, now_);
     claims_.pop_front();
   } else {
     violation(from_leader);
@@ -343,6 +345,7 @@ void observer::on_sync() {
   is_probing_ = false;
   confirmed_at_ = probe_at_;
   probe_time_ = now_ - probe_at_;
+  clients_.forget_absent(now_);
   if (state_ != state::flushing || has_foreign_session()) return;
   if (digest_ != comparison::no_digest) return verify();
   state_ = state::verifying;
@@ -434,6 +437,9 @@ void observer::submit(write_request request) {
   if (const auto asked = set ? to_member_request(*set) : std::nullopt;
       asked && asked->what == member_request::kind::list)
     return requests_.answer(request, error_code::ok, search_.member_report(), out_.deliveries);
+  if (const auto* const opened = std::get_if<create_session_op>(&request.op))
+    clients_.heard(request.session, opened->timeout, now_);
+  if (std::holds_alternative<close_session_op>(request.op)) clients_.forget(request.session);
   if (auto forwarded = requests_.add(std::move(request), out_.deliveries)) {
     ++counters_.forwarded;
     out_.link.emplace_back(*std::move(forwarded));
@@ -448,10 +454,7 @@ void observer::touch(const std::vector<session_id>& sessions) {
     if (known == replica_.sessions().end()) continue;
     const milliseconds timeout{known->second};
     heartbeats.sessions.emplace_back(session, timeout);
-    if (min_timeout_ && timeout > *min_timeout_ && now_ <= min_timeout_heard_at_ + *min_timeout_)
-      continue;
-    min_timeout_ = timeout;
-    min_timeout_heard_at_ = now_;
+    clients_.heard(session, timeout, now_);
   }
   if (!heartbeats.sessions.empty()) out_.link.emplace_back(std::move(heartbeats));
 }

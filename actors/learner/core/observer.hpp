@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/learner/core/client_sessions.hpp"
 #include "actors/learner/core/leader_search.hpp"
 #include "actors/learner/core/messages.hpp"
 #include "actors/learner/core/replica.hpp"
@@ -26,12 +27,21 @@ struct observer_settings {
 
 /// What the owner must do, in this order.
 struct observer_effects {
-  enum class event : std::uint8_t { leader_found, link_lost, unreachable, verified, mismatch };
+  enum class event : std::uint8_t {
+    leader_found,
+    link_lost,
+    unreachable,
+    verified,
+    mismatch,
+    stalled
+  };
 
   std::vector<link_action> link;
   /// For the tree and the log. Each transaction has matched its digest, and is committed.
   std::vector<delivery> deliveries;
   std::vector<claim_answer> answers;
+  /// The leader is silent, so the clients of these sessions must try another server.
+  std::vector<session_id> disconnects;
   std::vector<std::pair<event, std::string>> events;
   /// The tree must load the replica, which stays unchanged until `thaw`.
   bool load_tree = false;
@@ -150,6 +160,7 @@ private:
   [[nodiscard]] bool has_foreign_session();
   [[nodiscard]] nanoseconds probe_interval() const;
   void probe_if_due();
+  void disconnect_overdue_clients();
 
   const observer_settings settings_;
   replica& replica_;
@@ -180,9 +191,7 @@ private:
   bool is_probing_ = false;
   monotonic_time probe_at_, confirmed_at_;
   nanoseconds probe_time_{0};
-  /// The shortest timeout among the sessions of this link's clients, and its last heartbeat.
-  std::optional<milliseconds> min_timeout_;
-  monotonic_time min_timeout_heard_at_;
+  client_sessions clients_;           ///< Of this link.
   std::deque<session_claim> claims_;  ///< Each awaits its REVALIDATE.
   std::uint32_t own_sessions_ = 0;
 };

@@ -42,4 +42,15 @@ public:
   [[nodiscard]] virtual std::uint64_t troupe_digest() const = 0;
 };
 
+/// Names the first znode that a transaction has changed.
+inline std::string place_of(const txn& decided) {
+  if (decided.changes.empty()) return {};
+  return std::visit(
+      [](const auto& change) -> std::string {
+        if constexpr (requires { change.path; }) return " (path " + change.path + ")";
+        return {};
+      },
+      decided.changes.front());
+}
+
 }  // namespace troupe::zk_learner

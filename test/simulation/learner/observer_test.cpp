@@ -307,6 +307,37 @@ TEST_CASE("observer: a silent link ends before the clients' sessions do", "[lear
   CHECK((pair.rig.core.current() == observed::serving) != has_client);
 }
 
+TEST_CASE("observer: a short stall disconnects only the clients with short sessions", "[learner]") {
+  observed_model pair;
+  auto& rig = pair.rig;
+  REQUIRE(pair.run_for(1s) == observed::serving);
+  rig.submit(client_session, create_session_op{6000ms});
+  rig.submit({client_session.value + 1}, create_session_op{30'000ms});
+  pair.run_for(1s);
+  rig.core.touch({client_session});
+  rig.wait(1s);
+  CHECK(rig.disconnects.empty());
+  rig.wait(2s);
+  CHECK(pair.run_for(1s) == observed::serving);
+  CHECK(rig.disconnects == std::vector{client_session});
+  CHECK(rig.dialed.size() == 1);
+}
+
+TEST_CASE("observer: it keeps trying the other members while the leader hangs", "[learner]") {
+  observed_model pair;
+  auto& rig = pair.rig;
+  pair.leader.configuration = "server.1=zk:2888:3888\nserver.2=other:2:3\nversion=0";
+  REQUIRE(pair.run_for(1s) == observed::serving);
+  rig.wait(11s);
+  for (int round = 0; round < 10; ++round) {
+    REQUIRE(rig.dialed.back() == "other:2");
+    rig.core.link_lost("refused", false);
+    for (int step = 0; step < 25; ++step)
+      rig.wait(100ms);
+  }
+  CHECK(pair.run_for(1s) == observed::serving);
+}
+
 TEST_CASE("observer: it looks for the leader among the members that it has learned", "[learner]") {
   observed_model pair;
   pair.leader.configuration = "server.1=0.0.0.0:2888:3888:participant\nserver.2=[::1]:2:3\n"
