@@ -4,6 +4,7 @@
 import importlib
 import itertools
 import pickle
+import signal
 import socket
 import threading
 from unittest import mock
@@ -227,9 +228,37 @@ class PythonClient(PythonCase):
         with self.client.lock("retried", timeout=0):
             self.assertFalse(session.lost)
 
-    def test_an_unconfirmed_acquire_closes_the_session(self):
+    def test_a_lock_in_doubt_leaves_the_other_locks_alone(self):
         proxy = self.proxy()
-        client = self.connect(proxy.url, timeout=1)
+        client = self.connect(proxy.url, timeout=0.5, session_timeout=20)
+        with client.lock("bystander") as bystander:
+            proxy.cut_before, proxy.keeps_cutting = b'"nodes"', True
+            self.assertRaises(troupe.OutcomeUnknown, self.enterContext,
+                              client.semaphore("doubtful-permit", 1, timeout=0))
+            proxy.keeps_cutting = False
+            self.enterContext(self.client.semaphore("doubtful-permit", 1, timeout=DEADLINE_S))
+            with self.assertLogs("troupe"), client.lock("doubtful"):
+                proxy.outages = {b"/locks/release": 0}
+            proxy.outages = {}
+            self.enterContext(self.client.lock("doubtful", timeout=DEADLINE_S))
+            self.client.transaction(bystander.guard())
+
+    def test_an_interrupted_wait_leaves_the_other_locks_alone(self):
+        def interrupt():
+            wait_for_claims(self.client, held.path, 2)
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+        previous = signal.signal(signal.SIGUSR1, signal.default_int_handler)
+        self.addCleanup(signal.signal, signal.SIGUSR1, previous)
+        with self.client.lock("interrupted") as held:
+            interrupter = Worker(interrupt)
+            self.assertRaises(KeyboardInterrupt, self.enterContext, self.client.lock("interrupted"))
+            interrupter.finish()
+            wait_for_claims(self.client, held.path, 1)
+            self.client.transaction(held.guard())
+
+    def test_an_acquire_that_stays_unconfirmed_closes_the_session(self):
+        proxy = self.proxy()
+        client = self.connect(proxy.url, timeout=1, session_timeout=2)
         session, lock = client.session, client.lock("abandoned", timeout=0)
         proxy.cut_before, proxy.keeps_cutting = b'"nodes"', True
         self.assertRaises(troupe.OutcomeUnknown, self.enterContext, lock)

@@ -133,16 +133,17 @@ class Client:
 
         A `timeout` of 0 tries once; without one, the wait lasts as long as the session. An `async`
         `on_lost` runs in the event loop that entered the block, or else in a new one. A signal that
-        interrupts an acquire or a release closes the session, so that the lock cannot stay held.
+        interrupts an acquire or a release withdraws the claim, so the lock cannot stay held.
         """
-        claim = locks.Claim(*run(self._find_lock(name)), kind, to_bytes(data), timeout, on_lost)
+        claim = locks.Claim(*run(self._find_lock(name)), kind, to_bytes(data), timeout, on_lost,
+                            shares_session=True)
         return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
 
     def semaphore(self, name: str, permits: int, *, count: int = 1, timeout: float | None = None,
                   data: bytes | str = b"", on_lost: Callable[[], object] | None = None) -> Lock:
         """Holds `count` of a semaphore's `permits` during a `with` block, as `lock` does."""
         claim = locks.Claim(*run(self._find_lock(name)), "", to_bytes(data), timeout,
-                            on_lost, permits, count)
+                            on_lost, permits, count, shares_session=True)
         return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
 
     def election(self, name: str, value: bytes | str = b"", *, timeout: float | None = None,

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import functools
 import math
 import threading
 import time
@@ -15,13 +16,14 @@ from .._signals import CHECK_INTERVAL_S
 from .._values import Json, to_bytes
 from .port import Event
 from .runner import Runner, is_set
-from .session import RenewedSession, Session, Sessions
+from .session import CLOSE_TIMEOUT_S, RenewedSession, Session, Sessions
 from .transport import MAX_WAIT_MS
 from .watch import await_deletion
 
 # After a request to release, `await_revoke` returns at once, so the holder polls for the loss.
 LOSS_POLL_S = 0.1
 REWATCH_S = 1  # The pause after the watch of permits has failed.
+WITHDRAW_PAUSE_S = 0.5
 MAX_CLAIM_WAIT_MS = 365 * 86_400_000  # The lock recipe ends a wait after a year.
 
 
@@ -37,6 +39,38 @@ class Claim:
     on_lost: Callable[[], object] | None
     permits: int | None = None  # The size of a semaphore; None for a lock.
     count: int = 1
+    shares_session: bool = False  # Other locks and the client's writes use the same session.
+
+
+async def _withdraw(session: Session, claim: Claim,
+                    remove: Callable[[], Awaitable[object]]) -> None:
+    """Removes a claim whose acquire or release has no known outcome.
+
+    A shared session stays open, and `remove` is retried in the background. If that fails for a
+    session timeout, the session is closed as soon as it has no other lock.
+    """
+    async def retry() -> None:
+        deadline = time.monotonic() + session.timeout
+        while not session.lost:
+            try:
+                await remove()
+                break
+            except Error as error:
+                if error.problem.get("status") in (400, 409, 507):  # The recipe has no such claim.
+                    break
+                log.info("cannot withdraw the claim of %s yet: %s", claim.path, error)
+            if time.monotonic() >= deadline and not session._lock_blocks:
+                log.warning("the client closes session %d to free %s", session.id, claim.path)
+                await session.close()
+            await session.wait_lost(WITHDRAW_PAUSE_S)
+        done.set()
+
+    if session.lost or not claim.shares_session:
+        await session.close()
+        return
+    done = session._port.event()
+    session._port.spawn(retry(), "troupe-lock")
+    await session._port.wait(done, min(CLOSE_TIMEOUT_S, session._transport.timeout))
 
 
 class HeldLock:
@@ -53,6 +87,7 @@ class HeldLock:
         self.revoke_requested = False  #: Another client has asked for the lock.
         self._session = session
         self._port = session._port
+        self._arguments = claim
         self._component = claim.component
         self._claim = {"path": claim.path, "token": str(token)}
         self._has_permits = claim.permits is not None
@@ -151,6 +186,10 @@ class HeldLock:
                 and not self._session._origin.is_inherited):
             await self._port.clean_up(self._report_loss())
 
+    async def _send_release(self) -> None:
+        method = "release_permits" if self._has_permits else "release"
+        await self._session.call(self._component, method, self._claim)
+
     async def _release(self) -> bool:
         """Returns false if the lock is known to have been lost."""
         if self._session.lost:
@@ -160,21 +199,26 @@ class HeldLock:
             return False
         try:
             # `released: false` proves no loss, because a member repeats a call to a new leader.
-            method = "release_permits" if self._has_permits else "release"
-            await self._session.call(self._component, method, self._claim)
+            await self._send_release()
         except BaseException as error:
             if isinstance(error, Error) and error.code in ("not_held", "session_expired"):
                 return False
-            log.warning("the release of the lock %s has failed, so the client closes session %d "
-                        "with all its locks: %r", self.path, self._session.id, error)
-            await self._session.close()
+            log.warning("the release of the lock %s has failed, so it may stay held for a while: "
+                        "%r", self.path, error)
+            await _withdraw(self._session, self._arguments, self._send_release)
             if not isinstance(error, Error):
                 raise
         return was_held
 
 
+async def _take_back(session: Session, claim: Claim, method: str, request: Json, key: str) -> None:
+    """A retry without a wait ends all attempts of the call, with a grant or a recorded refusal."""
+    granted = await session._repeat(claim.component, method, request | {"wait_ms": 0}, key)
+    await HeldLock(session, claim, granted.json()["locks"][0])._send_release()
+
+
 async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Json:
-    """Returns the grant. After an exception, the session neither holds the lock nor waits."""
+    """Returns the grant. After an exception, the claim is gone or is being withdrawn."""
     deadline = time.monotonic() + (math.inf if timeout is None else timeout)
     # An owner of its own makes each block exclude the session's other blocks.
     request: Json = {"owner": uuid.uuid4().hex, "data": claim.data}
@@ -185,12 +229,14 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
         request |= {"path": claim.path, "permits": claim.permits, "count": claim.count}
     while True:
         wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_CLAIM_WAIT_MS))
+        key, request["wait_ms"] = uuid.uuid4().hex, wait_ms
         try:
-            granted = await session._claim(claim.component, method, request | {"wait_ms": wait_ms})
+            granted = await session._claim(claim.component, method, request, key)
             return dict(granted.json()["locks"][0])
         except BaseException as error:
             if isinstance(error, OutcomeUnknown) or not isinstance(error, Error):
-                await session.close()  # Nothing else is certain to remove the claim.
+                await _withdraw(session, claim,
+                                functools.partial(_take_back, session, claim, method, request, key))
                 raise
             if error.code not in ("busy", "timed_out", "cancelled"):
                 raise
@@ -202,13 +248,17 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
 @contextlib.asynccontextmanager
 async def hold(new_session: Callable[[], Awaitable[Session]],
                claim: Claim) -> AsyncIterator[HeldLock]:
-    session = await new_session()
-    held = HeldLock(session, claim, await _acquire(session, claim, claim.timeout))
+    session, block = await new_session(), object()
+    session._lock_blocks.add(block)
     try:
-        held._start_watching(claim.on_lost)
-        yield held
+        held = HeldLock(session, claim, await _acquire(session, claim, claim.timeout))
+        try:
+            held._start_watching(claim.on_lost)
+            yield held
+        finally:
+            was_held = await held._release()
     finally:
-        was_held = await held._release()
+        session._lock_blocks.discard(block)
     if session._origin.is_inherited:
         raise LockLost(f"the lock {claim.path} with token {held.token} belongs to the parent "
                        "process; a forked child must exit inside the block")

@@ -49,6 +49,7 @@ class Session:
         self._rejection: AuthFailed | None = None  # The error that has ended the session.
         self._write_mutex = self._port.mutex()
         self._last_write_key = 0
+        self._lock_blocks: set[object] = set()  # Those that hold a lock, or wait for one.
         self._deadline = now() + self.timeout  # The server expires it no earlier.
 
     @classmethod
@@ -108,15 +109,18 @@ class Session:
         return await self._send(_call_request(component, method, parameters),
                                 key or uuid.uuid4().hex)
 
-    async def _claim(self, component: str, method: str, parameters: Json) -> Response:
+    async def _claim(self, component: str, method: str, parameters: Json, key: str) -> Response:
         """Like `call`, but shortens a wait that a member of release 0.3.0 refuses."""
-        key = uuid.uuid4().hex
         try:
             return await self._call(component, method, parameters, key)
         except Error as error:
             if error.problem.get("field") != "wait_ms":
                 raise
-        request = _call_request(component, method, parameters | {"wait_ms": MAX_WAIT_MS})
+        return await self._repeat(component, method, parameters | {"wait_ms": MAX_WAIT_MS}, key)
+
+    async def _repeat(self, component: str, method: str, parameters: Json, key: str) -> Response:
+        """Sends a call whose earlier attempts may still arrive."""
+        request = _call_request(component, method, parameters)
         return await self._send(dataclasses.replace(request, headers=request.headers | RETRY), key)
 
     async def _delete(self) -> None:
