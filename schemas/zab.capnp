@@ -34,6 +34,9 @@ struct ZabMessage {
     treeDigest @23 :TreeDigest;
     treeDiffers @24 :UInt64;    # zxid
     committedMembers @29 :MembershipRecord;
+    # Only to a learner with Join.takesStream.
+    compressedChunk @33 :Data;  # a snapshotChunk as one zstd frame that states its content size
+    countedEnd @34 :UInt64;     # a snapshotEnd after so many chunks
   }
   # Of pong and leaderAccepted: nanoseconds for which the sender is bound to a leader by its lease.
   bound @25 :UInt64;
@@ -46,6 +49,8 @@ struct ZabMessage {
   # From 4 on, the lowest feature level that may get the sender's history. Otherwise 0.
   requiredLevel @31 :UInt8;
   clock @32 :ClockReading;     # Of join, newLeader, ping and pong, from 0.4.0 on.
+  loading @35 :Bool;           # Of pong: the sender has loaded more of a snapshot since its last one.
+  declinesLead @36 :Bool;      # Of pong: the sender has recently been unable to lead.
 }
 
 struct ClockReading {
@@ -66,6 +71,8 @@ struct Join {
   allowsDowngrade @8 :Bool;
   level @9 :UInt8;             # The program's feature level. 0 before 0.4.0: the flags tell it.
   maxLevel @10 :UInt8;         # The sender's option max_level, or 0.
+  takesStream @11 :Bool;       # The sender takes compressed chunks, and 64 unacknowledged ones.
+  backsFounder @12 :Bool;      # The sender has stored NewEpoch.founding, and has claimed no epoch.
 }
 
 struct MembershipRecord {
@@ -86,6 +93,7 @@ struct EpochPromised {
 struct NewEpoch {
   epoch @0 :UInt32;
   firstStart @1 :Bool;
+  founding @2 :Bool;           # No ensemble has begun, so the receiver has forgotten nothing.
 }
 
 struct NewLeader {

@@ -153,8 +153,8 @@ namespace {
 std::vector<sdk::option_spec> zab_options() {
   using spec = sdk::option_spec;
   return {
-      spec::duration("init_limit", "Timeout for a leader to synchronise a quorum, and for each "
-                                   "step in synchronising a follower or observer.")
+      spec::duration("init_limit", "How long the synchronisation of a quorum may make no progress. "
+                                   "Each stored or loaded chunk restarts this time.")
           .by_default(10s)
           .between(10ms, 1h),
       spec::duration("sync_limit", "How long a leader and a follower or observer wait for each "

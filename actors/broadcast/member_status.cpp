@@ -58,6 +58,12 @@ bool member_status::show_committed(const zab::roster& members) {
 }
 
 std::string member_status::waiting_for(const zab::overview& overview) const {
+  if (!overview.founding_awaits.empty()) {
+    std::string servers;
+    for (const auto voter : overview.founding_awaits)
+      servers += (servers.empty() ? "server " : " and server ") + std::to_string(voter.value);
+    return "all voters, because the founding of the ensemble was interrupted: start " + servers;
+  }
   if (!overview.leader) return obstacle_.empty() ? "an election" : "an election: " + obstacle_;
   if (overview.leader == self_)
     return "its followers to join and synchronise (the event leading_given_up names any obstacle)";

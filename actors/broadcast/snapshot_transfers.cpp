@@ -26,7 +26,7 @@ snapshot_transfers::read(storage::snapshot_piece& answer) {
   const auto found = reads_.find(answer.token);
   if (found == reads_.end()) return std::nullopt;
   if (auto* chunk = std::get_if<recovery::snapshot_chunk>(&answer.piece))
-    return read_result{zab::snapshot_chunk{std::move(chunk->bytes)}};
+    return read_result{zab::snapshot_chunk{std::move(chunk->bytes), answer.compressed}};
   if (const auto* begin = std::get_if<recovery::snapshot_begin>(&answer.piece)) {
     if (begin->zxid >= found->second)
       return read_result{zab::snapshot_begin{begin->zxid, begin->tree_digest, begin->history_hash}};

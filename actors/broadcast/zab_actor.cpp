@@ -8,21 +8,14 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/internal/overloaded.hpp"
+
 namespace troupe::broadcast {
 
 namespace api = role::broadcast;
 namespace effect = zab::effect;
 namespace storage = role::storage;
 namespace log = sdk::log;
-
-namespace {
-
-template <class... Handlers>
-struct effect_handlers : Handlers... {
-  using Handlers::operator()...;
-};
-
-}  // namespace
 
 zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
                      sdk::component_context& context, zab::settings settings)
@@ -132,6 +125,7 @@ void zab_actor::loaded(const role::tree::loaded& message) {
   if (serving_.awaits_barrier()) {
     if (serving_.barrier_passed()) announce(serving_.take_replaced());
   } else if (const auto token = snapshots_.reload_token()) {
+    core_->load_advanced();
     storage_.send(storage::next_snapshot_chunk{*token});
   }
 }
@@ -236,7 +230,7 @@ void zab_actor::carry_out_effects() {
 }
 
 void zab_actor::carry_out(zab::any_effect& any) {
-  const effect_handlers dispatch{
+  const internal::overloaded dispatch{
       [this](effect::send& e) {
         e.message.ensemble = identity_->tag();
         clocks_.stamp(e.message);
@@ -255,7 +249,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       },
       [this](effect::read_snapshot& e) { storage_.send(snapshots_.begin_read(e)); },
       [this](effect::next_snapshot_chunk& e) {
-        storage_.send(storage::next_snapshot_chunk{e.token});
+        storage_.send(storage::next_snapshot_chunk{e.token, e.may_compress});
       },
       [this](effect::release_snapshot& e) { storage_.send(snapshots_.end_read(e.token)); },
       [this](effect::install_begin& e) { store_if(log_.begin_install(e)); },

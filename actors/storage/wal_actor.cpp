@@ -65,7 +65,8 @@ caf::behavior wal_actor::make_behavior() {
         if (admit("read_snapshot")) parts_->transfers.open(m.token, m.at_least);
       },
       [this](messages::next_snapshot_chunk& m) {
-        if (admit("next_snapshot_chunk", parts_.has_value())) parts_->transfers.read_chunk(m.token);
+        if (admit("next_snapshot_chunk", parts_.has_value()))
+          parts_->transfers.read_chunk(m.token, m.may_compress);
       },
       [this](messages::release_snapshot& m) {
         if (parts_) parts_->transfers.release(m.token);

@@ -11,6 +11,7 @@
 #include <capnp/serialize.h>
 #include <kj/exception.h>
 #include <kj/io.h>
+#include <zstd.h>
 
 #include <troupe/base/check.hpp>
 
@@ -42,6 +43,8 @@ void put_body(builder into, const zab::join& m) {
   join.setAllowsDowngrade(m.offer.allow_downgrade);
   join.setLevel(level_number(m.offer.program));
   join.setMaxLevel(static_cast<std::uint8_t>(m.offer.max_level));
+  join.setTakesStream(m.takes_stream);
+  join.setBacksFounder(m.backs_founder);
 }
 void put_body(builder into, const zab::committed_members& m) {
   auto record = into.initCommittedMembers();
@@ -85,12 +88,15 @@ void put_body(builder into, const zab::touched& m) {
 }
 void put_body(builder into, const zab::pong& m) {
   into.setPong(m.number);
+  into.setLoading(m.loading);
+  into.setDeclinesLead(m.declines_lead);
   into.setBound(static_cast<std::uint64_t>(m.bound.count()));
 }
 void put_body(builder into, const zab::new_epoch& m) {
   auto epoch = into.initNewEpoch();
   epoch.setEpoch(m.epoch);
   epoch.setFirstStart(m.first_start);
+  epoch.setFounding(m.founding);
 }
 void put_body(builder into, const zab::cut& m) { into.setCut(m.after.value); }
 void put_body(builder into, const zab::snapshot_begin& m) {
@@ -100,9 +106,12 @@ void put_body(builder into, const zab::snapshot_begin& m) {
   begin.setHistoryHash(m.history_hash);
 }
 void put_body(builder into, const zab::snapshot_chunk& m) {
+  if (m.compressed) return into.setCompressedChunk(bytes_of(m.bytes.view()));
   into.setSnapshotChunk(bytes_of(m.bytes.view()));
 }
-void put_body(builder into, const zab::snapshot_end&) { into.setSnapshotEnd(); }
+void put_body(builder into, const zab::snapshot_end& m) {
+  m.chunks ? into.setCountedEnd(*m.chunks) : into.setSnapshotEnd();
+}
 void put_body(builder into, const zab::entries& m) {
   auto all = into.initEntries(static_cast<unsigned>(m.txns.size()));
   for (unsigned i = 0; i < m.txns.size(); ++i) {
@@ -240,13 +249,27 @@ std::optional<zab::clock_reading> get_clock(reader from) {
   return reading;
 }
 
+blob decompress_chunk(std::string_view frame) {
+  constexpr std::uint64_t max_chunk_bytes = std::uint64_t{64} << 20U;  // The limit of storage.
+  // The values for an error and for an unknown size are above the limit.
+  const auto size = ZSTD_getFrameContentSize(frame.data(), frame.size());
+  if (size == 0 || size > max_chunk_bytes)
+    throw not_understood{"a compressed snapshot chunk states no valid size"};
+  std::size_t produced = 0;
+  auto chunk = blob::filled(static_cast<std::size_t>(size), [&](std::span<char> bytes) {
+    produced = ZSTD_decompress(bytes.data(), bytes.size(), frame.data(), frame.size());
+  });
+  if (produced != size) throw not_understood{"a snapshot chunk cannot be decompressed"};
+  return chunk;
+}
+
 zab::body get_body(reader from) {
   switch (from.which()) {
   case wire::ZabMessage::JOIN: {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
                      join.getMember(),        join.getWantsSnapshot(), join.getShared(),
-                     get_offer(join)};
+                     get_offer(join),         join.getTakesStream(),   join.getBacksFounder()};
   }
   case wire::ZabMessage::COMMITTED_MEMBERS:
     return zab::committed_members{
@@ -258,9 +281,10 @@ zab::body get_body(reader from) {
   case wire::ZabMessage::DURABLE:
     return zab::durable{{from.getDurable()}};
   case wire::ZabMessage::PONG:
-    return zab::pong{from.getPong(), get_bound(from)};
+    return zab::pong{from.getPong(), get_bound(from), from.getLoading(), from.getDeclinesLead()};
   case wire::ZabMessage::NEW_EPOCH:
-    return zab::new_epoch{from.getNewEpoch().getEpoch(), from.getNewEpoch().getFirstStart()};
+    return zab::new_epoch{from.getNewEpoch().getEpoch(), from.getNewEpoch().getFirstStart(),
+                          from.getNewEpoch().getFounding()};
   case wire::ZabMessage::CUT:
     return zab::cut{{from.getCut()}};
   case wire::ZabMessage::ENTRIES:
@@ -291,6 +315,10 @@ zab::body get_body(reader from) {
     return zab::snapshot_chunk{blob{view_of(from.getSnapshotChunk())}};
   case wire::ZabMessage::SNAPSHOT_END:
     return zab::snapshot_end{};
+  case wire::ZabMessage::COMPRESSED_CHUNK:
+    return zab::snapshot_chunk{decompress_chunk(view_of(from.getCompressedChunk()))};
+  case wire::ZabMessage::COUNTED_END:
+    return zab::snapshot_end{from.getCountedEnd()};
   case wire::ZabMessage::TOUCHED: {
     zab::touched said;
     for (const auto session : from.getTouched())

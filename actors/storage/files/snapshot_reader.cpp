@@ -141,6 +141,15 @@ result<std::optional<blob>> snapshot_reader::next() {
   return std::optional{blob{std::string_view{plain}}};
 }
 
+result<std::optional<blob>> snapshot_reader::next_frame() {
+  const auto block = next_block();
+  if (!block) return block.error();
+  if (!*block) return std::optional<blob>{};
+  const auto frame = frame_of(**block);
+  if (!frame) return frame.error();
+  return std::optional{blob{*frame}};
+}
+
 std::optional<failure> snapshot_reader::verify() {
   while (true) {
     const auto block = next_block();

@@ -33,6 +33,8 @@ public:
   [[nodiscard]] const snapshot_header& header() const noexcept { return header_; }
   /// The chunks of the next block; nothing after the last, once the trailer is checked.
   result<std::optional<blob>> next();
+  /// Like `next`, but returns the block's zstd frame.
+  result<std::optional<blob>> next_frame();
   /// Checks all blocks and the trailer without decompressing. Nothing if the file is sound.
   std::optional<failure> verify();
   /// Bytes that all blocks read so far have after decompression.

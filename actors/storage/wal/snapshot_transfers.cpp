@@ -39,7 +39,7 @@ void snapshot_transfers::on_opened(transfer& opened, zxid at_least) {
   send(opened.token, messages::reading::none{.busy = retry});
 }
 
-void snapshot_transfers::read_chunk(std::uint64_t token) {
+void snapshot_transfers::read_chunk(std::uint64_t token, bool compressed) {
   if (context_.stopping) return;
   const auto found = transfers_.find(token);
   if (found == transfers_.end()) return send(token, messages::reading::none{});
@@ -49,11 +49,17 @@ void snapshot_transfers::read_chunk(std::uint64_t token) {
         "storage received next_snapshot_chunk before it answered the previous request");
   TROUPE_CHECK(current->file, "an open transfer holds its snapshot");
   context_.jobs.run(
-      lane::reads, [current] { return current->file->next(); },
-      [this, current](result<std::optional<blob>>& chunk) { on_chunk(*current, chunk); });
+      lane::reads,
+      [current, compressed] {
+        return compressed ? current->file->next_frame() : current->file->next();
+      },
+      [this, current, compressed](result<std::optional<blob>>& chunk) {
+        on_chunk(*current, chunk, compressed);
+      });
 }
 
-void snapshot_transfers::on_chunk(transfer& current, result<std::optional<blob>>& chunk) {
+void snapshot_transfers::on_chunk(transfer& current, result<std::optional<blob>>& chunk,
+                                  bool compressed) {
   current.busy = false;
   if (current.released) return drop_hold(current, !chunk);
   if (current.invalid) return send(current.token, messages::reading::none{});
@@ -66,7 +72,8 @@ void snapshot_transfers::on_chunk(transfer& current, result<std::optional<blob>>
     return send(current.token, messages::reading::none{});
   }
   if (!*chunk) return send(current.token, messages::reading::end{});
-  send(current.token, messages::recovery::snapshot_chunk{std::move(**chunk)});
+  context_.history_client.send(messages::snapshot_piece{
+      current.token, messages::recovery::snapshot_chunk{std::move(**chunk)}, compressed});
 }
 
 void snapshot_transfers::release(std::uint64_t token) {

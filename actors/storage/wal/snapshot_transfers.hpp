@@ -18,7 +18,7 @@ public:
       : context_(context), directory_(directory), changes_(changes) {}
 
   void open(std::uint64_t token, zxid at_least);
-  void read_chunk(std::uint64_t token);
+  void read_chunk(std::uint64_t token, bool compressed);
   void release(std::uint64_t token);
   /// Ends all transfers, because an installation is about to remove their files.
   void invalidate();
@@ -33,7 +33,7 @@ private:
   };
 
   void on_opened(transfer& opened, zxid at_least);
-  void on_chunk(transfer& current, result<std::optional<blob>>& chunk);
+  void on_chunk(transfer& current, result<std::optional<blob>>& chunk, bool compressed);
   /// Returns the snapshot to retention. A corrupt one is verified again before its next use.
   void drop_hold(transfer& ended, bool corrupt = false);
   void send(std::uint64_t token, decltype(messages::snapshot_piece::piece) answer) const;

@@ -39,6 +39,7 @@ ensemble_counts& ensemble_counts::operator+=(const ensemble_counts& other) {
   leased += other.leased;
   logged_again += other.logged_again;
   reconfigurations += other.reconfigurations;
+  resumed_foundings += other.resumed_foundings;
   return *this;
 }
 
@@ -236,6 +237,12 @@ void ensemble::deliver_next(const std::pair<server_id, server_id>& ends, link& w
   else
     conversations_[{ends.second, ends.first}] = next.conversation;
   falsify(to, next);
+  if (auto* const opening = std::get_if<core::join>(&next.body)) {
+    // Release 0.4.0 neither sends nor reads these flags.
+    if (ends.first.value == options_.older || to.id.value == options_.older)
+      opening->takes_stream = opening->backs_founder = false;
+    if (opening->backs_founder && to.epochs.founds()) ++counts_.resumed_foundings;
+  }
   to.process->received(ends.first, std::move(next));
   act(to);
 }

@@ -69,6 +69,7 @@ struct ensemble_options {
   quorum_kind quorums = quorum_kind::majority;
   std::uint32_t chosen = 0;  ///< if not zero, nobody else is ever elected
   bool reconfigures = false;
+  std::uint32_t older = 0;  ///< This server joins and is joined as in release 0.4.0.
 };
 
 /// How often something happened, for the closing report.
@@ -76,7 +77,7 @@ struct ensemble_counts {
   std::uint64_t steps = 0, crashes = 0, cuts = 0, elections = 0, established = 0, committed = 0,
                 truncations = 0, wipes = 0, ranges = 0, snapshots = 0, installed = 0, refusals = 0,
                 handed_over = 0, differences = 0, flips = 0, stalls = 0, distrusted = 0, leased = 0,
-                logged_again = 0, reconfigurations = 0;
+                logged_again = 0, reconfigurations = 0, resumed_foundings = 0;
   ensemble_counts& operator+=(const ensemble_counts& other);
 };
 
@@ -90,6 +91,9 @@ public:
 
   /// Faults and load at random.
   void run(std::size_t steps);
+  /// Before `run`: only servers 1 and 2 of three run, and one of them crashes `steps` after server
+  /// 2's first promise. They must found the ensemble all the same.
+  void found_with_two(std::size_t steps);
   /// Everybody comes back, all links work, and nothing bad happens any more. Says whether all
   /// members serve with one history in the end, within a bound.
   void heal();

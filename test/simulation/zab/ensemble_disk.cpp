@@ -25,7 +25,7 @@ std::optional<std::uint64_t> hash_of(const std::vector<encoded_txn>& history, zx
   return std::nullopt;
 }
 
-constexpr int chunks_of_a_snapshot = 2;
+constexpr int chunks_of_a_snapshot = 3;
 
 }  // namespace
 
@@ -149,8 +149,10 @@ void ensemble::carry_out(server& one, effect::read_snapshot& wanted) {
 
 void ensemble::carry_out(server& one, effect::next_snapshot_chunk& wanted) {
   if (!one.process) return;
-  if (one.chunks_left[wanted.token]-- > 0)
-    one.process->snapshot_read(wanted.token, core::snapshot_chunk{blob{"chunk"}});
+  const auto left = one.chunks_left[wanted.token]--;
+  if (left < 0) violated("a snapshot was read beyond its end");
+  if (left > 0)
+    one.process->snapshot_read(wanted.token, core::snapshot_chunk{blob{std::to_string(left)}});
   else
     one.process->snapshot_read(wanted.token, core::snapshot_end{});
 }
@@ -161,8 +163,9 @@ void ensemble::carry_out(server& one, effect::install_begin& wanted) {
   if (one.process) one.process->install_progress(false);
 }
 
-void ensemble::carry_out(server& one, effect::install_chunk&) {
-  --one.chunks_missing;
+void ensemble::carry_out(server& one, effect::install_chunk& wanted) {
+  if (wanted.bytes.view() != std::to_string(one.chunks_missing--))
+    violated("the chunks of a snapshot were stored out of order");
   if (one.process) one.process->install_progress(faults_ && random_.chance(1, 50));
 }
 

@@ -44,6 +44,27 @@ bool ensemble::may_lose_directory() const {
                      [](const server& s) { return s.epochs.member && s.eligible; });
 }
 
+void ensemble::found_with_two(std::size_t steps) {
+  auto& founder = servers_[0];
+  auto& backer = servers_[1];
+  const auto run_until = [this](auto condition) {
+    for (std::size_t i = 0; i < 20'000 && !condition(); ++i)
+      random_step();
+    if (!condition()) violated("two of three voters did not found the ensemble");
+  };
+  faults_ = hasty_ = false;
+  crash(servers_[2]);
+  run_until([&] { return backer.epochs.accepted > 0; });
+  for (std::size_t i = 0; i < steps; ++i)
+    random_step();
+  auto& victim = random_.chance(1, 2) ? founder : backer;
+  crash(victim);
+  start(victim);
+  set_link(founder.id, backer.id, true);
+  run_until([&] { return founder.process->serves() && backer.process->serves(); });
+  faults_ = true;
+}
+
 /// As election.fixed does: whoever looks is told the same, whether that one is there or not.
 void ensemble::elect_chosen() {
   const server_id chosen{options_.chosen};

@@ -37,7 +37,9 @@ void report(const ensemble_counts& c) {
 TEST_CASE("zab: three voters agree, whatever happens to them") {
   ensemble_counts counts;
   for_each_seed(150, [&](std::uint64_t seed) {
-    return one_course(seed, {3, 0, bug::none, seed % 2 == 0}, counts);
+    ensemble_options options{3, 0, bug::none, seed % 2 == 0};
+    options.older = seed % 5;
+    return one_course(seed, options, counts);
   });
   report(counts);
   CHECK(counts.established > 0);
@@ -62,6 +64,19 @@ TEST_CASE("zab: a single server grows into an ensemble, and nothing of its histo
   CHECK(counts.established > 0);
 }
 
+TEST_CASE("zab: two of three voters finish a founding that a crash has interrupted") {
+  ensemble_counts counts;
+  for_each_seed(60, [&](std::uint64_t seed) {
+    ensemble all{seed, {.wipes_disks = true, .grows = true}};
+    all.found_with_two(seed * 7 % 150);
+    all.run(500);
+    all.heal();
+    counts += all.counts();
+    return all.violations();
+  });
+  CHECK(counts.resumed_foundings > 0);
+}
+
 TEST_CASE("zab: a single server founds five voters, also if the founding is interrupted") {
   ensemble_counts counts;
   for_each_seed(60, [&](std::uint64_t seed) {
@@ -70,6 +85,7 @@ TEST_CASE("zab: a single server founds five voters, also if the founding is inte
     options.voters = 5;
     options.chosen = seed % 2 == 0 ? 0 : 1 + seed / 2 % 5;
     options.wipes_disks = options.chosen == 0;
+    options.older = seed % 11;
     return one_course(seed, options, counts, 50 + seed * 37 % 1000);
   });
   report(counts);

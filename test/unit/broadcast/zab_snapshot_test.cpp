@@ -157,6 +157,8 @@ TEST_CASE("zab: pieces of a snapshot that come too soon end the conversation") {
   script it{two};
   it.promises();
   CHECK(it.hears(one, snapshot_begin{zxid::of(1, 9), 5, 6}) == "install");
+  for (std::size_t i = 0; i < max_unacked_chunks; ++i)
+    REQUIRE(it.hears(one, snapshot_chunk{blob{"a"}}).empty());
   CHECK(it.hears(one, snapshot_chunk{blob{"a"}}) == "leave to 1, abandon, look");
 }
 

@@ -100,10 +100,10 @@ TEST_CASE("zab transcript: SNAP, the log does not reach back so far", "[transcri
     1 to 3: new epoch 2
     3 to 1: promises 2, has 1.2
     1 to 3: snapshot of 1.6
-    3 to 1: taken
     1 to 3: a piece of it
-    3 to 1: taken
     1 to 3: its end
+    3 to 1: taken
+    3 to 1: taken
     3 to 1: has 1.6
     1 to 3: begins epoch 2
     3 to 1: accepts epoch 2

@@ -27,7 +27,11 @@ struct epochs {
   /// Whether the history is an ensemble's. One that a single server has made alone may found one.
   bool shared = false;
   /// As a founder, this server has claimed an epoch in which others may have accepted its history.
+  /// Before any claim: this server has answered a `new_epoch` with `founding`.
   bool offered = false;
+  /// The directory is older than any ensemble, so the server has forgotten nothing. It counts for a
+  /// founder, but for no other leader: it may lack the founder's history.
+  [[nodiscard]] constexpr bool backs_founder() const noexcept { return current == 0 && offered; }
   [[nodiscard]] constexpr bool founds() const noexcept { return current > 0 && !shared; }
   constexpr auto operator<=>(const epochs&) const noexcept = default;
 };
@@ -69,6 +73,7 @@ struct read_snapshot {
 /// Answered likewise, by a chunk or the end.
 struct next_snapshot_chunk {
   std::uint64_t token = 0;
+  bool may_compress = false;
 };
 struct release_snapshot {
   std::uint64_t token = 0;

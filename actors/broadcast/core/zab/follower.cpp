@@ -79,7 +79,7 @@ void follower::join() {
   const auto& known = shared_.epochs;
   say(zab::join{known.accepted, known.current, shared_.log.durable(),
                 known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
-                known.shared, shared_.fixed.offer});
+                known.shared, shared_.fixed.offer, true, known.backs_founder()});
 }
 
 outcome follower::take(const new_epoch& message) {
@@ -97,9 +97,9 @@ outcome follower::take(const new_epoch& message) {
   // The promise is on the disk before anybody hears of it (ZOOKEEPER-335, 1081, 2307).
   phase_ = phase::promising;
   const auto& known = shared_.epochs;
-  shared_.out.emplace_back(effect::write_epochs{zab::epochs{
-      message.epoch, known.current, known.member || message.first_start, known.shared,
-      known.offered}});
+  shared_.out.emplace_back(effect::write_epochs{
+      zab::epochs{message.epoch, known.current, known.member || message.first_start, known.shared,
+                  known.offered || (message.founding && known.current == 0)}});
   return outcome::goes_on;
 }
 
@@ -231,7 +231,7 @@ outcome follower::take(const snapshot_begin& message) {
                    " is older than this server's last commit, or from an epoch that this server "
                    "has not promised");
   installing_ = installation::pieces;
-  storing_ = true;
+  chunks_ = {};
   const auto last = shared_.log.last();
   shared_.out.emplace_back(effect::install_begin{
       message, differs_ || shared_.doubts == doubt::history,
@@ -240,31 +240,38 @@ outcome follower::take(const snapshot_begin& message) {
 }
 
 outcome follower::take(snapshot_chunk& message) {
-  if (installing_ != installation::pieces || storing_)
-    return give_up(bug_reason("the leader sent a snapshot chunk too early"));
-  storing_ = true;
-  shared_.out.emplace_back(effect::install_chunk{std::move(message.bytes)});
-  return outcome::goes_on;
+  if (installing_ != installation::pieces || !chunks_.add(std::move(message.bytes)))
+    return give_up(bug_reason("the leader sent a snapshot chunk at the wrong time"));
+  return store_next_chunk();
 }
 
-outcome follower::take(const snapshot_end&) {
-  if (installing_ != installation::pieces || storing_)
-    return give_up(bug_reason("the leader ended a snapshot too early"));
-  installing_ = installation::completing;
-  shared_.out.emplace_back(effect::install_end{});
+outcome follower::take(const snapshot_end& message) {
+  if (installing_ != installation::pieces || !chunks_.add(message))
+    return give_up(bug_reason("the leader ended a snapshot of which a part is missing"));
+  return store_next_chunk();
+}
+
+outcome follower::store_next_chunk() {
+  if (auto chunk = chunks_.take()) {
+    shared_.out.emplace_back(effect::install_chunk{*std::move(chunk)});
+  } else if (chunks_.is_complete()) {
+    installing_ = installation::completing;
+    shared_.out.emplace_back(effect::install_end{});
+  }
   return outcome::goes_on;
 }
 
 outcome follower::install_progress(bool failed) {
   if (installing_ == installation::none) return outcome::goes_on;
-  storing_ = false;
   if (failed) {
     installing_ = installation::none;
     return give_up("this server cannot store the leader's snapshot; see installation_given_up in "
                    "its log");
   }
+  if (installing_ != installation::pieces) return outcome::goes_on;
   say(snapshot_taken{});
-  return outcome::goes_on;
+  chunks_.stored();
+  return store_next_chunk();
 }
 
 outcome follower::installed() {
@@ -361,7 +368,7 @@ outcome follower::take(const tree_differs& message) {
 outcome follower::take(const ping& message) {
   const auto bound = serving() ? shared_.fixed.lease : nanoseconds{0};
   if (bound > nanoseconds{0}) shared_.granted.give(leader_, shared_.now + bound);
-  say(pong{message.number, bound});
+  say(pong{message.number, bound, std::exchange(load_advanced_, false)});
   return outcome::goes_on;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/broadcast/core/zab/chunk_queue.hpp"
 #include "actors/broadcast/core/zab/overview.hpp"
 #include "actors/broadcast/core/zab/settings.hpp"
 
@@ -36,6 +37,8 @@ public:
   outcome truncated();
   void located(std::uint64_t token, std::optional<std::uint64_t> hash);
   outcome install_progress(bool failed);
+  /// The tree has loaded another chunk of the snapshot.
+  void load_advanced() noexcept { load_advanced_ = true; }
   /// The history is the snapshot, and so is the tree.
   outcome installed();
   outcome tick();
@@ -78,6 +81,7 @@ private:
   outcome take(const snapshot_begin& message);
   outcome take(snapshot_chunk& message);
   outcome take(const snapshot_end& message);
+  outcome store_next_chunk();
 
   outcome take(entries& message);
   outcome take(commit& message);
@@ -115,7 +119,8 @@ private:
   bool differs_ = false;           ///< the leader knows, and will send a snapshot
   unsigned cutting_ = 0;           ///< cuts that are not durable yet
   installation installing_ = installation::none;
-  bool storing_ = false;  ///< a piece of it is on its way to the disk
+  chunk_queue chunks_;
+  bool load_advanced_ = false;  ///< Since the last `pong`.
   zxid said_durable_;
   monotonic_time began_, heard_;
 };

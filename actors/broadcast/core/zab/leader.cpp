@@ -131,6 +131,8 @@ outcome leader::persisted() {
 outcome leader::take(learner& from, const durable& message) {
   if (message.last > from.sent)
     return drop(from, bug_reason("the learner acknowledged transactions that were not sent"));
+  if (from.stage == learner_stage::streaming && message.last > from.durable)
+    transfers_.note_progress(from);
   from.durable = std::max(from.durable, message.last);
   if (from.stage == learner_stage::catching_up)
     transfers_.range_stored(from);
@@ -141,6 +143,7 @@ outcome leader::take(learner& from, const durable& message) {
 
 outcome leader::take(learner& from, const pong& answer) {
   if (!pings_.answered(from, answer)) return outcome::goes_on;
+  if (answer.loading) transfers_.note_progress(from);
   if (term_.phase == leader_phase::promising)
     return continue_unless(discovery_.claim_if_promised());
   if (!established() || answer.number <= pings_.confirmed()) return outcome::goes_on;
@@ -211,8 +214,8 @@ outcome leader::tick_before_broadcast() {
   if (term_.phase == leader_phase::discovery && waited > shared_.fixed.sync_limit)
     return end_attempt(discovery_.time_out());
   if (waited > shared_.fixed.init_limit)
-    return end_attempt("no quorum was synchronised within init_limit; if this recurs, raise "
-                       "init_limit");
+    return end_attempt("no quorum is synchronised, and no voter has made progress for init_limit; "
+                       "check the voters' disks and the network");
   if (discovery_.establish_if_accepted()) start_broadcast();  // Earlier leases may have expired.
   return outcome::goes_on;
 }

@@ -455,6 +455,8 @@ overview member::look_around() const {
   all.pinned_leader = for_good_;
   all.logs = has_space_ && !disk_lags_;
   all.has_space = has_space_;
+  for (const auto voter : founding_.awaited)
+    if (epochs_.founds() && !links_.contains(voter)) all.founding_awaits.push_back(voter);
   const auto committed = log_.committed();
   if (commits_flowed_at_ && committed == committed_at_tick_ && committed < log_.last())
     all.commit_pending = now_ - *commits_flowed_at_;

@@ -53,6 +53,10 @@ public:
   void install_progress(bool failed);
   /// The disk had no space for `install_end`. The old history is unchanged.
   void install_end_failed();
+  /// The tree has loaded another chunk of the leader's snapshot.
+  void load_advanced() noexcept {
+    if (auto* const role = std::get_if<follower>(&role_)) role->load_advanced();
+  }
   /// The history is now everything up to `base` and nothing else, durably, and the tree has it.
   void installed(zxid base);
   void range(std::uint64_t token, zxid after, std::vector<encoded_txn> txns, bool gone);

@@ -30,6 +30,8 @@ struct join {
   bool wants_snapshot = false;
   bool shared = false;  ///< see `epochs`
   level_offer offer = {};
+  bool takes_stream = false;   ///< It takes compressed chunks, and `max_unacked_chunks` of them.
+  bool backs_founder = false;  ///< See `epochs`.
   /// Nobody but the sender may have its history. It is not replaced by another one.
   [[nodiscard]] bool is_a_stranger() const noexcept { return current_epoch > 0 && !shared; }
 };
@@ -68,7 +70,7 @@ struct tree_digest {
 /// What the leader sent is here, but the history up to `new_leader`'s point is another one.
 struct history_differs {};
 
-/// The last piece of a snapshot is stored; the next may come.
+/// The beginning of a snapshot, or one more chunk, is stored.
 struct snapshot_taken {};
 
 /// REQUEST: writes that came to the sender, in the order of their sessions.
@@ -91,6 +93,8 @@ struct pong {
   std::uint64_t number = 0;
   /// So long, counted from when it took the ping, the sender helps no other leader (lease.hpp).
   nanoseconds bound{0};
+  bool loading = false;        ///< The sender has loaded more of a snapshot since its last answer.
+  bool declines_lead = false;  ///< The sender has recently been unable to lead. The actor sets it.
 };
 
 // ---------------------------------------------------------------- leader to learner
@@ -99,6 +103,7 @@ struct pong {
 struct new_epoch {
   std::uint32_t epoch = 0;
   bool first_start = false;  ///< of the whole ensemble: who promises becomes a member by that
+  bool founding = false;     ///< No ensemble has begun, so the receiver has forgotten nothing.
 };
 
 /// TRUNC: the history of the receiver ends at `after` from now on.
@@ -107,7 +112,8 @@ struct cut {
 };
 
 /// SNAP: the history of the receiver becomes everything up to `at`, in this form; chunks and the
-/// end follow, each after `snapshot_taken`. Then come the transactions after it.
+/// end follow. Without `join::takes_stream`, each waits for a `snapshot_taken`. Then come the
+/// transactions after it.
 struct snapshot_begin {
   zxid at;
   std::uint64_t tree_digest = 0;
@@ -115,8 +121,14 @@ struct snapshot_begin {
 };
 struct snapshot_chunk {
   blob bytes;
+  bool compressed = false;  ///< Only on the leader: decoding a message decompresses the chunk.
 };
-struct snapshot_end {};
+struct snapshot_end {
+  /// How many were sent, if the learner takes a stream. An undecodable chunk is skipped, so the
+  /// learner must count.
+  std::optional<std::uint64_t> chunks = {};
+};
+inline constexpr std::size_t max_unacked_chunks = 64;
 
 /// DIFF and PROPOSAL: the next transactions of the leader's history.
 struct entries {

@@ -40,6 +40,7 @@ struct learner_overview {
   nanoseconds synced_for{0};  ///< since it said first whom its clients are
   bool responsive = false;    ///< It answers pings, and has logged what was committed a ping ago.
   feature_level level = feature_level::none;  ///< Of its program.
+  bool may_lead = false;  ///< It has answered a ping, and does not decline to lead.
 };
 
 struct overview {
@@ -57,6 +58,7 @@ struct overview {
   std::optional<server_id> pinned_leader;  ///< Set if the election never chooses another.
   bool has_space = true;
   nanoseconds commit_pending{0};  ///< How long this member has had proposals, but no commit.
+  std::vector<server_id> founding_awaits = {};  ///< The absent voters that a founder needs.
 };
 
 /// How many transactions a history with these `ends` has after `from` and up to `to`. In an epoch

@@ -24,8 +24,8 @@ struct settings {
   member_list members;   ///< Of the deployment file; may be empty.
   /// Returns the text that a transaction stores in `/zookeeper/config`, if any. May be null.
   std::optional<std::string> (*members_in)(const blob& body) = nullptr;
-  /// A leader that has no quorum after so long gives up, and so does a learner whose leader says
-  /// nothing for so long before it serves.
+  /// A leader without a quorum steps down when no voter has made progress for so long. A learner
+  /// leaves a leader that says nothing for so long before it serves.
   nanoseconds init_limit = std::chrono::seconds{10};
   /// Silence after which a leader or learner is given up. In discovery also how long a leader waits
   /// for a quorum to join.
@@ -66,6 +66,8 @@ enum class doubt {
 struct founding_evidence {
   bool was_interrupted = false;  ///< A voter may have accepted an attempt of this server.
   bool has_ensemble = false;     ///< In the latest attempt, a voter had an ensemble's history.
+  /// The voters without which the latest attempt has failed.
+  std::vector<server_id> awaited = {};
 };
 
 /// What the roles work on. Lives in the core, which outlives them.

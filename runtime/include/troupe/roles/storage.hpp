@@ -39,6 +39,7 @@ struct epochs {
   bool shared = false;
   /// The server has tried to found an ensemble with a history that is not `shared` yet. Other
   /// members may have accepted that history, and continued it without this server.
+  /// While `current` is 0, the flag means that a founder has offered its history to this server.
   bool offered = false;
 };
 
@@ -180,6 +181,7 @@ struct snapshot_piece {
   std::uint64_t token = 0;
   std::variant<recovery::snapshot_begin, recovery::snapshot_chunk, reading::end, reading::none>
       piece;
+  bool compressed = false;  ///< The chunk is one zstd frame that states its content size.
 };
 
 /// The broadcast, seen from storage.
@@ -301,6 +303,7 @@ struct read_snapshot {
 /// by `snapshot_piece`. One at a time for each token.
 struct next_snapshot_chunk {
   std::uint64_t token = 0;
+  bool may_compress = false;  ///< The answer may be `compressed`.
 };
 /// The snapshot, and the log after it, are not needed any more. Fine at any time after
 /// `read_snapshot`; an answer that was under way is not given then.

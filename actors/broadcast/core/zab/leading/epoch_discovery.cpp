@@ -39,7 +39,7 @@ epoch_discovery::epoch_discovery(const common& shared, leader_term& term, learne
 step_down epoch_discovery::begin() {
   term_.was_alone = shared_.epochs.founds();
   shared_.founding.has_ensemble = false;
-  if (shared_.epochs.offered) shared_.founding.was_interrupted = true;
+  if (term_.was_alone && shared_.epochs.offered) shared_.founding.was_interrupted = true;
   term_.founding = may_found();
   return choose_epoch();  // The leader may be a quorum by itself.
 }
@@ -78,6 +78,11 @@ bool epoch_discovery::may_found() const noexcept {
          (!evidence.was_interrupted || has_met_all_voters_);
 }
 
+/// See `epochs::backs_founder`.
+bool epoch_discovery::has_backed_founder(const learner& subject) const noexcept {
+  return subject.joined.backs_founder && term_.was_alone && !shared_.founding.has_ensemble;
+}
+
 /// Whether an empty server is known to have lost no transaction. After an interruption, each voter
 /// must have promised since that server joined: a voter that only seems connected may have left,
 /// and begun the ensemble with it.
@@ -108,7 +113,9 @@ bool epoch_discovery::is_first_start() const {
 step_down epoch_discovery::choose_epoch() {
   const auto& own = shared_.epochs;
   const bool first_start = is_first_start();
-  const auto counts = [this](const learner& each) { return term_.founding || each.joined.member; };
+  const auto counts = [this](const learner& each) {
+    return term_.founding || each.joined.member || has_backed_founder(each);
+  };
   if (!first_start && !learners_.is_quorum(own.member, counts)) return {};
   auto newest = own.accepted;
   for (const auto& each : learners_.all())
@@ -119,6 +126,7 @@ step_down epoch_discovery::choose_epoch() {
     each.promise.seen_empty = first_start;
     each.promise.joined_before_epoch = true;
   }
+  shared_.founding.awaited.clear();
   term_.epoch = newest + 1;
   // The epoch is durable before any learner hears of it, so that no two leaders use it.
   store(leader_phase::proposing_epoch,
@@ -128,9 +136,13 @@ step_down epoch_discovery::choose_epoch() {
 
 std::string epoch_discovery::time_out() {
   outdone_by_ = founder();
-  const auto& evidence = shared_.founding;
-  if (term_.was_alone && evidence.was_interrupted && !evidence.has_ensemble)
+  auto& evidence = shared_.founding;
+  evidence.awaited.clear();
+  if (term_.was_alone && evidence.was_interrupted && !evidence.has_ensemble) {
+    for (const auto voter : shared_.members.voters().voters())
+      if (voter != shared_.fixed.self && !learners_.find(voter)) evidence.awaited.push_back(voter);
     return needs_all_voters;
+  }
   std::string reason = "no quorum joined within sync_limit";
   if (shared_.members.is_dynamic() && shared_.members.has_pending())
     reason += "; an unfinished change of the members needs a quorum of the old voters and a "
@@ -156,7 +168,10 @@ server_id epoch_discovery::founder() const {
 }
 
 void epoch_discovery::request_promise(const learner& from) const {
-  learners_.send(from, new_epoch{term_.epoch, from.promise.seen_empty});
+  // No ensemble can begin before the founder's first claim.
+  const bool founding =
+      term_.founding && !shared_.founding.was_interrupted && term_.phase <= leader_phase::claiming;
+  learners_.send(from, new_epoch{term_.epoch, from.promise.seen_empty, founding && from.votes});
 }
 
 bool epoch_discovery::expects(const learner& from, const epoch_promised& report) const noexcept {
@@ -197,8 +212,8 @@ server_id epoch_discovery::best_candidate() const {
 
 /// A repeated promise does not count, because the first may have gone to another candidate.
 bool epoch_discovery::promise_counts(const learner& subject) const noexcept {
-  return subject.promise.is_new &&
-         (subject.joined.member || subject.promise.seen_empty || counts_for_founder(subject));
+  return subject.promise.is_new && (subject.joined.member || subject.promise.seen_empty ||
+                                    counts_for_founder(subject) || has_backed_founder(subject));
 }
 
 /// Whether each server of some quorum has answered after all of them had promised. A server that
@@ -223,7 +238,8 @@ step_down epoch_discovery::claim_if_promised() {
   if (!learners_.is_quorum(own, [this](const learner& each) { return promise_counts(each); })) {
     // Waiting does not turn a repeated promise into a new one. A later epoch does.
     const bool needs_later_epoch = learners_.is_quorum(own, [this](const learner& each) {
-      return promise_counts(each) || (each.stage == learner_stage::promised && each.joined.member);
+      return promise_counts(each) || (each.stage == learner_stage::promised &&
+                                      (each.joined.member || has_backed_founder(each)));
     });
     if (!needs_later_epoch) return {};
     return "a voter had already promised epoch " + std::to_string(term_.epoch);

@@ -34,6 +34,7 @@ public:
 private:
   [[nodiscard]] bool may_found() const noexcept;
   [[nodiscard]] bool counts_for_founder(const learner& subject) const noexcept;
+  [[nodiscard]] bool has_backed_founder(const learner& subject) const noexcept;
   [[nodiscard]] bool is_first_start() const;
   void request_promise(const learner& from) const;
   [[nodiscard]] bool outranks_leader(const learner& subject, const epoch_promised& report) const;

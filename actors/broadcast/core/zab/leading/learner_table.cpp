@@ -131,7 +131,8 @@ learner_overview learner_table::describe(const learner& subject, bool responsive
           shared_.now - subject.heard_at,
           shared_.now - subject.first_touch_at.value_or(shared_.now),
           responsive,
-          subject.joined.offer.program};
+          subject.joined.offer.program,
+          subject.pings.may_lead};
 }
 
 level_status learner_table::lowest_offer() const {

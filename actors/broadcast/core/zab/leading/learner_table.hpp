@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/broadcast/core/zab/leading/chunk_window.hpp"
 #include "actors/broadcast/core/zab/overview.hpp"
 #include "actors/broadcast/core/zab/settings.hpp"
 
@@ -39,12 +40,14 @@ struct promise_progress {
 struct transfer_progress {
   bool entries_sent = false;  ///< The learner has been sent older transactions.
   bool snapshot_sent = false;
-  bool chunk_unacked = false;    ///< The learner has not acknowledged the last snapshot chunk.
+  chunk_window chunks;
   bool awaits_vouching = false;  ///< It has been sent everything; see `is_vouched_for`.
   std::uint64_t range_token = 0, snapshot_token = 0, hash_token = 0;
   zxid min_snapshot;               ///< The learner's snapshot must not be older.
-  monotonic_time advanced_at;      ///< When the learner joined, or last acknowledged a chunk.
+  monotonic_time advanced_at;      ///< When the learner joined, or last made progress.
   nanoseconds pace{0};             ///< The time between its last two acknowledgements.
+  nanoseconds round_trip{0};       ///< The time from its join to the start of its transfer.
+  std::vector<zxid> unacked_ranges;  ///< Their ends. Empty after transactions from memory.
   std::uint64_t lag = UINT64_MAX;  ///< Its distance from the log's end at the last range read.
   bool outrun = false;             ///< The log once grew by more than a range had brought.
 };
@@ -56,6 +59,7 @@ struct ping_progress {
   std::uint64_t lease_ping = 0;  ///< The ping whose answer extends the lease next.
   monotonic_time lease_ping_at;
   monotonic_time granted_until;  ///< The learner helps no other leader before this time.
+  bool may_lead = false;         ///< By its last answer.
 };
 
 struct learner {

@@ -60,6 +60,7 @@ bool ping_rounds::answered(learner& from, const pong& answer) {
     return false;
   }
   auto& pings = from.pings;
+  pings.may_lead = !answer.declines_lead;
   pings.answered = std::max(pings.answered, answer.number);
   if (pings.answered >= pings.lease_ping && answer.bound > nanoseconds{0}) {
     TROUPE_CHECK(pings.lease_ping_at <= shared_.now, "ZAB 10: a lease starts in the past");

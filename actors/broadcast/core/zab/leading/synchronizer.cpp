@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 namespace troupe::broadcast::zab {
 
 synchronizer::synchronizer(const common& shared, const leader_term& term, learner_table& learners,
@@ -10,6 +12,7 @@ synchronizer::synchronizer(const common& shared, const leader_term& term, learne
     : shared_(shared), term_(term), learners_(learners), pings_(pings), advanced_at_(shared.now) {}
 
 void synchronizer::start(learner& to) {
+  to.transfer.round_trip = shared_.now - to.transfer.advanced_at;
   const auto& theirs = to.promise.report;
   const auto point = shared_.log.common_with(theirs.ends);
   if (theirs.imported && point.at < theirs.last) return send_snapshot(to, point.at);
@@ -89,13 +92,19 @@ learner* synchronizer::holder_of(std::uint64_t transfer_progress::* field, std::
 
 void synchronizer::catch_up(learner& to) {
   auto& transfer = to.transfer;
-  if (transfer.range_token != 0 || to.durable < to.sent || send_from_memory(to)) return;
+  if (transfer.range_token != 0) return;
+  constexpr std::size_t max_unacked_ranges = 4;
+  auto& unacked = transfer.unacked_ranges;
+  std::erase_if(unacked, [&](zxid end) { return end <= to.durable; });
+  constexpr milliseconds slow_pace{20};
+  const bool is_distant = transfer.round_trip >= slow_pace;
+  const bool reads_ahead = is_distant && !unacked.empty() && unacked.size() < max_unacked_ranges;
+  if (!reads_ahead && (to.durable < to.sent || send_from_memory(to))) return;
   // Writes wait behind each range, so ranges are small. They must be larger on a slow link, and
   // once the clients write more than a range brings, or the learner would never catch up.
-  constexpr milliseconds slow_pace{20};
   const auto lag = shared_.log.last().value - to.sent.value;
   if (lag >= std::exchange(transfer.lag, lag)) transfer.outrun = true;
-  const std::size_t factor = transfer.pace < slow_pace && !transfer.outrun ? 1 : 4;
+  const std::size_t factor = is_distant || transfer.pace >= slow_pace || transfer.outrun ? 4 : 1;
   transfer.range_token = ++shared_.last_token;
   shared_.out.emplace_back(
       effect::read_range{transfer.range_token, to.sent, factor * shared_.fixed.range_bytes});
@@ -105,6 +114,7 @@ void synchronizer::catch_up(learner& to) {
 bool synchronizer::send_from_memory(learner& to) {
   auto rest = shared_.log.after(to.sent);
   if (!rest) return false;
+  to.transfer.unacked_ranges.clear();
   // More follows when the learner has stored these, because a link with a long queue is closed.
   constexpr std::size_t max_messages = 8;
   std::size_t messages = 0;
@@ -143,7 +153,9 @@ void synchronizer::range_read(std::uint64_t token, zxid after, std::vector<encod
   for (auto& part : learners_.in_messages(std::move(txns)))
     learners_.send(*to, std::move(part));
   // The transactions in memory may be gone when the learner has stored this range.
-  send_from_memory(*to);
+  if (send_from_memory(*to)) return;
+  to->transfer.unacked_ranges.push_back(to->sent);
+  catch_up(*to);
 }
 
 void synchronizer::range_stored(learner& from) {
@@ -159,7 +171,7 @@ void synchronizer::send_snapshot(learner& to, zxid at_least) {
   learners_.release_snapshot(to);
   to.stage = learner_stage::installing;
   to.sent = to.durable = {};
-  to.transfer.chunk_unacked = false;
+  to.transfer.chunks = chunk_window{to.joined.takes_stream ? max_unacked_chunks : 1};
   to.transfer.min_snapshot = at_least;
   to.transfer.snapshot_token = ++shared_.last_token;
   shared_.out.emplace_back(effect::read_snapshot{to.transfer.snapshot_token, at_least});
@@ -178,28 +190,38 @@ void synchronizer::snapshot_read(std::uint64_t token, snapshot_part part) {
   } else if (const auto* begin = std::get_if<snapshot_begin>(&part)) {
     to->sent = begin->at;
     to->durable = {};
-    to->transfer.chunk_unacked = true;
+    to->transfer.chunks.sent(0);
     learners_.send(*to, *begin);
+    read_chunk(*to);
   } else if (auto* chunk = std::get_if<snapshot_chunk>(&part)) {
-    to->transfer.chunk_unacked = true;
+    to->transfer.chunks.sent(chunk->bytes.size());
     learners_.send(*to, std::move(*chunk));
+    read_chunk(*to);
   } else {
     // The transfer continues when the learner reports the snapshot as durable. The token keeps the
     // log after the snapshot until that has been sent.
     to->stage = learner_stage::catching_up;
     to->transfer.snapshot_sent = true;
-    learners_.send(*to, snapshot_end{});
+    snapshot_end end;
+    if (to->joined.takes_stream) end.chunks = to->transfer.chunks.chunks_sent();
+    learners_.send(*to, end);
   }
 }
 
+void synchronizer::read_chunk(learner& to) {
+  if (!to.transfer.chunks.begin_read()) return;
+  TROUPE_CHECK(to.stage == learner_stage::installing && to.transfer.snapshot_token != 0,
+               "a leader reads chunks only of a snapshot that it holds");
+  shared_.out.emplace_back(
+      effect::next_snapshot_chunk{to.transfer.snapshot_token, to.joined.takes_stream});
+}
+
 void synchronizer::chunk_stored(learner& from) {
-  auto& transfer = from.transfer;
-  if (from.stage != learner_stage::installing || transfer.snapshot_token == 0 ||
-      !std::exchange(transfer.chunk_unacked, false))
+  if (!from.transfer.chunks.acknowledge())
     return learners_.drop(
         from, bug_reason("the learner acknowledged a snapshot chunk that was not sent"));
   note_progress(from);
-  shared_.out.emplace_back(effect::next_snapshot_chunk{transfer.snapshot_token});
+  read_chunk(from);
 }
 
 // --------------------------------------------------------------- acceptance
@@ -213,6 +235,7 @@ bool synchronizer::is_vouched_for(const learner& subject) const {
   // A newer leader may have promoted an observer.
   const bool may_vote = subject.votes || shared_.members.is_published();
   return !may_vote || subject.joined.member || subject.promise.seen_empty ||
+         (subject.joined.backs_founder && term_.was_alone && !shared_.founding.has_ensemble) ||
          (subject.promise.backs_founder && term_.founding && term_.phase < leader_phase::sharing) ||
          pings_.confirmed() >= subject.pings.first;
 }

@@ -10,8 +10,8 @@
 namespace troupe::broadcast::zab {
 
 /// Owns the learners' transfers, from their promise to their acceptance: a truncation or a snapshot
-/// (ZooKeeper's SNAP), the missing transactions, and the history's hash. Each chunk or range leaves
-/// when the learner has stored the one before, so a slow disk or link delays no other learner.
+/// (ZooKeeper's SNAP), the missing transactions, and the history's hash. Each learner has its own
+/// bound on unacknowledged chunks and ranges, so a slow disk or link delays no other learner.
 ///
 /// A function that takes a learner may drop it.
 class synchronizer {
@@ -31,6 +31,8 @@ public:
   /// The learner is catching up, and has acknowledged transactions.
   void range_stored(learner& from);
   void chunk_stored(learner& from);
+  /// Restarts `init_limit`.
+  void note_progress(learner& from);
   [[nodiscard]] step_down hash_differs(learner& from);
   /// Returns false if the learner was dropped.
   [[nodiscard]] bool accepted(learner& from, const leader_accepted& message);
@@ -41,7 +43,7 @@ public:
   void hash_read(std::uint64_t token, zxid at, std::optional<std::uint64_t> hash);
 
   [[nodiscard]] bool is_vouched_for(const learner& subject) const;
-  /// When a voter last stored a chunk or a range, or else when the attempt began.
+  /// When a voter last stored or loaded a part of the history, or else when the attempt began.
   [[nodiscard]] monotonic_time advanced_at() const noexcept { return advanced_at_; }
   /// Whether the ensemble has another history than the leader.
   [[nodiscard]] bool stands_alone() const noexcept { return stands_alone_; }
@@ -54,7 +56,7 @@ private:
   bool send_from_memory(learner& to);
   void send_snapshot(learner& to, zxid at_least);
   void request_hash(learner& to);
-  void note_progress(learner& from);
+  void read_chunk(learner& to);
   [[nodiscard]] learner* holder_of(std::uint64_t transfer_progress::* field, std::uint64_t token);
 
   const common& shared_;
