@@ -232,6 +232,7 @@ void typed_actor::add_facts(std::vector<std::pair<std::string, std::string>>& fa
   versions_->add_facts(facts);
   if (upgrader_) upgrader_->add_facts(facts);
   if (handlers_->status) handlers_->status(facts);
+  if (timers_) timers_->add_facts(facts);
   for (const auto& [kind, count] : handlers_->findings)
     health::add_finding(facts, kind,
                         count.value() >= 1 ? static_cast<std::uint64_t>(count.value()) : 0);
@@ -266,6 +267,8 @@ void typed_actor::on_private_change(const recipe_change& change) {
   const auto folder = parent.substr(std::min(parent.size(), private_root_.size()));
   if (timers_ && folder == "/timers" && change.kind == event_kind::node_created)
     timers_->stored(base_name(change.path));
+  if (timers_ && folder == "/timers" && change.kind == event_kind::node_deleted)
+    timers_->removed(base_name(change.path));
   if (sessions_ && folder == "/alive" && change.kind == event_kind::node_deleted)
     sessions_->ended(std::string{base_name(change.path)});
   if (!whole_tree_ || !folder.empty()) return;
