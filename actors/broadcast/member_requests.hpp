@@ -25,6 +25,7 @@ public:
   [[nodiscard]] std::optional<role::tree::prepare> publication(const zab::roster& members) const;
   /// Takes the tree's answer to batch `number`. Returns the server to hand over to, or 0.
   [[nodiscard]] server_id prepared(const role::tree::prepared& answer, std::uint64_t number);
+  [[nodiscard]] bool is_preparing() const noexcept { return preparing_.has_value(); }
 
 private:
   struct change {

@@ -27,7 +27,7 @@ zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
       server_(context.deployment.server), settings_(std::move(settings)),
       member_requests_(server_, context.options.boolean("reconfig")),
       log_(settings_.keep_bytes + context.options.bytes("max_unlogged_bytes")),
-      metrics_(context.metrics), clocks_(context) {}
+      metrics_(context.metrics), clocks_(context), recipes_(context.deployment.mounts) {}
 
 template <class Event>
 void zab_actor::step(Event event) {
@@ -192,6 +192,7 @@ void zab_actor::tick() {
     // Otherwise a fixed leader would prepare the same writes again and again.
     if (pauses_.paused()) core_->resign("its process was paused for too long");
     core_->tick();
+    recipes_.tick(*core_, member_requests_.is_preparing(), pauses_.last_step());
     identity_->review(*core_);
   });
   if (phase_ != phase::running) return;
@@ -234,6 +235,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       [this](effect::send& e) {
         e.message.ensemble = identity_->tag();
         clocks_.stamp(e.message);
+        recipes_.stamp(e.message, pauses_.last_step());
         outbox_.add(e.to, std::move(e.message));
       },
       [this](effect::append& e) { store_if(log_.append(e, ports_.clock.now())); },
@@ -244,9 +246,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       [this](effect::read_range& e) {
         storage_.send(storage::read_range{e.token, e.after, e.most_bytes});
       },
-      [this](effect::locate& e) {
-        storage_.send(storage::locate{e.token, e.at});
-      },
+      [this](effect::locate& e) { storage_.send(storage::locate{e.token, e.at}); },
       [this](effect::read_snapshot& e) { storage_.send(snapshots_.begin_read(e)); },
       [this](effect::next_snapshot_chunk& e) {
         storage_.send(storage::next_snapshot_chunk{e.token, e.may_compress});
@@ -280,6 +280,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       // Otherwise two would elect a leader that must wait for the third, which does not know it.
       [this](effect::look& e) {
         if (leaving_) return;
+        if (!e.eligible) recipes_.withdrew(pauses_.last_step());
         election_.send(
             role::election::look{e.current_epoch, e.last, e.eligible, e.votes, e.founder});
       },
@@ -294,12 +295,8 @@ void zab_actor::carry_out(zab::any_effect& any) {
              ". Keep its data directory as evidence, and start it with an empty one; the leader "
              "then sends it the whole state");
       },
-      [](effect::note& e) {
-        log::info(e.event, {{"reason", e.reason}});
-      },
-      [](effect::alarm& e) {
-        log::error(e.event, {{"reason", e.reason}});
-      }};
+      [](effect::note& e) { log::info(e.event, {{"reason", e.reason}}); },
+      [](effect::alarm& e) { log::error(e.event, {{"reason", e.reason}}); }};
   std::visit(dispatch, any);
 }
 
@@ -487,8 +484,9 @@ void zab_actor::report_status(std::uint64_t token) {
   const auto view = inspect(0);
   metrics_.publish(view, serving_.serves(), core_ && core_->look_around().logs, writes_.size());
   const auto tag = identity_ ? identity_->tag() : zab::ensemble_tag{};
-  supervisor_.send(role::component::status_report{
-      token, number_, status_.report(view, core_if_started(), serving_, tag, writes_.size())});
+  auto facts = status_.report(view, core_if_started(), serving_, tag, writes_.size());
+  if (serving_.leads()) recipes_.add_facts(facts);
+  supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 
 }  // namespace troupe::broadcast

@@ -21,6 +21,7 @@
 #include "actors/broadcast/member_status.hpp"
 #include "actors/broadcast/pause_detector.hpp"
 #include "actors/broadcast/peer_outbox.hpp"
+#include "actors/broadcast/recipe_handover.hpp"
 #include "actors/broadcast/serving_state.hpp"
 #include "actors/broadcast/snapshot_transfers.hpp"
 #include "actors/broadcast/zab_metrics.hpp"
@@ -126,6 +127,7 @@ private:
   member_status status_{server_, settings_.lease > nanoseconds{0}};
   zab_metrics metrics_;
   clock_exchange clocks_;
+  recipe_handover recipes_;
 };
 
 }  // namespace troupe::broadcast
