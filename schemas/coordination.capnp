@@ -174,6 +174,12 @@ interface Session {
   listSessions @13 (after :UInt64) -> (refused :Error, json :Data);
   # Ends another session, as `DELETE /v1/sessions/ID` does. Only for administrators. `json` is empty.
   closeSession @14 (id :UInt64) -> (refused :Error, json :Data);
+  # Counts a page of a mount's timers by handler, and deletes those of the handler `drop`. Only for
+  # administrators. client::session::recipe_timers describes the JSON.
+  recipeTimers @15 (mount :Text, after :Text, drop :Text) -> (refused :Error, json :Data);
+  # Counts the znodes of a mount that no member serves, and with `apply` deletes a batch of them.
+  # Only for administrators. client::session::purge_mount describes the JSON.
+  purgeMount @16 (mount :Text, apply :Bool, force :Bool) -> (refused :Error, json :Data);
 }
 
 # The fields are those of `history_manifest` in troupe/base/history_transfer.hpp.

@@ -7,6 +7,21 @@
 #include "actors/tree/core/state/largest_subtree.hpp"
 
 namespace troupe::tree {
+namespace {
+
+/// Names the recipes' data that this server does not mount. Clients can create such znodes too.
+void report_unmounted(const state& committed,
+                      std::vector<std::pair<std::string, std::string>>& facts) {
+  constexpr std::size_t max_checked = 1000, max_reported = 32;
+  std::size_t checked = 0, reported = 0;
+  for (const auto& root : committed.recipe_roots()) {
+    if (++checked > max_checked || reported == max_reported) return;
+    if (committed.mounts().find(root) != nullptr) continue;
+    facts.emplace_back("unmounted:" + std::to_string(++reported), root);
+  }
+}
+
+}  // namespace
 
 size_monitor::size_monitor(std::uint64_t limit, sdk::metrics& metrics)
     : limit_(limit), metrics_(metrics) {}
@@ -66,6 +81,8 @@ void size_monitor::report(const tree& of,
     warn("the mount " + mount.path + " takes", mount.bytes, mount.limits.max_bytes,
          "(max_mount_bytes); at the limit, new work is refused, so delete data or raise the limit");
   }
+
+  report_unmounted(of.committed(), facts);
 
   const auto& retries = of.committed().retries();
   set("troupe_tree_retry_bytes", "Estimated memory of the records that detect repeated requests.",

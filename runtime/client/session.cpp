@@ -52,6 +52,12 @@ kj::Promise<answer> session::quarantines() { return machine_->quarantines(std::n
 kj::Promise<answer> session::resume_recipe(std::string name) {
   return machine_->quarantines(std::move(name));
 }
+kj::Promise<answer> session::recipe_timers(timers_request request) {
+  return machine_->manage_mount(std::move(request));
+}
+kj::Promise<answer> session::purge_mount(purge_request request) {
+  return machine_->manage_mount(std::move(request));
+}
 kj::Promise<answer> session::list_sessions(session_id after) {
   return machine_->manage_sessions(after, false);
 }

@@ -327,6 +327,17 @@ kj::Promise<answer> session::state_machine::quarantines(std::optional<std::strin
           [](kj::Exception&& error) { return failed_feature(error, "quarantine; upgrade it"); });
 }
 
+kj::Promise<answer> session::state_machine::manage_mount(mount_request request) {
+  return when_connected()
+      .then([this, request = std::move(request)] {
+        return state_ == session_state::connected ? connection_->manage_mount(request)
+                                                  : manage_mount(request);
+      })
+      .catch_([](kj::Exception&& error) {
+        return failed_feature(error, "commands for timers and purges; upgrade it");
+      });
+}
+
 kj::Promise<answer> session::state_machine::member_reports() {
   return when_connected()
       .then([this] {

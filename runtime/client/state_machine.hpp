@@ -52,6 +52,7 @@ public:
   kj::Promise<answer> manage_sessions(session_id id, bool closes);
   /// Lists the quarantines, or ends those of the recipe `resume`.
   kj::Promise<answer> quarantines(std::optional<std::string> resume);
+  kj::Promise<answer> manage_mount(mount_request request);
   capnp::Capability::Client recipe(std::string mount, capnp::InterfaceSchema interface) {
     return recipes_->mounted(std::move(mount), interface);
   }

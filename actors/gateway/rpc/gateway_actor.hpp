@@ -95,12 +95,14 @@ private:
   const std::shared_ptr<sdk::gateway_auditor> audit_;  ///< Null without an audit log.
   link_limits limits_;
   const std::shared_ptr<sdk::fault_board> faults_;
+  const mount_admin::deployment mounts_;
 
   desk desk_;
   recipe_channel recipe_channel_;
   call_router& recipes_ = *recipe_channel_.router();
-  session_admin session_admin_{desk_, limits_, ports_.clock, [this] { request_usage(); },
-                               [this] { request_members(); }, faults_};
+  session_admin session_admin_{
+      desk_,   limits_, ports_.clock, [this] { request_usage(); }, [this] { request_members(); },
+      faults_, mounts_};
   reload_relay reloads_{session_admin_, limits_};
   api_host api_{desk_, recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,

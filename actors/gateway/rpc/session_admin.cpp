@@ -73,9 +73,15 @@ blob json_of(const role::api::reply& reply) {
 session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
                              std::function<void()> request_usage,
                              std::function<void()> request_members,
-                             std::shared_ptr<sdk::fault_board> faults)
+                             std::shared_ptr<sdk::fault_board> faults,
+                             mount_admin::deployment mounts)
     : desk_(sessions), limits_(limits), clock_(clock), request_usage_(std::move(request_usage)),
-      request_members_(std::move(request_members)), faults_(std::move(faults)) {
+      request_members_(std::move(request_members)), faults_(std::move(faults)),
+      mounts_(std::move(mounts), clock,
+              [this](std::vector<operation> operations, mount_admin::continuation done) {
+                submit(std::make_shared<const std::vector<identity>>(1, identity{"super", ""}), {},
+                       std::move(operations), std::move(done));
+              }) {
   desk_.observe_session_ends([this](const role::tree::session_ended& event) { ended(event); });
 }
 
@@ -113,6 +119,7 @@ void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
   if (request.action.what == session_task::list_ended) return list_ended(request);
   if (request.action.what == session_task::top) return top(request);
+  if (request.action.what == session_task::manage_mount) return manage_mount(request);
   if (request.action.what == session_task::quarantines ||
       request.action.what == session_task::resume_recipe)
     return quarantines(request);
@@ -233,6 +240,17 @@ void session_admin::resume_recipe(const task& request, int attempts_left) {
            }
            request.done(std::move(reply));
          });
+}
+
+void session_admin::manage_mount(const task& request) {
+  const auto& wanted = request.action.mount;
+  if (limits_.audit) {
+    const auto mount = std::visit([](const auto& any) { return any.mount; }, wanted);
+    limits_.audit->admin(request.protocol, request.caller, request.action.session,
+                         audit_name_of(wanted), mount, request.privileged);
+  }
+  if (!request.privileged) return deny_control(request, "managing a recipe's stored data");
+  std::visit([&](const auto& any) { mounts_.execute(any, request.done); }, wanted);
 }
 
 void session_admin::describe(const task& request) {

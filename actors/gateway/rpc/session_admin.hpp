@@ -16,6 +16,7 @@
 
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
+#include "actors/gateway/rpc/mount_admin.hpp"
 
 namespace troupe::rpc {
 
@@ -31,7 +32,7 @@ public:
   /// and each call of `request_members` to one `on(document)`.
   session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
                 std::function<void()> request_usage, std::function<void()> request_members,
-                std::shared_ptr<sdk::fault_board> faults);
+                std::shared_ptr<sdk::fault_board> faults, mount_admin::deployment mounts = {});
   session_admin(const session_admin&) = delete;
   session_admin& operator=(const session_admin&) = delete;
 
@@ -95,6 +96,7 @@ private:
   void quarantines(const task& request);
   void resume_unless_risky(const task& request, const role::members::document& document);
   void resume_recipe(const task& request, int attempts_left);
+  void manage_mount(const task& request);
   void describe(const task& request);
   void close(const task& request);
   /// Submits the operations in `session` without keeping that session alive.
@@ -114,6 +116,7 @@ private:
   const std::shared_ptr<sdk::fault_board> faults_;      ///< Null in tests without a deployment.
   std::map<session_id, http_client> http_clients_;      ///< Has only open sessions.
   std::deque<role::api::session_report::ended> ended_;  ///< Bounded; the newest is first.
+  mount_admin mounts_;
   role::clients::actor client_board_;
   role::clients::asker self_;
   std::uint64_t next_listing_ = 0;

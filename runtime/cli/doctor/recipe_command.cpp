@@ -9,6 +9,7 @@
 #include "runtime/cli/doctor/core/wording.hpp"
 #include "runtime/cli/doctor/documents.hpp"
 #include "runtime/cli/doctor/examination.hpp"
+#include "runtime/cli/doctor/mount_commands.hpp"
 #include "runtime/cli/shell/printer.hpp"
 
 namespace troupe::cli::doctor {
@@ -143,7 +144,7 @@ int resume_recipe(const resume_options& options, workplace& at) {
 void declare_recipe(command_host& host) {
   if (host.root.find_subcommand("recipe") != nullptr) return;
   auto& group =
-      *host.root.add_subcommand("recipe", "List the mounted recipes, or end a quarantine");
+      *host.root.add_subcommand("recipe", "List recipes, end quarantines, or delete old data");
   group.require_subcommand();
   group.add_subcommand("list", "Show each mount's plugin and data versions, size and quarantines")
       ->example("recipe list")
@@ -160,6 +161,7 @@ void declare_recipe(command_host& host) {
   resume.callback([take = host.take, options] {
     take([options](workplace& at) { return resume_recipe(*options, at); });
   });
+  declare_mount_commands(group, host);
 }
 
 }  // namespace troupe::cli::doctor

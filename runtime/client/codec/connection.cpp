@@ -202,6 +202,21 @@ public:
     request.setName(*resume);
     return json_answer(kj::mv(request));
   }
+  kj::Promise<answer> manage_mount(const mount_request& wanted) override {
+    if (const auto* const timers = std::get_if<timers_request>(&wanted)) {
+      auto request = session_.recipeTimersRequest();
+      request.setMount(timers->mount);
+      request.setAfter(timers->after);
+      request.setDrop(timers->drop);
+      return json_answer(kj::mv(request));
+    }
+    const auto& purge = std::get<purge_request>(wanted);
+    auto request = session_.purgeMountRequest();
+    request.setMount(purge.mount);
+    request.setApply(purge.apply);
+    request.setForce(purge.force);
+    return json_answer(kj::mv(request));
+  }
   kj::Promise<answer> top() override { return json_answer(session_.topRequest()); }
   kj::Promise<answer> member_reports() override {
     return json_answer(session_.memberReportsRequest());

@@ -11,6 +11,7 @@
 #include <capnp/capability.h>
 #include <kj/async-io.h>
 
+#include <troupe/base/mount_requests.hpp>
 #include <troupe/client/session.hpp>
 
 #include "runtime/client/codec/streams.hpp"
@@ -90,6 +91,7 @@ public:
   virtual kj::Promise<answer> history(const history_request& wanted, manifest_reader begin,
                                       backup_writer write) = 0;
   virtual kj::Promise<answer> quarantines(const std::optional<std::string>& resume) = 0;
+  virtual kj::Promise<answer> manage_mount(const mount_request& wanted) = 0;
   virtual kj::Promise<answer> top() = 0;
   virtual kj::Promise<answer> member_reports() = 0;
   /// Closes `session`, or lists the sessions after it.

@@ -103,6 +103,7 @@ verdict judge(const member_report& report, const circumstances& known) {
   judge_ensemble(judged);
   judge_machine(judged);
   judge_components(judged);
+  judge_mounts(judged);
   return std::move(judged).finish();
 }
 

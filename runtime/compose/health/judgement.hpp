@@ -67,6 +67,8 @@ void check_bytes(judgement& judged, std::string_view name, const std::string& su
 
 /// The leader, the quorum and the other members.
 void judge_ensemble(judgement& judged);
+/// Failing timers, and mounts that the leader or all members lack.
+void judge_mounts(judgement& judged);
 /// The disk, the process and the clock.
 void judge_machine(judgement& judged);
 /// The budgets, the deployment file and each component.

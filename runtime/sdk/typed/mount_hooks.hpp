@@ -59,6 +59,8 @@ public:
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
+    // An administrator can drop timers, whatever the recipe's code does.
+    if (parent_path(what.path) == mount_ + "/.sdk/timers") return std::nullopt;
     versions_->admit(tree);
     read_only_tree view{tree};
     txn in{view, mount_};

@@ -23,7 +23,9 @@ kj::Promise<void> administer(const link_context& link, role::api::manage_session
                              session_id session, const identities& caller, const char* audited_as,
                              Context context) {
   auto pair = kj::newPromiseAndFulfiller<role::api::reply>();
-  if (action.what == role::api::manage_sessions::kind::resume_recipe) action.session = session;
+  using kind = role::api::manage_sessions::kind;
+  if (action.what == kind::resume_recipe || action.what == kind::manage_mount)
+    action.session = session;
   link.administration->execute(
       std::move(action), caller,
       [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), session, caller,

@@ -214,6 +214,21 @@ kj::Promise<void> session_server::closeSession(CloseSessionContext context) {
   return answer_in_json(context, {role::api::manage_sessions::kind::close, session}, nullptr);
 }
 
+kj::Promise<void> session_server::recipeTimers(RecipeTimersContext context) {
+  const auto params = context.getParams();
+  const timers_request request{text_of(params.getMount()), text_of(params.getAfter()),
+                               text_of(params.getDrop())};
+  return answer_in_json(
+      context, {.what = role::api::manage_sessions::kind::manage_mount, .mount = request}, nullptr);
+}
+
+kj::Promise<void> session_server::purgeMount(PurgeMountContext context) {
+  const auto params = context.getParams();
+  const purge_request request{text_of(params.getMount()), params.getApply(), params.getForce()};
+  return answer_in_json(
+      context, {.what = role::api::manage_sessions::kind::manage_mount, .mount = request}, nullptr);
+}
+
 /// The caller judges the quorum, as `troupe recipe resume` does.
 kj::Promise<void> session_server::resumeRecipe(ResumeRecipeContext context) {
   return answer_in_json(context,

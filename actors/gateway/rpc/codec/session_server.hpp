@@ -37,6 +37,8 @@ public:
   kj::Promise<void> memberReports(MemberReportsContext context) override;
   kj::Promise<void> quarantines(QuarantinesContext context) override;
   kj::Promise<void> resumeRecipe(ResumeRecipeContext context) override;
+  kj::Promise<void> recipeTimers(RecipeTimersContext context) override;
+  kj::Promise<void> purgeMount(PurgeMountContext context) override;
   kj::Promise<void> listSessions(ListSessionsContext context) override;
   kj::Promise<void> closeSession(CloseSessionContext context) override;
   kj::Promise<void> stream(StreamContext context) override {

@@ -60,6 +60,7 @@ void state::clear() {
   steps_ = {};
   stepped_at_ = {};
   reapable_.clear();
+  recipe_roots_.clear();
   applied_ = {};
   digest_ = ephemeral_count_ = approximate_bytes_ = 0;
 }
@@ -83,6 +84,8 @@ void state::enrol(node& which, std::string_view path) {
   if (which.kind() == node_kind::ephemeral) ++ephemeral_count_;
   if (which.kind() == node_kind::container || which.kind() == node_kind::ttl)
     reapable_.insert(&which);
+  if (which.name() == ".sdk" && acl_of(which).anyone_may == 0) [[unlikely]]
+    recipe_roots_.emplace(parent_path(path));
 }
 
 std::uint64_t state::node_hash(std::uint64_t place, const node& which) const {
@@ -103,6 +106,8 @@ void state::dismiss(const node& which, const std::string& path) {
     TROUPE_CHECK(was_indexed, "a deleted ephemeral znode was in its owner's index");
   }
   reapable_.erase(&which);
+  if (which.name() == ".sdk") [[unlikely]]
+    recipe_roots_.erase(std::string{parent_path(path)});
 }
 
 state::fault state::apply(const change::create_node& c, zxid at, wall_time now,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -102,6 +103,8 @@ public:
   [[nodiscard]] const deleted_paths& deleted() const noexcept { return deleted_; }
   /// Containers and TTL nodes, in no order.
   [[nodiscard]] const auto& reapable() const noexcept { return reapable_; }
+  /// The paths of the znodes that have a recipe's closed child `.sdk`.
+  [[nodiscard]] const std::set<std::string>& recipe_roots() const noexcept { return recipe_roots_; }
 
   [[nodiscard]] std::uint64_t digest() const noexcept { return digest_; }
   /// The digest computed from nothing; equal to `digest` unless there is a mistake.
@@ -155,6 +158,7 @@ private:
   wall_time stepped_at_;
   authorizer access_;
   absl::flat_hash_set<const node*> reapable_;
+  std::set<std::string> recipe_roots_;
   zxid applied_;
   std::uint64_t digest_ = 0;
   std::uint64_t ephemeral_count_ = 0;

@@ -12,6 +12,7 @@
 #include <kj/async.h>
 
 #include <troupe/base/history_transfer.hpp>
+#include <troupe/base/mount_requests.hpp>
 #include <troupe/base/tls.hpp>
 #include <troupe/client/operations.hpp>
 #include <troupe/client/settings.hpp>
@@ -105,6 +106,14 @@ public:
   /// `{"resumed": [ENTRY...]}`. Fails with `no_node` for an unknown name, and with `no_auth` unless
   /// the caller is an administrator.
   kj::Promise<answer> resume_recipe(std::string name);
+  /// Counts one page of a mount's timers, in the order of their due times. Only for administrators.
+  /// `read.data` has `{"handlers": {NAME: {"timers", "overdue", "first_due_in_ms", "first_key"}},
+  /// "dropped", "next"}`. `next` is empty on the last page.
+  kj::Promise<answer> recipe_timers(timers_request request);
+  /// Counts the znodes of a mount that no member serves, and deletes one batch if asked to. Only
+  /// for administrators. `read.data` has `{"znodes", "deleted", "children", "is_mount"}`: the count
+  /// before the batch, some names, and whether `.sdk` exists.
+  kj::Promise<answer> purge_mount(purge_request request);
   /// Returns a page of the sessions with ids above `after` as JSON in `read.data`, as
   /// `GET /v1/sessions` does: `{"sessions": [SESSION...], "more": BOOLEAN}`.
   kj::Promise<answer> list_sessions(session_id after);

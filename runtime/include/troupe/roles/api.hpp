@@ -12,6 +12,7 @@
 
 #include <troupe/base/client_info.hpp>
 #include <troupe/base/membership.hpp>
+#include <troupe/base/mount_requests.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/roles/handle.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -92,13 +93,15 @@ struct manage_sessions {
     member_reports,  ///< Gives a `blob` instead: the JSON of a `members::document`.
     quarantines,     ///< Gives a `blob` instead: the JSON of `quarantine_board::list`.
     resume_recipe,   ///< Ends the quarantines of `recipe`, and gives JSON. Needs the privilege.
-    top              ///< Gives a `blob` instead: the document of a `usage::report`.
+    top,             ///< Gives a `blob` instead: the document of a `usage::report`.
+    manage_mount     ///< Carries out `mount`, and gives JSON. Needs the privilege.
   };
   kind what = kind::list;
   session_id session = {};
   std::uint32_t limit = 0;
   std::string recipe = {};  ///< A component's name or a mount.
   bool force = false;       ///< `resume_recipe` ignores the `quorum_risk` of the members' reports.
+  mount_request mount = {};
 };
 
 using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call,

@@ -158,7 +158,7 @@ public:
   void serve_page_with_flags(std::function<std::string(txn&, role::recipe::page_request)> handler);
 
   /// Handles timers that `txn::set_timer` stored under `name`. If the handler throws, the timer
-  /// fires again ten seconds later.
+  /// fires again ten seconds later. That pause doubles up to five minutes.
   void on_timer(const std::string& name, std::function<void(txn&, const std::string& key)> handler);
   /// Does one step of a batch that `txn::start_batch` began. Each step is a transaction, and the
   /// batch continues after a restart or a leader change.
