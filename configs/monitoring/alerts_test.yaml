@@ -551,6 +551,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="discovery_service_down"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_runs_held"}'
+        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_unconsumed"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="queue_unconsumed"}'
@@ -573,6 +575,7 @@ tests:
       - expr: count by (alertname, quota) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
+          - { labels: '{alertname="TroupeRestoreUnfinished"}', value: 1 }
           - { labels: '{alertname="TroupeNoWorker"}', value: 1 }
           - { labels: '{alertname="TroupeServiceDown"}', value: 1 }
           - { labels: '{alertname="TroupeQueueUnconsumed"}', value: 1 }

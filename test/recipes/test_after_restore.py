@@ -25,7 +25,7 @@ class AfterRestore(CommandCase):
         self.api = Api(HTTP_PORT)
 
     def call(self, component, method, /, **parameters):
-        return self.api.call(component, method, **parameters).ok()
+        return self.api.call(component, method, **parameters).ok().json
 
     def start(self):
         self.server.start()
@@ -54,8 +54,9 @@ class AfterRestore(CommandCase):
         return (self.home / "output").read_text
 
     def held_finding(self):
-        return "".join(found["message"] for found in self.api.get("/health").json[
-            "ensemble_findings"] if found["name"] == "scheduler_runs_held")
+        findings = self.api.page("/health").json["ensemble_findings"]
+        return "".join(found["message"] for found in findings
+                       if found["name"] == "scheduler_runs_held")
 
     def runs(self, job):
         return {run["run"] for run in self.call("tasks", "list_runs", job=job)["runs"]}
@@ -128,11 +129,13 @@ class AfterRestore(CommandCase):
         self.restore("--from-data-dir copy")
         self.assertEqual(topic.publish_many(["a", "b", "c"]), [1, 2, 3])
         page = topic.read(before.next_offset)
-        self.assertEqual((page.lost, len(page.messages), page.generation), (2, 3, before.generation))
+        self.assertEqual((page.lost, len(page.messages), page.generation),
+                         (2, 3, before.generation))
         self.assertEqual(topic.read(page.next_offset).lost, 0)
         wait_until(lambda: output().endswith("a\nb\nc\n"), "the new messages")
         self.assertIn("a restore has lost 2 ", output())
-        self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1], "fenced")
+        self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1],
+                         "fenced")
 
     def test_a_trigger_sends_one_gap_that_names_the_restore(self):
         def next_event():

@@ -195,7 +195,7 @@ class Topic:
         self._sessions = sessions
         self._call = Calls(sessions.shared, component, topic=name)
         self._component = component
-        self._last_read = (0, 0, 0)  # The next offset, the generation and the epoch of the last page.
+        self._last_read = (0, 0, 0)  # The last page's next offset, generation and epoch.
 
     def publish(self, data: bytes | str, *, dedup_id: str = "") -> int:
         """Appends a message and returns its offset. A duplicate gets that of the first message."""
