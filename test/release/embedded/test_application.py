@@ -33,6 +33,7 @@ components:
   sessions:  {{ type: session.replicated }}
   local:     {{ type: gateway.local }}
   native:    {{ type: gateway.rpc, listen: "{address}" }}
+  second:    {{ type: gateway.rpc, listen: "127.0.0.1:0" }}
 """
 
 
@@ -111,8 +112,8 @@ class ApplicationCase(ExampleCase):
             self.file(member).write_text(
                 DEPLOYMENT.format(id=member, folder=self.folder, peers=peers, address=address,
                                   plugins=", ".join(self.plugins))
-                + "".join(f"  {name}: {{ type: recipe.{name}, mount: /{name} }}\n"
-                          for name in self.plugins))
+                + "".join(f"  {name}: {{ type: recipe.{name}, mount: /{name}, "
+                          "wires: { host: native } }\n" for name in self.plugins))
 
     def file(self, member):
         return self.folder / f"member-{member}.yaml"
@@ -164,7 +165,9 @@ class Linked(ApplicationCase):
         self.assertEqual(sorted(process.announced["role"] for process in self.members.values()),
                          ["follower", "follower", "leader"])
         self.assertEqual(first.ask("barrier join", group="a", member="b"), '{"size":1}')
-        self.assertEqual(json.loads(first.ask("sync add", name="n", delta=7))["value"], 7)
+        # The second gateway, which hosts no recipe, must not keep calls from the leader.
+        for member, process in self.members.items():
+            self.assertEqual(json.loads(process.ask("sync add", name="n"))["value"], member)
         self.assertIn("0.1.0", json.dumps(self.recipes()["/barrier"]))
         self.assertRegex(first.ask("metrics"), r'_bucket\{[^}]*le="\+Inf"\} [1-9]')
         self.assertRegex(self.troupe("doctor"), "^OK")
