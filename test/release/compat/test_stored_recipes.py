@@ -100,8 +100,12 @@ class Release020(unittest.TestCase):
 
     def test_the_backup_restores(self):
         self.open("state.backup")
-        self.replay_reads("/tree", "/queues/peek", "/topics/stats", "/config/history",
+        self.replay_reads("/tree", "/queues/peek", "/topics/read", "/config/history",
                           "/sync/get_counter", "/tasks/describe_job", "/services/get")
+        group, = self.call("topics", "stats", topic="orders")["groups"]
+        self.assertEqual((group["offset"], group["consumer"]), (1, ""))
+        self.assertRegex(self.server.api.get("/tree/zookeeper/restores").ok().body.decode(),
+                         r"source_time_ms=\d{13} ")
 
     def test_stored_timers_fire(self):
         self.open(at="timers_due")
