@@ -16,6 +16,17 @@ if(NOT TROUPE_TEST_OBJECTS)
   add_dependencies(contract_tests program_and_plugins)
 endif()
 
+# All recipes together, for a long time.
+if(TARGET plugin_scheduler)
+  troupe_small_test_program(growth_tests growth growth/growth_test.cpp growth/retention_test.cpp
+                            growth/shared_site.cpp growth/team.cpp
+                            ../simulation/accidents/status_probe.cpp)
+  if(NOT TROUPE_TEST_OBJECTS)
+    add_dependencies(growth_tests program_and_plugins)
+  endif()
+  troupe_process_test(recipes:growth growth/test_real_members.py 1200 TIER long)
+endif()
+
 # The singleton and the pools, on an embedded server.
 troupe_small_test_program(pattern_tests patterns patterns/queue_pool_test.cpp
                           patterns/singleton_test.cpp)

@@ -267,6 +267,17 @@ TEST_CASE("tree: a team cannot fill the tree with names or ACLs", "[tree][quota]
   CHECK(with_acl("/other", 110'001) == code::ok);
   CHECK(with_acl("/a/e", 6) == code::quota_exceeded);
   CHECK(f.error(create("/a/e")) == code::ok);
+
+  // A team with few ACLs has a reserve, and so does the first once it has freed its own.
+  f.one(create("/b"));
+  add_quota(f, "/b", "byteHardLimit=1000;troupe_group:b=1");
+  CHECK(with_acl("/b/a", 15'000) == code::ok);
+  CHECK(with_acl("/b/b", 15'001) == code::quota_exceeded);
+  CHECK(with_acl("/keeps", 110'000) == code::ok);
+  f.one(delete_op{"/a/b"});
+  CHECK(with_acl("/a/f", 7) == code::quota_exceeded);
+  f.one(set_acl_op{"/a/c", create("/").acl});
+  CHECK(with_acl("/a/f", 7) == code::ok);
 }
 
 TEST_CASE("tree: usage depends only on the znodes and the mounts", "[tree][quota]") {

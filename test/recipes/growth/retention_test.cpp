@@ -1,0 +1,195 @@
+/// What stays and what goes, and the shares of the limits (docs/operate/growth.md).
+#include <catch2/catch.hpp>
+
+#include <chrono>
+
+#include <troupe/sdk/log.hpp>
+#include <troupe/testing/recipe_contract.hpp>
+
+#include "test/recipes/growth/team.hpp"
+
+namespace troupe::test::growth {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct quiet_log {
+  quiet_log() { sdk::log::set_level(sdk::log::level::none); }
+  ~quiet_log() { sdk::log::set_level(sdk::log::level::info); }
+};
+
+struct two_teams : quiet_log {
+  two_teams() {
+    site.add_team("a", 1'000'000);
+    site.add_team("b", 1'000'000);
+    first.rotate_token(1h);
+    second.rotate_token(1h);
+    first.client().open();
+  }
+
+  void run(const std::string& step, const std::vector<std::string>& names) {
+    for (const auto& name : names) {
+      const auto result = first.run(step, name);
+      INFO(result.text);
+      REQUIRE(result.error == error_code::ok);
+    }
+  }
+
+  /// Returns how often the step succeeds.
+  static int fill(team& caller, const std::string& step) {
+    int count = 0;
+    while (count < 200 && caller.run(step, caller.new_name()).error == error_code::ok)
+      ++count;
+    return count;
+  }
+
+  void set_acl(const std::string& path) {
+    REQUIRE(admin.write(set_acl_op{path, {{permission_all, {"user", "a"}}}})->at(0).error ==
+            error_code::ok);
+  }
+
+  std::string children(const std::string& component) {
+    std::string text;
+    for (const auto& name : admin.children("/troupe/" + component))
+      if (name != ".sdk") text += (text.empty() ? "" : " ") + name;
+    return text;
+  }
+
+  shared_site site{1};
+  team first{site, "a", 1}, second{site, "b", 2};
+  testing::sim_client& admin = site.ensemble().client(3);
+};
+
+// In these cases, the team's quota names the object `a` itself.
+
+TEST_CASE_METHOD(two_teams, "only implicit semaphores and parents of keys expire") {
+  const std::string take = R"(locks acquire_permits {"path": "/troupe/locks/${name}", "count": 1)";
+  run(take + R"(, "permits": 2})", {"a", "a-acl", "a-gone/x", "a-gone/y", "a-relied", "a-resized"});
+  run(take + "}", {"a-relied"});
+  run(R"(locks resize {"path": "/troupe/locks/${name}", "permits": 3})", {"a-made", "a-resized"});
+  set_acl("/troupe/locks/a-acl");
+  admin.create("/troupe/locks/a-kazoo", "2");
+  first.client().close();
+  first.client().open();
+  run(take + R"(, "permits": 2})", {"a-held"});
+  const std::vector<std::string> parents{"a", "a-acl", "a-data", "a-gone", "a-used"};
+  run(R"(config set {"key": "${name}/x/y", "data": "1"})", parents);
+  set_acl("/troupe/config/a-acl");
+  admin.set("/troupe/config/a-data", "1");
+  run(R"(config delete {"key": "${name}/x/y", "purge": true})", parents);
+  run(R"(config set {"key": "${name}/x", "data": ""})", {"a-used"});
+  site.ensemble().run_for(12s);
+  CHECK(children("locks") == "a a-acl a-held a-kazoo a-made a-relied a-resized");
+  CHECK(children("config") == "a a-acl a-data a-used");
+}
+
+TEST_CASE_METHOD(two_teams, "a queue stays while it has messages, traffic or kazoo clients") {
+  const auto pass_message = [&](const std::string& name) {
+    run(R"(queues put {"queue": "${name}", "data": "x"})", {name});
+    run(R"(queues purge {"queue": "${name}"})", {name});
+  };
+  admin.create("/troupe/queues");
+  admin.create("/troupe/queues/a-made");
+  for (const auto* name : {"a", "a-acl", "a-consumer", "a-gone", "a-made", "a-producer"})
+    pass_message(name);
+  set_acl("/troupe/queues/a-acl/entries");
+  admin.create("/troupe/queues/a-consumer/taken/x");
+  admin.remove("/troupe/queues/a-consumer/taken/x");
+  admin.create("/troupe/queues/a-producer/entries/entry-100-0000000001", "x");
+  run(R"(queues take {"queue": "${name}"})", {"a-producer"});
+  run(R"(queues ack {"queue": "${name}", "receipt": "${take/messages/0/receipt}"})",
+      {"a-producer"});
+  run(R"(queues put {"queue": "${name}", "data": "x", "delay_ms": 60000})", {"a-delayed"});
+  for (int round = 0; round < 4; ++round) {
+    pass_message("a-busy");
+    site.ensemble().run_for(1800ms);
+    CHECK(admin.get("/troupe/queues/a-busy"));
+  }
+  CHECK(children("queues") == "a a-acl a-busy a-consumer a-delayed a-made a-producer");
+}
+
+TEST_CASE_METHOD(two_teams, "a group stays for its settings, watchers and ZooKeeper clients") {
+  run(R"(groups join {"group": "${name}", "member": "m"})",
+      {"a-gone", "a-kazoo", "a-set", "a-watched"});
+  run(R"(groups configure {"group": "${name}", "partitions": 2})", {"a-set"});
+  run(R"(sync enter {"name": "${name}", "parties": 3})", {"a-gone", "a-kazoo"});
+  first.client().create("/troupe/groups/a-kazoo/k", "", node_kind::ephemeral);
+  first.client().create("/troupe/sync/double-barriers/a-kazoo/k", "", node_kind::ephemeral);
+  run(R"(sync enter {"name": "${name}", "parties": 3, "member": "last"})", {"a-kazoo"});
+  first.client().close();
+  site.ensemble().run_for(100ms);
+  run(R"(groups views {"group": "${name}", "after": 2, "wait_ms": 10000})", {"a-watched"});
+  CHECK(children("groups") == "a-kazoo a-set a-watched");
+  CHECK(children("sync/double-barriers") == "a-kazoo");
+}
+
+TEST_CASE_METHOD(two_teams, "one user gets the limit, and the next a part of the reserve") {
+  const std::string key = R"(config set {"key": "${team}/${name}", "data": "1"})";
+  CHECK(fill(first, key) == 10);
+  CHECK(fill(second, key) == 2);
+  const std::string rule =
+      R"(triggers define {"name": "${name}", "path": "/${team}", "queue": "${team}"})";
+  CHECK(fill(first, rule) == 100);
+  CHECK(fill(second, rule) == 15);
+}
+
+TEST_CASE_METHOD(two_teams, "at the limit, a new service replaces the caller's retired one") {
+  const std::string add = R"(services register {"service": "${name}", "address": "h", "port": 1})";
+  second.client().open();
+  second.run(add, "b-down");
+  second.client().close();
+  CHECK(fill(first, add) == 19);
+  run(R"(services deregister {"service": "${name}", "id": "h:1"})", {"a-1"});
+  CHECK(fill(first, add) == 1);
+  CHECK(admin.get("/troupe/services/b-down"));
+}
+
+TEST_CASE_METHOD(quiet_log, "the reaper deletes all containers, or the oldest up to its limit") {
+  const bool is_limited = GENERATE(false, true);
+  const std::size_t batches = is_limited ? 1 : 9, batch_size = 500;
+  testing::sim_ensemble ensemble{
+      1,
+      {.members = 1,
+       .tree_options =
+           is_limited ? "reap_interval: 6s, reap_max_per_minute: 1000" : "reap_interval: 6s"}};
+  REQUIRE(ensemble.start());
+  auto& client = ensemble.client(1);
+  const acl open{{permission_all, {"world", "anyone"}}};
+  const auto use_containers = [&](const std::string& prefix, std::size_t count) {
+    multi_op all;
+    for (std::size_t i = 0; i < count; ++i) {
+      const auto path = prefix + std::to_string(i);
+      all.items.emplace_back(create_op{path, {}, open, node_kind::container});
+      all.items.emplace_back(create_op{path + "/claim", {}, open});
+      all.items.emplace_back(delete_op{path + "/claim"});
+    }
+    REQUIRE(client.write(std::move(all))->at(0).error == error_code::ok);
+  };
+  client.create("/orders");
+  use_containers("/zone", 1);
+  for (std::size_t batch = 0; batch < batches; ++batch)
+    use_containers("/orders/" + std::to_string(batch) + "-", batch_size);
+  ensemble.run_for(8s);
+  CHECK_FALSE(client.get("/zone0"));
+  CHECK(client.children("/orders").size() == (is_limited ? batch_size - 99 : 0));
+}
+
+TEST_CASE("the contract finds what a name leaves behind") {
+  const auto leftovers = [](const std::string& keep_idle, const std::string& name) {
+    return testing::leftover_violations(
+        {.plugins = "{ path: \"" TROUPE_PLUGINS "/libtroupe_discovery.so\" }",
+         .mount = "/services",
+         .component = "type: recipe.discovery, keep_idle: " + keep_idle,
+         .samples = {}},
+        {{"register", testing::call_effect::adds,
+          R"({"address": "h", "port": 1, "service": ")" + name + "\"}"}});
+  };
+  using lines = std::vector<std::string>;
+  CHECK(leftovers("1s", "${unique}") == lines{});
+  CHECK(leftovers("0s", "${unique}") ==
+        lines{"leftovers: /services/second stays after its object's last use"});
+  CHECK(leftovers("1s", "fixed").size() == 1);
+}
+
+}  // namespace
+}  // namespace troupe::test::growth

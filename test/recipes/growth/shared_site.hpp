@@ -1,0 +1,51 @@
+/// Three members with all recipes and access control, and what an administrator sees of them.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include <troupe/testing/sim_ensemble.hpp>
+
+#include "test/simulation/accidents/status_probe.hpp"
+
+namespace troupe::test::growth {
+
+/// Every function throws std::runtime_error if the simulation cannot continue.
+class shared_site {
+public:
+  struct status {
+    std::set<std::string> findings;              ///< As "COMPONENT FINDING".
+    std::map<std::string, std::uint64_t> sizes;  ///< Of the leader's tree and tables.
+  };
+
+  explicit shared_site(std::uint64_t seed);
+
+  [[nodiscard]] testing::sim_ensemble& ensemble() noexcept { return ensemble_; }
+  [[nodiscard]] const sdk::recipe_schema& schema(const std::string& component);
+  /// Ends all faults, and waits for a stable leader.
+  void heal();
+  /// Lets another member lead. Sessions survive.
+  void replace_leader();
+
+  /// Does what `troupe auth apply` does for a team.
+  void add_team(const std::string& name, std::size_t quota_bytes);
+  /// Returns the identities of a caller with a new token.
+  std::vector<identity> log_in(const std::string& user, milliseconds lifetime);
+
+  [[nodiscard]] status read_status();
+  /// Without /zookeeper.
+  [[nodiscard]] std::set<std::string> all_paths();
+
+private:
+  [[nodiscard]] testing::sim_client& admin() { return ensemble_.client(3); }
+  std::string administer(const access_op& op);
+
+  std::array<accidents::status_probe, 3> probes_;
+  testing::sim_ensemble ensemble_;
+  std::map<std::string, sdk::recipe_schema> schemas_;
+};
+
+}  // namespace troupe::test::growth
