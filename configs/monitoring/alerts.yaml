@@ -544,7 +544,7 @@ groups:
           * on (job) group_left (finding)
           max by (job, finding) (troupe_health_finding{finding="quota_nearly_full"} == 1)
           or on (job, finding) max by (job, finding) (troupe_health_finding{
-          finding=~"quota_nearly_full|quota_not_enforced|scheduler_quota_full"}) == 1
+          finding=~"quota_nearly_full|quota_not_enforced|quota_acls_full|scheduler_quota_full"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
