@@ -348,7 +348,7 @@ class Deployments(unittest.TestCase):
         self.addCleanup(client.drop)
         client.ok(keeper.FLAGS)
         client.ok(create("/row", bytes(1_000_000)))
-        client.ok(exists("/watched", True))
+        client.call(exists("/watched", True))
         # The event arrives while the reply is unsent.
         tickets, packets = zip(*map(client.encode, (
             keeper.multi_read(*[get_data("/row")] * 75), create("/watched"))))
