@@ -53,6 +53,7 @@ class TreeLimit(AccidentCase):
             refused = api.acquire(f"/troupe/locks/{number}-{'x' * 200}")
             if refused.status != 200:
                 break
+        self.assertEqual(refused.outcome, (507, "tree_full"))
         self.assertIn("max_bytes", refused.json["detail"])
 
     def test_full_tree_serves_everything_but_growth(self):
