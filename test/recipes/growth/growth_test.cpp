@@ -79,6 +79,7 @@ private:
     rotate_tokens();
     run_for_both("setup");
     careful_round(true);
+    lose_a_round();
     delete_everything();
   }
 
