@@ -132,8 +132,11 @@ final class Members {
 
   private synchronized HttpClient clientFor(Detour detour) {
     return clients.computeIfAbsent(detour, ignored -> {
-      var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).executor(threads)
-          .connectTimeout(connectTimeout);
+      // Handing each step of a request to another thread costs more than the step. Only a TLS
+      // handshake can block, in the application's trust manager.
+      boolean mayBlock = urls.stream().anyMatch(url -> url.startsWith("https:"));
+      var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
+          .executor(mayBlock ? threads : Runnable::run).connectTimeout(connectTimeout);
       if (tls != null) builder.sslContext(tls);
       if (detour != null) {
         builder.proxy(ProxySelector.of(detour.usesTls() ? tunnel.address() : detour.address()));
