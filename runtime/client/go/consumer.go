@@ -222,7 +222,7 @@ func (c *consumer) take(request *takeRequest) {
 			return c.ctx.Err()
 		}
 		sent := time.Now()
-		taken, err := c.calls(session).Take(ctx, params)
+		taken, err := c.calls(session).Take(idling(ctx, c.ctx), params)
 		c.warnOfStale(request.acks, taken.Stale)
 		for _, message := range taken.Messages {
 			deliveries = append(deliveries,

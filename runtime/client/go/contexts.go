@@ -53,6 +53,13 @@ func linger(parent context.Context, grace time.Duration) (context.Context, conte
 	return ctx, cancel
 }
 
+type idleKey struct{}
+
+// idling marks the waiting calls of ctx as polls, which may wait long, but return when until ends.
+func idling(ctx, until context.Context) context.Context {
+	return context.WithValue(ctx, idleKey{}, until)
+}
+
 // sleep returns false if ctx has ended.
 func sleep(ctx context.Context, duration time.Duration) bool {
 	timer := time.NewTimer(duration)

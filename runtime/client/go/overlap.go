@@ -82,8 +82,8 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 			newest.cancel() // A write that is still connecting need not leave the call in doubt.
 			isAborted = true
 		case <-check.C:
-			isOld := o.renewal != 0 && since(start) >= o.renewal
-			if r.isRepeatable() && !isAborted && (isOld || t.members.hasLeft(member, r.Wait > 0)) {
+			isDue := o.renewal != 0 && since(start) >= o.renewal || r.idle != nil && r.idle.Err() != nil
+			if r.isRepeatable() && !isAborted && (isDue || t.members.hasLeft(member, r.Wait > 0)) {
 				return nil, 1, errSuperseded
 			}
 			// No server acknowledges a wait, so the evidence is the success of a much later request.

@@ -15,6 +15,7 @@ import (
 const (
 	checkInterval = 250 * time.Millisecond // Timers do not notice a suspension of the machine.
 	closeTimeout  = 3 * time.Second
+	idleWait      = 30 * time.Second
 
 	spareKeepalives = 10 // At most so many start in the second half of a session's timeout.
 )
@@ -108,7 +109,13 @@ func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
 			return body, err
 		}
 	}
-	answer, err := s.send(ctx, request{Call: call})
+	r := request{Call: call}
+	// Rarer keepalives would notice a silent member later than short polls do.
+	if idle, ok := ctx.Value(idleKey{}).(context.Context); ok && r.Wait > 0 && s.Timeout <= s.client.transport.timeout {
+		r = r.withWait(idleWait)
+		r.idle = idle
+	}
+	answer, err := s.send(ctx, r)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (c *Client) Observe(ctx context.Context, name string, handler func(Term) er
 		err := c.retry(ctx, "the observer of "+name, func() (err error) {
 			locks := api.Locks{Caller: c}
 			if locks.Component, request.Path, err = c.findLock(ctx, name); err == nil {
-				found, err = locks.Observe(ctx, request)
+				found, err = locks.Observe(idling(ctx, ctx), request)
 			}
 			return err
 		})

@@ -36,6 +36,10 @@ type request struct {
 	silence    time.Duration // If set, the response is a stream that may pause for this long.
 	isRetry    bool          // An earlier attempt may still arrive.
 	key        string        // The Idempotency-Key. A keyed write without one gets a new one.
+
+	// Set for an idle poll, of which only the first attempt waits. When it ends, a second attempt
+	// ends the wait. An abort could lose a result that the server has just sent.
+	idle context.Context
 }
 
 func (r request) isWrite() bool { return r.Method != http.MethodGet && !r.idempotent }
@@ -109,6 +113,9 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 		member.plan.timeout = shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
 		next.isRetry = r.isRetry || inDoubt
 		answer, copies, err := open.attempt(ctx, member, next)
+		if r.idle != nil {
+			r.idle, r.Wait = nil, shorter(r.Wait, since(start))
+		}
 		if err == nil {
 			return answer, nil
 		} else if errors.Is(err, errSuperseded) && since(start) < r.Wait+r.limit {

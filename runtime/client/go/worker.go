@@ -147,6 +147,9 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	for key := range w.inbox {
 		poll.Known = append(poll.Known, key.name)
 	}
+	if len(w.inbox) == 0 && !isDraining {
+		ctx = idling(ctx, ctx)
+	}
 	result, err := tasks.Poll(ctx, poll)
 	if err != nil {
 		return err

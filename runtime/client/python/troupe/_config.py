@@ -170,7 +170,9 @@ class Config:
             try:
                 with contextlib.suppress(Stopped):
                     while not runner.should_stop():
-                        if (value := runner.retry(subscription.poll)) is not None:
+                        with runner.idling():
+                            value = runner.retry(subscription.poll)
+                        if value is not None:
                             yield value
                         elif subscription.is_deleted:
                             runner.pause(POLL_S)  # `get` cannot wait for a missing key.
@@ -191,7 +193,7 @@ class _Subscription:
         self._zxid: str | None = None  # Of that value; None before the first one.
 
     def poll(self) -> ConfigValue | None:
-        """Reports the last value as applied, and waits briefly for the next one."""
+        """Reports the last value as applied, and waits for the next one."""
         try:
             # Each round acknowledges, because a new session starts without the entry.
             self._call("acknowledge", revision=self._revision, **self._subscriber)

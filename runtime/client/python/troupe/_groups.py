@@ -209,7 +209,9 @@ class Group:
         with (Runner(self._sessions, f"the watch of the group {self.name}",
                      is_set(stop)) as runner, contextlib.suppress(Stopped)):
             while not runner.should_stop():
-                for view in runner.retry(lambda: self.views(after, wait=POLL_S)):
+                with runner.idling():
+                    views = runner.retry(lambda: self.views(after, wait=POLL_S))
+                for view in views:
                     after = view.number
                     yield view
 

@@ -119,7 +119,8 @@ class Consumer:
                     self._position = self._fetched[0].offset + 1
                     return self._fetched.popleft()
                 else:
-                    self._fetch(self._session)
+                    with self._runner.idling():
+                        self._fetch(self._session)
         raise StopIteration
 
     def commit(self) -> None:

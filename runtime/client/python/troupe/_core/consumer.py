@@ -13,6 +13,7 @@ from .._log import log
 from .._values import Json
 from .calls import POLL_S, Calls, milliseconds
 from .holdings import Delivery, Extension, Holdings, Phase, Release, Settings, Take
+from .idling import idling
 from .messages import MAX_BATCH, Message
 from .port import Event, Result, Work
 from .runner import Runner
@@ -211,7 +212,8 @@ class Consumer:
     async def _take(self, take: Take) -> None:
         async def attempt() -> list[Delivery]:
             session, sent = await self._taking_session(), now()
-            results = await self._call.in_session(session, "take", request)
+            with idling(lambda: self._holdings.phase is not Phase.TAKING):
+                results = await self._call.in_session(session, "take", request)
             self._warn_of_stale(take.acks, results.get("stale", []))
             return [Delivery(Message(self._call, fields), fields.get("alone", False), session, sent)
                     for fields in results["messages"]]

@@ -1,5 +1,6 @@
 """Carries out the decisions of `_lifecycle.py`."""
 
+import contextlib
 import dataclasses
 import threading
 import time
@@ -10,6 +11,7 @@ from .._fork import Origin, PerProcess
 from .._lifecycle import CONNECTION_ERRORS, INTERRUPTIONS, Intent, Outage, Phase
 from .._log import log
 from .._signals import CHECK_INTERVAL_S, termination
+from .idling import idling
 from .port import Event, Result
 from .session import Sessions
 
@@ -76,6 +78,10 @@ class Runner:
         if self._drains:
             termination.attach(self)
         return self.is_stopping
+
+    def idling(self) -> contextlib.AbstractContextManager[None]:
+        """Lets the waiting calls of a `with` block wait long, until the helper must stop."""
+        return idling(lambda: self.is_stopping)
 
     def release_signal(self) -> None:
         """Undoes `should_stop`, before the application runs code that may never call it again."""

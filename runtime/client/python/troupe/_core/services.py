@@ -125,7 +125,8 @@ class Balancer:
     async def _follow(self) -> None:
         try:
             while not self._closed:
-                await self._runner.retry(lambda: self._update(POLL_S))
+                with self._runner.idling():
+                    await self._runner.retry(lambda: self._update(POLL_S))
         except Stopped:
             return
         except Error as error:

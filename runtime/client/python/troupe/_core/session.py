@@ -13,6 +13,7 @@ from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json, wait_seconds
+from .idling import prolonged
 from .own_job import with_now
 from .transport import FAILURES, JSON_CONTENT, MAX_WAIT_MS, RETRY, Request, Response, Transport
 
@@ -106,8 +107,11 @@ class Session:
 
     async def _call(self, component: str, method: str, parameters: Json,
                     key: str | None) -> Response:
-        return await self._send(_call_request(component, method, parameters),
-                                key or uuid.uuid4().hex)
+        request = _call_request(component, method, parameters)
+        # Rarer keepalives would notice a silent member later than short polls do.
+        if self.timeout <= self._transport.timeout:
+            request = prolonged(request)
+        return await self._send(request, key or uuid.uuid4().hex)
 
     async def _claim(self, component: str, method: str, parameters: Json, key: str) -> Response:
         """Like `call`, but shortens a wait that a member of release 0.3.0 refuses."""

@@ -36,7 +36,8 @@ class Terms:
     async def __anext__(self) -> Term:
         while True:
             try:
-                term = await self._runner.retry(self._poll)
+                with self._runner.idling():
+                    term = await self._runner.retry(self._poll)
             except Closed:
                 raise StopAsyncIteration from None
             if term is not None:

@@ -9,7 +9,7 @@ import math
 import random
 import ssl
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, TlsError, Unavailable, error_from
 from .._fork import Origin
@@ -52,6 +52,9 @@ class Request:
     wait: float = 0  # The seconds for which the server may delay its response on purpose.
     is_write: bool = True  # False if the caller need not know whether the request took effect.
     is_repeatable: bool = True  # False if a second copy of the request would take effect too.
+    # Set for an idle poll, of which only the first attempt waits. When this returns true, a second
+    # attempt ends the wait. An abort could lose a result that the server has just sent.
+    stop: Callable[[], bool] | None = None
 
     def waiting_only(self, seconds: float) -> "Request":
         """Returns the retry of a waiting call, which would otherwise wait again from the start."""
@@ -62,7 +65,8 @@ class Request:
         if float(fields.get(key, 0)) <= 0:
             return self
         fields[key] = max(math.ceil(seconds * 1000), 1)
-        return dataclasses.replace(self, body=encode_json(fields), wait=fields[key] / 1000)
+        return dataclasses.replace(self, body=encode_json(fields), wait=fields[key] / 1000,
+                                   stop=None)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -117,7 +121,14 @@ class Attempts:
         """Prepares a successor of the last attempt, which has not failed."""
         if time.monotonic() >= self._deadline:
             raise TimeoutError("timed out")
+        self._end_idle_wait()
         self._unconfirmed()
+
+    def _end_idle_wait(self) -> None:
+        if self._request.stop is not None and (unused := self._wait_end - time.monotonic()) > 0:
+            self._wait_end -= unused
+            self._deadline -= unused
+            self._limit -= unused
 
     def _unconfirmed(self) -> None:
         """Records that the last attempt may have arrived."""
@@ -130,6 +141,7 @@ class Attempts:
         """Returns when the next attempt is due, or raises the request's final error."""
         if self._cancel.is_set():
             raise Closed("the request was cancelled") from None
+        self._end_idle_wait()
         if isinstance(error, AuthFailed) and self._transport.login.renew(exchange.authorization):
             # Release 0.3.0 also ends a running recipe call like this, but no other write.
             may_have_run = self._request.target.startswith("/v1/recipes/")
@@ -297,6 +309,7 @@ class Overlap:
     def _needs_successor(self, exchange: "Exchange") -> bool:
         return self._request.is_repeatable and (
             self._transport.connections.has_left(exchange.member, self._request.wait > 0)
+            or exchange.request.stop is not None and exchange.request.stop()
             or time.monotonic() >= exchange.start + self._renewal)
 
     def _has_arrived(self, exchange: "Exchange") -> bool:

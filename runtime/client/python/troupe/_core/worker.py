@@ -21,6 +21,7 @@ from .._secrets import MASKED_NOTE, Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
 from .._values import Json, bytes_in, to_bytes
 from .components import Component, name_of
+from .idling import idling
 from .own_job import executing
 from .port import Mutex
 from .runner import Runner
@@ -331,12 +332,13 @@ class _Attempts:
         self._attempts: dict[tuple[str, int, str], _Attempt] = {}  # By name, attempt and fence.
         self._is_inbox_final = False  # It was read after the scheduler had learnt of the drain.
 
-    async def poll(self, is_draining: bool) -> None:
+    async def poll(self, is_draining: bool, runner: Runner) -> None:
         """Waits for a change of the assignments, and starts or cancels attempts to match."""
-        inbox = (await self._registration.call_in(
-            await self._registration.renew(is_draining), "poll",
-            known=[name for name, _, _ in self._attempts],
-            wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
+        session = await self._registration.renew(is_draining)
+        with idling(lambda: bool(self._attempts) or runner.is_stopping):
+            inbox = (await self._registration.call_in(
+                session, "poll", known=[name for name, _, _ in self._attempts],
+                wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
         self._is_inbox_final = is_draining
         current = {(one["name"], one["attempt"], one["fence"]): one for one in inbox}
         for key in self._attempts.keys() - current.keys():
@@ -403,7 +405,7 @@ class Worker:
             try:
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
                     try:
-                        await attempts.poll(is_draining)
+                        await attempts.poll(is_draining, runner)
                         runner.succeeded()
                     # The name is taken only while the server removes the lost session's znodes.
                     except (*INTERRUPTIONS, NodeExists) as error:

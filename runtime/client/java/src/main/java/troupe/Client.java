@@ -234,7 +234,8 @@ public final class Client implements Caller, AutoCloseable {
   public Terms observe(String name) {
     return new Terms(name, request -> {
       var place = transport.components.findLock(name);
-      return new Locks(this, place.component()).observe(request.path(place.path()));
+      return new Locks(shared.get().idling(() -> false), place.component())
+          .observe(request.path(place.path()));
     });
   }
 

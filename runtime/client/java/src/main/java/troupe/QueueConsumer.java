@@ -290,7 +290,8 @@ public final class QueueConsumer extends Loop {
         return;
       }
       var sent = Deadline.now();
-      var taken = new Queues(session, receipts.component()).take(request);
+      var caller = session.idling(() -> isStopping() || hasReached(Phase.DRAINING));
+      var taken = new Queues(caller, receipts.component()).take(request);
       outage.succeeded();
       warnOfStale(Receipts.select(take.acks(), taken.stale()));
       change(() -> holdings.endTake(

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import troupe.api.Call;
 import troupe.api.Caller;
 import troupe.api.Codec;
@@ -15,6 +16,7 @@ import troupe.api.Codec;
 public final class Session implements Caller {
   /** How long a {@code close} waits for the server. */
   static final Duration CLOSE_LIMIT = Duration.ofSeconds(3);
+  private static final Duration IDLE_WAIT = Duration.ofSeconds(30);
   private static final Request KEEPALIVE = Request.harmless("POST", "/v1/sessions/keepalive", null);
   /** At most so many start in the second half of the timeout. */
   private static final int SPARE_KEEPALIVES = 10;
@@ -77,6 +79,15 @@ public final class Session implements Caller {
     return send(Request.of(transport.components.withComponent(call)), transport.timeout).body();
   }
 
+  /** Returns a caller whose polls may wait long, but return when {@code stop} is true. */
+  Caller idling(BooleanSupplier stop) {
+    // Rarer keepalives would notice a silent member later than short polls do.
+    if (timeout.compareTo(transport.timeout) > 0 || stop.getAsBoolean()) return this;
+    return call -> call.waitTime().isZero() ? invoke(call)
+        : send(Request.of(transport.components.withComponent(call)).waitingOnly(IDLE_WAIT),
+            transport.timeout, stop).body();
+  }
+
   /** Like {@link #invoke}, but shortens a wait that a member of release 0.3.0 refuses. */
   byte[] claim(Call call) {
     var request = Request.of(call);
@@ -131,9 +142,13 @@ public final class Session implements Caller {
   }
 
   private Transport.Response send(Request request, Duration limit) {
+    return send(request, limit, null);
+  }
+
+  private Transport.Response send(Request request, Duration limit, BooleanSupplier stop) {
     try {
       if (!isLost()) {
-        return transport.send(request.with("Troupe-Session", opened.token()), ended, limit);
+        return transport.send(request.with("Troupe-Session", opened.token()), ended, limit, stop);
       }
     } catch (TroupeException.SessionExpired | TroupeException.AuthFailed error) {
       end(error.problem());

@@ -7,7 +7,7 @@ import troupe.api.Locks;
 
 /** Follows an election, also across outages. One thread reads it, and it needs no closing. */
 public final class Terms {
-  private static final long POLL_MS = 1000; // A longer wait would hide a silent member.
+  private static final long POLL_MS = 1000;
 
   private final Function<Locks.ObserveParams, Locks.ObserveResult> poll;
   private final Outage outage;

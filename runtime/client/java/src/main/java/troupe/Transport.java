@@ -32,6 +32,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
@@ -101,17 +102,28 @@ final class Transport {
 
   /** Retries for {@code limit}, beside the request's wait. Throws Closed after {@code cancel}. */
   Response send(Request request, Signal cancel, Duration limit) {
+    return send(request, cancel, limit, null);
+  }
+
+  /**
+   * With {@code stop}, the request is an idle poll, of which only the first attempt waits. When
+   * {@code stop} is true, a second attempt ends the wait. An abort could lose a result that the
+   * server has just sent.
+   */
+  Response send(Request request, Signal cancel, Duration limit, BooleanSupplier stop) {
     var retries = new Retries(request, cancel, limit);
-    var waitEnd = Deadline.after(request.waitTime());
+    var waitEnd = stop == null ? Deadline.after(request.waitTime()) : Deadline.now();
     boolean isSmall = request.body() == null || request.body().length <= MAX_SMALL_BODY_BYTES;
     Duration share = isSmall && request.effect() != Request.Effect.UNREPEATABLE ? share(limit)
         : limit.dividedBy(Math.min(members.urlCount(), MEMBERS_PER_TIMEOUT));
     try (var overlap = new Overlap(request)) {
       for (Request next = request; ; next = request.waitingOnly(waitEnd.remaining())) {
+        BooleanSupplier isDue = stop != null && next == request ? stop : () -> false;
+        if (stop != null && next != request) retries.endWithin(limit);
         if (retries.isInDoubt) next = next.with("Troupe-Retry", "1");
         var exchange = new Exchange(next, BodyHandlers.ofByteArray(), cancel, members.current());
         try {
-          Response response = overlap.await(exchange,
+          Response response = overlap.await(exchange, isDue,
               Deadline.min(share.plus(next.waitTime()), retries.deadline.remaining()));
           if (response != null) {
             overlap.settle();
@@ -175,7 +187,7 @@ final class Transport {
     }
 
     /** Returns any attempt's response, or null if the next attempt is due without a failure. */
-    Response await(Exchange newest, Duration limit) throws IOException {
+    Response await(Exchange newest, BooleanSupplier isDue, Duration limit) throws IOException {
       if (open.size() > MAX_EARLIER_ATTEMPTS) {
         open.remove(1).abort(); // The oldest is the most likely to have arrived.
       }
@@ -189,7 +201,7 @@ final class Transport {
           if (response != null) return response;
         } else if (overdue.hasPassed()) {
           throw new HttpTimeoutException("no response in time");
-        } else if (needsSuccessor(newest)) {
+        } else if (isDue.getAsBoolean() || needsSuccessor(newest)) {
           return null;
         } else if (confirmed.nanos() - newest.sent.plus(timeout).nanos() >= 0) {
           // No server acknowledges a wait, so the evidence is the success of a much later request.
@@ -391,7 +403,11 @@ final class Transport {
       isInDoubt = true;
       Duration window = request.effect() == Request.Effect.UNREPEATABLE ? Duration.ZERO
           : exchange.sent.plus(RETRY_WINDOW.plus(request.waitTime())).remaining();
-      deadline = Deadline.after(Deadline.min(window, deadline.remaining()));
+      endWithin(window);
+    }
+
+    private void endWithin(Duration limit) {
+      deadline = Deadline.after(Deadline.min(limit, deadline.remaining()));
     }
 
     private TroupeException abandon(Exchange exchange, Exception error) {

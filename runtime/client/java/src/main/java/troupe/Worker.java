@@ -134,7 +134,8 @@ public final class Worker extends Loop {
         .known(attempts.keySet().stream().map(Key::name).toList())
         .waitMs(isDraining == isInboxFinal ? POLL_MS : 0);
     Map<Key, Tasks.Assignment> inbox = new HashMap<>();
-    for (var assigned : callIn(current, tasks -> tasks.poll(request)).assignments()) {
+    var polls = new Tasks(current.idling(() -> !attempts.isEmpty() || isStopping()), component);
+    for (var assigned : callIn(current, unused -> polls.poll(request)).assignments()) {
       inbox.put(new Key(assigned.name(), assigned.attempt(), assigned.fence()), assigned);
     }
     isInboxFinal = isDraining;

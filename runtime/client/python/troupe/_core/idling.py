@@ -1,0 +1,30 @@
+"""Lets the poll of an idle helper wait long, without delaying its stop or a failover."""
+
+import contextlib
+import contextvars
+import dataclasses
+from collections.abc import Callable, Iterator
+
+from .transport import Request
+
+IDLE_WAIT_S = 30.0
+_stop: contextvars.ContextVar[Callable[[], bool] | None] = contextvars.ContextVar(
+    "stop", default=None)
+
+
+@contextlib.contextmanager
+def idling(stop: Callable[[], bool]) -> Iterator[None]:
+    """Marks the waiting calls of this thread or task as polls, which end once `stop` is true."""
+    token = _stop.set(stop)
+    try:
+        yield
+    finally:
+        _stop.reset(token)
+
+
+def prolonged(request: Request) -> Request:
+    """Returns a poll with a long wait, and any other request unchanged."""
+    stop = _stop.get()
+    if stop is None or not request.wait or stop():
+        return request
+    return dataclasses.replace(request.waiting_only(IDLE_WAIT_S), stop=stop)
