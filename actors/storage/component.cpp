@@ -68,8 +68,8 @@ std::vector<sdk::option_spec> wal_options() {
       spec::duration(
           "reactor_sync",
           "While disk syncs take less than this time, the serving thread polls for the result of "
-          "a small batch, for at most this time, instead of going to sleep. This applies only if "
-          "all active clients write, or only one is active. 0s disables it.")
+          "a sync, for at most this time, instead of going to sleep. This applies only while one "
+          "client writes alone. 0s disables it.")
           .by_default(1ms)
           .between(0s, 10ms),
       spec::boolean("direct_writes", "Bypass the page cache (O_DIRECT) for log writes where the "

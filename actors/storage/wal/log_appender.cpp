@@ -9,8 +9,6 @@
 namespace troupe::storage {
 namespace {
 
-/// While a worker syncs a larger batch, the reactor does enough work to repay the thread switch.
-constexpr std::size_t max_reactor_batch = 128;
 /// After this many consecutive batches of one transaction, one client is assumed to write alone.
 constexpr unsigned single_writer_after = 16;
 
@@ -88,8 +86,9 @@ void log_appender::write(batch next, bool may_block) {
   for (const auto& txn : next.txns)
     bytes += size_in_log(txn);
   context_.metrics.appended_bytes.add(bytes);
+  // With several writers, the reactor does enough work during a sync to repay the thread switch.
   const bool polls =
-      may_block && disk_bound_ && pace_.is_quick() && next.txns.size() <= max_reactor_batch;
+      may_block && disk_bound_ && pace_.is_quick() && single_batches_ >= single_writer_after;
   // Empty again once the result is used, which happens either after the poll or in `done`.
   const auto slot = std::make_shared<std::optional<timed_batch>>();
   context_.jobs.run(

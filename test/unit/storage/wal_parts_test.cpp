@@ -135,6 +135,12 @@ TEST_CASE("log_appender: polls for a sync only if it may block", "[storage][wal]
   CHECK_FALSE(write(false));
   CHECK(appender.statistics().reactor_syncs == 1);
   CHECK(appender.statistics().syncs == counter);
+
+  // After a batch of two transactions, the writer does not count as alone.
+  auto other = one(++counter, 0);
+  appender.append(other);
+  CHECK_FALSE(write(true));
+  CHECK_FALSE(write(true));
 }
 
 TEST_CASE("history_changer: waits for the log, and restarts when it lacks space",
