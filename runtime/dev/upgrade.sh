@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Part of ./dev: upgrades from the program of an earlier release.
+# Part of ./dev: builds earlier releases, and upgrades from them.
 : "${root:?}" "${with_harness:?}"
 
-# The releases from which `./dev upgrade-test` can upgrade, and its default.
+# The releases for `./dev upgrade-test` and `./dev bench --against`, and the default of the former.
 declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f)
 previous_release=0.4.0
 
@@ -12,7 +12,7 @@ install_release() {
   local commit=$1 prefix=$2 source=$2.source
   git -C "$root" cat-file -e "$commit^{commit}" ||
     die "the git history lacks the release commit $commit; run: git fetch --unshallow"
-  say "upgrade-test: building release commit $commit once, into $prefix"
+  say "dev: building release commit $commit once, into $prefix"
   mkdir -p "$source"
   git -C "$root" archive "$commit" | tar -x -C "$source"
   CI=false "$source/dev" install "$source/build/prefix"
@@ -20,17 +20,21 @@ install_release() {
   rm -rf "$source"
 }
 
-command_upgrade_test() {
-  local release=${1:-$previous_release}
-  local commit=${release_commits[$release]:-}
-  [[ $# -le 1 && -n $commit ]] ||
-    die "./dev upgrade-test takes one of these releases: ${!release_commits[*]}"
-  local prefix=$root/build/releases/$commit
+# provide_release COMMAND RELEASE: sets the caller's `prefix` to an installation of the release.
+provide_release() {
+  local commit=${release_commits[${2:-none}]:-}
+  [[ -n $commit ]] || die "./dev $1 takes one of these releases: ${!release_commits[*]}"
+  prefix=$root/build/releases/$commit
   install_missing git
   [[ -d $prefix ]] || install_release "$commit" "$prefix"
-  build_program program_and_plugins
   # Each program must load its own plugins.
   unset TROUPE_PLUGIN_PATH
+}
+
+command_upgrade_test() {
+  local release=${*:-$previous_release} prefix
+  provide_release upgrade-test "$release"
+  build_program program_and_plugins
   export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
   export TROUPE_PROGRAM="$root/build/release/bin/troupe"
   "${with_harness[@]}" "$root/test/recipes/test_task_logs.py" Upgrade

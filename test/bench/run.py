@@ -19,8 +19,10 @@ from runner.embedded import EMBEDDED
 from runner.envelope import ENVELOPE
 from runner.ephemerals import EPHEMERALS
 from runner.http_api import HTTP_API
+from runner.idle_workers import IDLE_WORKERS
 from runner.instructions import INSTRUCTIONS
 from runner.jetstream import JETSTREAM
+from runner.log_restart import LOG_RESTART
 from runner.migration import MIGRATION
 from runner.native import NATIVE
 from runner.neighbours import NEIGHBOURS
@@ -40,7 +42,7 @@ RESULTS = ROOT / "build" / "bench"
 PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
-SINGLE |= ACCESS_CONTROL
+SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 MOST_STOLEN = 0.02
 
@@ -85,6 +87,9 @@ def arguments():
     parser.add_argument("--baseline", metavar="PROGRAM", type=os.path.abspath,
                         help="compare the throughput with another troupe program, instead of "
                              "ZooKeeper and the bare server")
+    parser.add_argument("--against", metavar="RELEASE",
+                        help="use an earlier release, such as 0.3.0, as the baseline; the first "
+                             "run builds it from the git history, into build/releases")
     parser.add_argument("--limit", action="store_true",
                         help="also measure the bare server on KJ's event loop")
     parser.add_argument("--data", default=str(RESULTS), help="folder on a real disk for the "
@@ -96,6 +101,10 @@ def arguments():
                         help="measure nothing; write the saved results of `manual` into "
                              "docs/operate/performance.md and its chart")
     arguments = parser.parse_args()
+    if arguments.against:  # ./dev replaces the option by --baseline.
+        parser.error("only ./dev builds a release; run: ./dev bench --against RELEASE")
+    if arguments.baseline and not arguments.workloads:
+        arguments.workloads = [*PAIRED, *LOG_RESTART]
     if arguments.workloads == ["shares"]:  # The name of `manual` in release 0.2.0.
         arguments.workloads = ["manual"]
     return arguments
@@ -187,11 +196,12 @@ def run_over(what, names, kinds, timing, folder, results, baseline):
                 server.kill9()
 
 
-def run_single(names, kinds, timing, folder, results):
+def run_single(names, kinds, timing, folder, results, baseline):
+    options = {"baseline": baseline} if baseline else {}
     for name in names:
         say(f"  {name}")
         result = {"workload": name, "says": SINGLE[name].__doc__.split("\n")[0],
-                  "figures": SINGLE[name](folder, timing, kinds)}
+                  "figures": SINGLE[name](folder, timing, kinds, **options)}
         keep(results, result)
         yield result
 
@@ -204,8 +214,9 @@ def show(comparable, single, markdown):
             parts.append(("" if markdown else "Troupe as a share of the bare server, and as a "
                           "multiple of ZooKeeper:\n") +
                          tables.ratio_table(comparable, markdown))
-    if rows := [(result["workload"], f"{result['of_baseline']:.1%}") for result in comparable
-                if "of_baseline" in result]:
+    if rows := [(result["workload"], tables.share_cell(check["ratio"], check))
+                for result in comparable for check in result.get("checks", ())
+                if check["name"] == "share of the baseline"]:
         parts.append(tables.grid(("workload", "throughput as a share of the baseline"), rows,
                                  markdown))
     if single:
@@ -232,8 +243,9 @@ def main():
     bare = ["bare-epoll", "bare-kj"] if wishes.limit else []
     if wishes.baseline and not shutil.which(wishes.baseline):
         raise BenchError(f"--baseline: {wishes.baseline} is not a program")
-    if wishes.baseline and (unpaired := [name for name in names if name not in COMPARABLE]):
-        raise BenchError(f"--baseline does not apply to {unpaired[0]}, which has no paired rounds")
+    unpaired = [name for name in names if name not in COMPARABLE | LOG_RESTART]
+    if wishes.baseline and unpaired:
+        raise BenchError(f"a baseline does not apply to {unpaired[0]}, which has no paired rounds")
     others = [] if wishes.baseline else ["zookeeper", "bare-epoll"]
     kinds = list(dict.fromkeys([*(wishes.only or ["troupe", *others]), *bare]))
     timing = paired.Timing(wishes.quick, wishes.rounds, wishes.duration)
@@ -242,7 +254,8 @@ def main():
     try:
         comparable = list(run_paired([n for n in names if n in COMPARABLE], kinds, timing, folder,
                                      results, wishes.baseline))
-        single = list(run_single([n for n in names if n in SINGLE], kinds, timing, folder, results))
+        single = list(run_single([n for n in names if n in SINGLE], kinds, timing, folder, results,
+                                 wishes.baseline))
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     show(comparable, single, False)

@@ -21,7 +21,9 @@ from runner import (catching_up, consumers, discovery, embedded, envelope, ephem
                     native, page, page_figures, paired, queues, security, single, snapshots,
                     submit_paths, tables)
 from runner.ensembles import BareEnsemble, TroupeEnsemble
+from runner.idle_workers import idle_workers
 from runner.jetstream import jetstream
+from runner.log_restart import restart_log
 from runner.neighbours import NEIGHBOURS
 from runner.scheduler import scheduler
 from runner.servers import BareEpoll, BareKj, Troupe, binary
@@ -146,6 +148,8 @@ def test_runner(folder):
     figures = [*single.cold_start(folder, timing, ["troupe"]),
                *single.memory_million(folder, timing, ["troupe"], 2000),
                *single.restart_million(folder, timing, ["troupe"], 2000),
+               *restart_log(folder, timing, ["troupe"], 2000, baseline=servers[0].program),
+               *idle_workers(folder, timing, ["troupe"], 2, 1)[:1],
                *single.watches_million(folder, timing, ["troupe"], 2000, 10),
                *single.connections_10000(folder, timing, ["troupe"], 100),
                *native.native(folder, timing, ["troupe"]),
@@ -233,9 +237,9 @@ def test_ensemble(folder):
                    for name in ("ensemble-write-64x16", "ensemble-sessions")]
     of = results[0]["medians"]["troupe"]
     expect(of["resident_mb"] > 10 and of["per_second"] > 0, f"three members are less: {of}")
-    for share, holds in ((0.74, False), (0.76, True)):
+    for share, holds in ((0.89, False), (0.91, True)):
         check = paired.checks(COMPARABLE["ensemble-write-1"],
-                              {"share": share, "medians": {"troupe": {"resident_mb": 40}}})
+                              {"of_baseline": share, "medians": {"troupe": {"resident_mb": 150}}})
         expect([one["holds"] for one in check] == [holds, True], f"checks: {check}")
 
 

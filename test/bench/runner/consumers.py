@@ -1,7 +1,8 @@
 """The queue consumers of the libraries: their rates, and what queues cost the server.
 
 The programs in ../consumers take the arguments HOST:PORT COUNT PREFETCH. Each handles COUNT
-messages of the queue `bench`, prints the seconds from the first to the last, and drains.
+messages of the queue `bench`, prints the seconds from the first to the last, and drains. Java's
+program leaves as many messages untimed as a fourth argument says.
 """
 
 import dataclasses
@@ -32,6 +33,7 @@ JACKSON = ":".join(f"/usr/share/java/jackson-{name}.jar"
                    for name in ("core", "databind", "annotations"))
 CONSUMERS = ("actor pool", "Go", "Java", "Python", "asyncio", "queue consume")
 PREFETCHES = (0, 10)
+WARM_UP_FACTOR = {"Java": 5}  # Untimed messages per timed one, while the JVM compiles.
 BATCH = 100
 MESSAGE = "x" * 100
 DEADLINE_S = 600
@@ -83,12 +85,13 @@ class Consumer:
     def label(self) -> str:
         return f"{self.name}, prefetch {self.prefetch}"
 
-    def run(self, server: QueueTroupe, count: int) -> float:
-        """Returns the seconds for `count` messages, which must be all that the queue has."""
+    def run(self, server: QueueTroupe, count: int, warm_up: int = 0) -> float:
+        """Returns the seconds for `count` messages. With `warm_up`, they must empty the queue."""
         native = f"127.0.0.1:{server.native_port}"
         if self.program:
             address = native if self.name == "actor pool" else f"127.0.0.1:{server.http_port}"
-            seconds = float(output_of([*self.program, address, count, self.prefetch]))
+            seconds = float(output_of([*self.program, address, warm_up + count, self.prefetch,
+                                       *([warm_up] if warm_up else [])]))
         else:
             started = time.monotonic()
             output_of([binary("troupe"), "--server", native, "queue", "consume", "bench",
@@ -120,8 +123,9 @@ def consumers(folder: pathlib.Path, timing: Timing, _kinds: list[str], count: in
               names: Sequence[str] = CONSUMERS) -> Figures:
     """One consumer of each library empties a queue, without and with prefetch."""
     def rate(consumer: Consumer) -> float:
-        fill(server, count)
-        return count / consumer.run(server, count)
+        warm_up = count * WARM_UP_FACTOR.get(consumer.name, 0)
+        fill(server, warm_up + count)
+        return count / consumer.run(server, count, warm_up)
 
     built = build_consumers(folder / "consumer-programs", names)
     with QueueTroupe(folder / "consumers") as server:

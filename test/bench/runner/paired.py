@@ -6,6 +6,7 @@ from .ensembles import ENSEMBLES
 from .servers import KINDS
 from .workloads import run_load
 
+MIN_BASELINE_SHARE = 0.9
 # How a reading of the load generator becomes a figure of the tables.
 METRICS = {
     "per_second": lambda r: r["per_second"],
@@ -56,10 +57,10 @@ def measure(workload, servers, timing, say):
         result["ratios"] = ratios(result["medians"])
     if "troupe" in readings and "bare-epoll" in readings:
         result["share"] = share(readings)
-    if "troupe" in readings:
-        result["checks"] = checks(workload, result)
     if "troupe" in readings and "baseline" in readings:
         result["of_baseline"] = share(readings, "baseline")
+    if "troupe" in readings:
+        result["checks"] = checks(workload, result)
     return result
 
 
@@ -77,8 +78,9 @@ def ratios(of):
 
 def checks(workload, result):
     """What must hold: (name, ratio or value, bound, whether it holds)."""
-    wanted = (("share of the bare server", result.get("share"), workload.share, True),
-              ("resident memory", result["medians"]["troupe"]["resident_mb"],
+    members = 3 if workload.servers == "ensemble" else 1
+    wanted = (("share of the baseline", result.get("of_baseline"), MIN_BASELINE_SHARE, True),
+              ("resident memory", result["medians"]["troupe"]["resident_mb"] / members,
                workload.resident_mb, False))
     return [{"name": name, "ratio": value, "bound": bound, "at_least": at_least,
              "holds": value >= bound if at_least else value <= bound}

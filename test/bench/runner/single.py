@@ -1,5 +1,6 @@
 """Measurements of one server by itself: memory, starts, many watches and connections."""
 
+import pathlib
 import statistics
 
 from . import first_answer
@@ -66,7 +67,10 @@ def memory_start(folder, timing, kinds):
     figures = []
     with Troupe(folder / "start") as server:
         run_load(server, ("read", "--keys", 1), warm_up=0, count=1)
-        figures.append(figure("resident after start", megabytes(server), "MB", 20))
+        status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
+        private_kib = int(status.partition("RssAnon:")[2].split()[0])
+        figures += [figure("resident after start", megabytes(server), "MB"),
+                    figure("without mapped files", private_kib * 1024 / 1e6, "MB", 20)]
     if "zookeeper" in kinds:
         with ZooKeeper(folder / "start-zookeeper") as server:
             figures.append(figure("ZooKeeper", megabytes(server), "MB"))

@@ -38,7 +38,7 @@ def ratio_table(results, markdown=False):
         ratio = result.get("ratios", {})
         bounds = {check["name"]: check for check in result.get("checks", ())}
         rows.append((result["workload"],
-                     share_cell(result.get("share"), bounds.get("share of the bare server")),
+                     share_cell(result.get("share"), None),
                      *(cell(ratio.get(name)) for name in ("per_second", "p99_us", "cpu_us")),
                      memory_cell(ratio.get("resident_mb"), bounds.get("resident memory"))))
     return grid(("workload", "share of bare", "throughput", "p99", "server CPU per op", "RSS"),
@@ -61,7 +61,7 @@ def memory_cell(ratio, check):
     """The ratio; where there is a bound, that is one for the megabytes."""
     if check is None:
         return cell(ratio)
-    return (f"{cell(ratio)} ({check['ratio']:.0f} MB ≤ {check['bound']:.0f} "
+    return (f"{cell(ratio)} ({check['ratio']:.0f} MB a member ≤ {check['bound']:.0f} "
             f"{'ok' if check['holds'] else 'FAILS'})")
 
 

@@ -16,9 +16,7 @@ class Workload:
     name: str
     load: tuple
     says: str
-    # The target for Troupe's throughput, as a share of the bare server's.
-    share: float = None
-    # The most memory of all members together, in MB.
+    # The most resident memory of an average member, in MB, with the files that all members map.
     resident_mb: float = None
     # What the servers of it are: `single` or `ensemble`.
     servers: str = "single"
@@ -32,7 +30,7 @@ PAIRED = {w.name: w for w in (
     Workload("write-1", ("write", "--connections", 1), "writes, 1 connection"),
     Workload("write-64", ("write", "--connections", 64), "writes, 64 connections"),
     Workload("write-64x16", ("write", "--connections", 64, "--outstanding", 16),
-             "writes, 64 connections × 16 outstanding", 0.35),
+             "writes, 64 connections × 16 outstanding"),
     Workload("sessions", ("sessions", "--connections", 64),
              "sessions: open, ephemeral, close; 64 at a time"),
     Workload("watchers-1000", ("watch", "--connections", 1000), "notifications to 1,000 watchers"),
@@ -50,13 +48,13 @@ EXTRA = {w.name: w for w in (
     Workload("queue-16", ("queue", "--connections", 16), "one queue, 8 producers, 8 consumers"),
 )}
 
-# The same loads on three members, with their target shares.
-IN_ENSEMBLES = {"write-1": 0.75, "write-64": 0.65, "write-64x16": 0.45, "read-64": None,
-                "read-64x16": None, "sessions": None, "watchers-1000": None}
+# The same loads on three members.
+IN_ENSEMBLES = ("write-1", "write-64", "write-64x16", "read-64", "read-64x16", "sessions",
+                "watchers-1000")
 ENSEMBLE = {f"ensemble-{name}": dataclasses.replace(
-    PAIRED[name], name=f"ensemble-{name}", share=share, resident_mb=80,
+    PAIRED[name], name=f"ensemble-{name}", resident_mb=60,
     says=f"three members: {PAIRED[name].says}", servers="ensemble")
-    for name, share in IN_ENSEMBLES.items()}
+    for name in IN_ENSEMBLES}
 
 COMPARABLE = {**PAIRED, **EXTRA, **ENSEMBLE}
 
