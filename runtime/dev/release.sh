@@ -121,3 +121,22 @@ command_archive_test() {
   build_release
   test_archive "$root/build/release/package"/troupe-*.tar.gz
 }
+
+# The hosts have this system's Debian release, whose libraries the package needs, and no network.
+command_disaster_test() {
+  (($# <= 1)) || die "usage: ./dev disaster-test [DIRECTORY-OF-PACKAGES]"
+  local packages=${1:-$root/build/release/package} release system
+  command_setup
+  install_missing systemd-container iproute2 procps
+  (($# == 1)) || build_release
+  local package=("$packages"/troupe_*.deb)
+  [[ -f ${package[0]} ]] || die "$packages has no troupe_*.deb; ./dev package makes one"
+  release=$(sed -n 's/^VERSION_ID="\(.*\)"$/\1/p' /etc/os-release)
+  system=$root/build/systemd-$release
+  make_debian_root "$release" "$system"
+  logged "$system.log" in_debian_root "$system" apt-get update
+  logged "$system.log" in_debian_root "$system" DEBIAN_FRONTEND=noninteractive apt-get satisfy \
+    --yes --no-install-recommends systemd-sysv dbus "$(dpkg-deb --field "${package[0]}" Depends)"
+  as_root "${with_harness[@]:?}" "$root/test/release/docs/test_disaster_systemd.py" "$packages" \
+    "$system"
+}

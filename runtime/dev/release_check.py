@@ -39,6 +39,7 @@ PARTS = {
     "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}),
     "applications": Part(("applications",)),
     "archive": Part(("archive-test",)),
+    "disaster": Part(("disaster-test",)),
     "chart-objects": Part(("chart-check",)),
     "chart": Part(("chart-test",)),
     "upgrade-0.4.0": Part(("upgrade-test", "0.4.0")),

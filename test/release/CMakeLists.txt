@@ -50,8 +50,9 @@ if(TARGET plugin_scheduler)
   troupe_process_test(docs:reference reference/test_reference.py 180)
   file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}"
        "${PROJECT_SOURCE_DIR}/docs/*/*.md")
-  # This page needs hosts.
-  list(REMOVE_ITEM pages docs/operate/production.md)
+  # These pages need hosts.
+  list(REMOVE_ITEM pages docs/operate/production.md docs/operate/disaster.md)
+  troupe_process_test(docs:disaster docs/test_disaster.py 240)
   troupe_process_test(docs:production docs/test_production.py 300 TIER long)
   foreach(page README.md ${pages})
     file(STRINGS "${PROJECT_SOURCE_DIR}/${page}" markers REGEX "^ *<!-- *test:" LIMIT_COUNT 1)

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
@@ -283,6 +284,19 @@ func TestProxyThatOffersHTTP2(t *testing.T) {
 	shared.RootCAs.AddCert(proxy.Certificate())
 	must(Connect(ctx, Options{Servers: proxy.URL, TLS: shared, Timeout: 20 * time.Second})).Close()
 	equal(t, len(shared.NextProtos), 2)
+}
+
+func TestCAFromTheEnvironment(t *testing.T) {
+	ctx, direct := connect(t)
+	proxy := httptest.NewTLSServer(relayTo(direct))
+	defer proxy.Close()
+	file := t.TempDir() + "/ca.pem"
+	t.Setenv("TROUPE_TLS_CA", file)
+	expect(t, errorOf(Connect(ctx, Options{Servers: proxy.URL})), ErrBadRequest)
+	must(Connect(ctx, direct.options)).Close()
+	block := pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}
+	expect(t, os.WriteFile(file, pem.EncodeToMemory(&block), 0o600), nil)
+	must(Connect(ctx, Options{Servers: proxy.URL, Timeout: 20 * time.Second})).Close()
 }
 
 func TestPrintedValuesHaveNoToken(t *testing.T) {

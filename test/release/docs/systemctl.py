@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Stands in for systemctl on the hosts of test_production.py, and really runs troupe.service."""
+"""Stands in for systemctl on the hosts of hosts.py, and really runs troupe.service."""
 
 import os
 import pathlib
@@ -58,7 +58,7 @@ def main() -> int:
         os.kill(pid, signal.SIGUSR1)
     elif verb == "is-active":
         return 0 if pid else 3
-    elif verb not in ("start", "stop", "cat", "enable", "daemon-reload"):
+    elif verb not in ("start", "stop", "cat", "enable", "disable", "daemon-reload"):
         return 2
     return 0 if unit else 1
 

@@ -1,108 +1,30 @@
 #!/usr/bin/python3
-"""Runs the commands of "Going to production" as printed, on hosts with private networks and files.
-
-The hosts are namespaces, so ssh, scp, sudo and systemctl are small stand-ins. All changes to /etc
-and /usr go to overlays that end with this process.
-"""
+"""Runs the commands of "Going to production" as printed, on the hosts of hosts.py."""
 
 import json
 import os
-import pathlib
-import shutil
 import socket
 import ssl
 import subprocess
-import tempfile
 import unittest
 
-from page import Example, read_examples
-from run_page import PageRunner
-from support import isolation, network, programs
+from hosts import Hosts
+from page import read_examples
+from support import network, programs
 from support.case import main
-from support.servers import ROOT, troupe_program, wait_until
-
-PACKAGE = ROOT / "runtime/packaging"
-# The files of a machine that differ between the hosts.
-OWN_FOLDERS = ("/etc/troupe", "/etc/systemd/system", "/var/lib", "/var/log", "/run", "/home")
-STAND_INS = {
-    "sudo": 'exec "$@"',
-    "ssh": '[ "$1" != -t ] || shift; host=$1; shift\n'
-           'exec nsenter -n -m -t "$(cat /usr/local/hosts/$host)" '
-           'env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c "cd /home && $*"',
-    "scp": 'exec cp "$1" "$2" "/proc/$(cat /usr/local/hosts/${3%:})/root/home"',
-}
-
-
-def shell(script, *words):
-    subprocess.run(["sh", "-ec", script, "sh", *words], check=True)
+from support.servers import ROOT, wait_until
 
 
 class Production(unittest.TestCase):
 
     def setUp(self):
-        if reason := network.impossible():
-            self.skipTest(reason)
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.install_package()
-        isolation.adopt_orphans()
-        self.addCleanup(isolation.end_descendants)
-        self.network = network.Network(range(1, 6))
-        self.addCleanup(self.network.remove)
-        for number in range(1, 5):
-            self.boot(number)
-            self.ssh(number, "mkdir -p /run/systemd/system",
-                     "cp /usr/local/package/troupe.service /run/systemd/system",
-                     "cp /usr/local/package/troupe.yaml /etc/troupe", "systemctl start troupe")
-        self.boot(5)  # It has no package.
-        self.page = PageRunner(self.folder, pathlib.Path("/usr/bin/troupe"))
-        self.page.environment["PATH"] = "/usr/local/bin:/usr/bin:/bin"
-
-    def install_package(self):
-        """Puts the build where the user troupe can run it, as the package does."""
-        build = pathlib.Path(troupe_program()).resolve().parent.parent
-        isolation.enter_mount_namespace()
-        layers = self.folder / "layers"
-        layers.mkdir()
-        shell('mount -t tmpfs tmpfs "$1"', layers)
-        self.addCleanup(shell, 'umount -l "$1"', layers)
-        try:
-            shell('cd "$1"; for top in etc usr; do mkdir $top $top.work; mount -t overlay overlay '
-                  '-o "lowerdir=/$top,upperdir=$PWD/$top,workdir=$PWD/$top.work" /$top; done',
-                  layers)
-        except subprocess.CalledProcessError:
-            self.skipTest("this system allows no overlay")
-        shell('cd /usr/local; mkdir -p hosts troupe /etc/troupe /etc/systemd/system\n'
-              'mount --bind "$1" troupe; ln -sf "$PWD/troupe/bin/troupe" /usr/bin\n'
-              'cp -r "$2" package; mkdir -p ../share/troupe; cp -r "$3" ../share/troupe\n'
-              'getent passwd troupe >/dev/null || useradd --system --no-log-init troupe',
-              build, PACKAGE, ROOT / "configs")
-        tools = pathlib.Path("/usr/local/bin")
-        shutil.copy(pathlib.Path(__file__).with_name("systemctl.py"), tools / "systemctl")
-        for name, script in STAND_INS.items():
-            (tools / name).write_text(f"#!/bin/sh\n{script}\n")
-        for name in (*STAND_INS, "systemctl"):
-            (tools / name).chmod(0o755)
-        pathlib.Path("/etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(
-            f"{network.Network.host(number)} db-{number}\n" for number in range(1, 6)))
-
-    def boot(self, number):
-        mounts = "".join(f"mount -t tmpfs -o mode=755 none {name}; " for name in OWN_FOLDERS)
-        host = subprocess.Popen([*self.network.inside(number), "unshare", "-m", "sh", "-ec",
-                                 mounts + "echo up; exec cat"],
-                                stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.addCleanup(host.communicate)
-        self.assertEqual(host.stdout.readline(), b"up\n")
-        pathlib.Path(f"/usr/local/hosts/db-{number}").write_text(str(host.pid))
+        self.hosts = Hosts(self, [f"db-{number}" for number in range(1, 6)])
+        self.hosts.provide("db-1", "db-2", "db-3", "db-4")
+        self.hosts.boot("db-5")  # It has no package.
+        self.page, self.run_script = self.hosts.page, self.hosts.run
 
     def ssh(self, number, *commands, code=0):
-        done = subprocess.run(["/usr/local/bin/ssh", f"db-{number}", " && ".join(commands)],
-                              capture_output=True, text=True, timeout=60, check=False)
-        self.assertEqual(done.returncode, code, done)
-        return done.stdout + done.stderr
-
-    def run_script(self, text, *expected):
-        self.page.execute(Example(0, "run", language="sh", text=text, expected=list(expected)))
-        (self.folder / "line-0.log").unlink()
+        return self.hosts.ssh(f"db-{number}", *commands, code=code)
 
     def served_certificate(self, number):
         context = ssl.create_default_context(cafile=self.page.scratch / "site/ca.pem")
@@ -151,7 +73,7 @@ class Production(unittest.TestCase):
             1, "echo '  x: { type: typo }' >> db-1/troupe.yaml", "sh db-1/install.sh", code=1))
         self.run_script("scp -r site/db-1 db-1:\n")
         self.ssh(1, "mv /etc/troupe/troupe.yaml .",
-                 "cp /usr/local/package/troupe.yaml /etc/troupe")  # As a package upgrade can.
+                 "cp /usr/local/package/troupe.yaml /etc/troupe")  # As an earlier upgrade could.
         self.assertIn("restore that file", self.ssh(1, "sh db-1/install.sh", code=1))
         self.ssh(1, "mv troupe.yaml /etc/troupe")
         self.assertEqual(self.ssh(1, "cat /run/troupe.pid /etc/troupe/*"), before)
@@ -189,8 +111,7 @@ class Production(unittest.TestCase):
                           + self.ssh(2, "cat /var/log/troupe/audit.log")
                           + self.ssh(3, "cat /var/log/troupe/audit.log"))
         except Exception:
-            for number in range(1, 6):
-                print(self.ssh(number, "tail -n 15 /var/log/journal.txt || true"))
+            self.hosts.print_journals()
             raise
 
 

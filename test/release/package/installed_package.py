@@ -187,7 +187,7 @@ def upgrade_from_conffile(server):
     run("dpkg", "--install", f"{old}.deb")
     CONFIG.write_text("# a member\n")
     run("sh", "-c", 'dpkg --install "$0" </dev/null', server)
-    check(CONFIG.read_text() == "# a member\n", "an upgrade keeps a member's file, without a prompt")
+    check(CONFIG.read_text() == "# a member\n", "an upgrade keeps a member's file without a prompt")
     shutil.copy(CONFIG, CONFIG.with_name(".default.yaml"))
     run("dpkg", "--install", server)
     check("broadcast.local" in CONFIG.read_text(), "and replaces an unedited default")

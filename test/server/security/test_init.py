@@ -41,6 +41,13 @@ class Init(unittest.TestCase):
         run_troupe("check", self.site / host / "troupe.yaml")
         return yaml.safe_load((self.site / host / "troupe.yaml").read_text())
 
+    def add_queue(self, file, name):
+        with (self.site / file).open("a") as stream:
+            stream.write(f"  {name}: {{ type: recipe.queue, mount: /{name} }}\n")
+
+    def peers(self, host):
+        return self.deployment(host)["components"]["peers"]
+
     def verifies(self, name, *checks):
         return subprocess.run(["openssl", "verify", "-x509_strict", "-CAfile", self.site / "ca.pem",
                                *checks, self.site / name], capture_output=True,
@@ -75,8 +82,8 @@ class Init(unittest.TestCase):
 
     def test_later_calls_keep_secrets_ids_and_edits(self):
         self.init("a,b,c", "--host", "lb")
-        edited = self.site / "a/troupe.yaml"
-        edited.write_text(edited.read_text() + "  mail: { type: recipe.queue, mount: /mail }\n")
+        self.add_queue("troupe.yaml", "mail")
+        self.init()
         before, secrets = self.files(), self.secrets()
         self.init()
         self.assertEqual({name for name, text in self.files().items() if text != before[name]},
@@ -90,6 +97,55 @@ class Init(unittest.TestCase):
                          {1: "a:2888", 2: "b:2888", 3: "c:2888", 5: "e:2888"})
         self.assertTrue(self.verifies("e/server.pem", "-verify_hostname", "lb"))
         self.assertLessEqual(secrets.items(), self.secrets().items())
+
+    def test_a_member_with_its_own_edits_keeps_them(self):
+        self.init("a,b,c")
+        self.add_queue("a/troupe.yaml", "own")
+        self.add_queue("troupe.yaml", "shared")
+        self.assertRegex(self.init("a,b,c,d").stderr, r"^.*/a/troupe.yaml has its own edits.*\n$")
+        for host, queue in ("a", "own"), ("b", "shared"), ("d", "shared"):
+            self.assertEqual({"own", "shared"} & set(self.deployment(host)["components"]), {queue})
+        (self.site / "a/troupe.yaml").unlink()
+        self.assertEqual(self.init().stderr, "")
+        self.assertIn("shared", self.deployment("a")["components"])
+
+    def test_a_site_of_release_0_4_moves_with_its_options(self):
+        self.init("a,b,c")
+        (self.site / "troupe.yaml").unlink()
+        (self.site / "site.json").write_text(
+            '{"hosts":[],"last_id":3,"members":[[1,"a"],[2,"b"],[3,"c"]]}')
+        for host in "abc":
+            self.add_queue(f"{host}/troupe.yaml", "mail")
+        backup = servers.ROOT / "test/frozen/release-0.4.0/state.backup"
+        self.assertEqual(self.init("x,y,z", "--restore", backup, "--run-missed").stderr, "")
+        self.assertIn("mail", self.deployment("z")["components"])
+        self.assertEqual(self.files()["x/restore.backup"], backup.read_bytes())
+        self.assertRegex(self.files()["x/install.sh"], b"source='backup'.* --run-missed")
+        self.assertIn("no longer restore", self.init().stderr)
+        self.assertNotIn("x/restore.backup", self.files())
+        self.assertEqual(self.files()["x/install.sh"], self.files()["a/install.sh"])
+
+    def test_a_wrong_change_leaves_the_site_alone(self):
+        self.assertIn("not a site", self.init("a,b,c", "--rotate", "peer-secret", code=2).stderr)
+        self.init("a,b,c,d", "--observers", "d")
+        before = self.files()
+        for members, *words, message in (
+                ("x,y,z", "--survivor or --restore"),
+                ("x,y,z", "--restore", __file__, "Nothing was changed"),
+                ("x,y,z", "--survivor", "a", "not a member"),
+                ("x,y,z", "--survivor", "x", "new to this site"),
+                ("d,y,z", "--survivor", "d", "must vote"), (None, "--survivor", "a,b", "one host"),
+                (None, "--observers", "a,b,c,d", "all members"), (None, "--run-missed", "add --")):
+            self.assertIn(message, self.init(members, *words, code=2).stderr)
+        self.assertEqual(self.files(), before)
+
+    def test_observers(self):
+        self.init("a,b,c")
+        self.assertNotIn("promote", self.init("a,b,c,d", "--observers", "d").stdout)
+        self.assertIn("member 4, an observer", self.init().stdout)
+        self.assertEqual(self.peers("a")["observers"], [4])
+        self.assertIn("member promote 4", self.init(None, "--observers", "none").stdout)
+        self.assertNotIn("observers", self.peers("d"))
 
     @programs.needs("strace")
     def test_a_killed_call_is_completed(self):
@@ -137,20 +193,63 @@ class Init(unittest.TestCase):
             self.assertIn(message, self.init(members, code=2).stderr)
         self.assertFalse(self.site.exists())
 
-    def test_moved_members_are_closed_from_their_first_start(self):
+    def isolate(self):
         try:
             isolation.enter_network_namespace()  # The members have the default ports.
         except OSError as error:
             self.skipTest(f"cannot create a network namespace: {error.strerror}")
+
+    def start(self, directory):
+        server = self.enterContext(subprocess.Popen(
+            [servers.troupe_program(), "run", f"{directory}/troupe.yaml"], cwd=self.home,
+            env=environment({}), stderr=subprocess.DEVNULL))
+        self.addCleanup(server.kill)
+        return server
+
+    def test_an_observer_joins_during_a_rotation_and_no_member_restarts(self):
+        def troupe(host, *words, code=0):
+            return run_troupe("--server", f"{host}:2190", *words, code=code,
+                              variables={"TROUPE_SECURITY_DIR": self.site / "admin"}).stdout
+
+        def join():
+            server = self.start(self.site / observer)
+            troupe(observer, "sync", "/")
+            server.kill()
+            server.wait()
+
+        self.isolate()
+        voter, observer = "127.0.0.1", "127.0.0.2"
+        self.init(voter)
+        old = self.files()["peer.secret"]
+        self.start(self.site / voter)
+        troupe(voter, "sync", "/")
+        self.init(f"{voter},{observer}", "--observers", observer)
+        self.assertIn("peers.members", troupe(voter, "reload", code=1))
+        troupe(voter, "member", "add", 2, f"{observer}:2888")
+        self.init(None, "--rotate", "peer-secret")
+        self.assertIn("next_secret_file", troupe(voter, "reload"))
+        self.assertIn("Both peer secrets", self.init().stdout)
+        self.init(None, "--rotate", "peer-secret")
+        self.assertNotIn(old, self.files().values())
+        join()
+        troupe(voter, "reload")
+        join()
+        (self.site / observer / "peer.secret").write_bytes(old)
+        with subprocess.Popen(["timeout", "60", servers.troupe_program(), "run",
+                               self.site / observer / "troupe.yaml"],
+                              stderr=subprocess.PIPE, text=True) as outdated:
+            is_refused = any("secret differs" in line for line in outdated.stderr)
+            outdated.terminate()
+        self.assertTrue(is_refused)
+
+    def test_moved_members_are_closed_from_their_first_start(self):
+        self.isolate()
         hosts = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
         self.init(",".join(hosts))
         run_troupe("init-security", self.site, "--issue-client", "ann")
         for host in hosts:
             (self.site / host).rename(self.home / host)
-            server = self.enterContext(subprocess.Popen(
-                [servers.troupe_program(), "run", f"{host}/troupe.yaml"], cwd=self.home,
-                env=environment({}), stderr=subprocess.DEVNULL))
-            self.addCleanup(server.terminate)
+            self.start(host)
         login = {"TROUPE_SECURITY_DIR": self.site / "admin"}
         ann = ("--tls-certificate", self.site / "ann.pem", "--tls-key", self.site / "ann-key.pem")
         refused = run_troupe("--timeout", "20", *ann, "create", "/a", variables=login, code=3)

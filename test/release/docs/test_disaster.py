@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""Follows "Recovering from a disaster" through the loss of two hosts, and then of all.
+
+test_disaster_systemd.py tells the same story with the real package under systemd.
+"""
+
+import os
+import re
+import subprocess
+import sys
+import time
+import unittest
+from datetime import datetime
+
+from hosts import Hosts
+from page import read_examples
+from support import network
+from support.case import main
+from support.servers import ROOT, wait_until
+
+sys.path.insert(0, str(ROOT / "runtime/client/python"))
+import troupe  # noqa: E402
+
+MEMBERS = ("db-1", "db-2", "db-3", "db-4", "db-5", "new-1", "new-2", "new-3")
+PAYOUT = """name: payout
+schedule: "@every 1s"
+misfire: fire_all
+max_missed: 100
+overlap: allow
+tasks: [ {{ name: pay, command: 'echo $TROUPE_FIRE_TIME $TROUPE_FENCE >> {ledger}' }} ]
+"""
+
+
+def section(page, heading):
+    text = (ROOT / "docs/operate" / page).read_text()
+    return re.split(r"\n#+ ", text.split(f"# {heading}\n")[1])[0]
+
+
+class Story:
+    """The steps of both tests. `ledger` and `tokens` are the outside store."""
+
+    def follow(self, page, heading):
+        examples = read_examples(section(page, heading))
+        self.assertTrue(examples)
+        for example in examples:
+            self.hosts.execute(example)
+
+    def found(self):
+        self.hosts.provide("db-1", "db-2", "db-3")
+        self.follow("production.md", "1. Create the site")
+        self.hosts.run("echo '  mail: { type: recipe.queue, mount: /troupe/mail }' "
+                       ">> site/troupe.yaml; troupe init site")
+        self.follow("production.md", "2. Start the members")
+        self.home = self.hosts.page.scratch
+        self.ledger, self.tokens, self.fences = self.home / "ledger", [], []
+        self.ledger.touch()
+        (self.home / "payout.yaml").write_text(PAYOUT.format(ledger=self.ledger))
+        self.hosts.run("troupe create /flags; troupe tasks define payout.yaml")
+        os.environ["TROUPE_TLS_CA"] = str(self.home / "site/ca.pem")
+        client = self.enterContext(troupe.connect(
+            [f"https://{name}:2180" for name in MEMBERS],
+            tls_certificate=self.home / "site/admin/admin.pem",
+            tls_key=self.home / "site/admin/admin-key.pem"))
+        self.mirror = self.enterContext(client.mirror("/flags"))
+
+    def payouts(self):
+        rows = map(str.split, self.ledger.read_text().splitlines())
+        return [(datetime.fromisoformat(due).timestamp(), int(fence)) for due, fence in rows]
+
+    def work(self, flag):
+        """Takes a lock, sets a flag, and runs a worker until it has made a new payout."""
+        began, earlier = time.time(), len(self.payouts())
+        with subprocess.Popen(["troupe", "worker", "--shell"], stderr=subprocess.DEVNULL,
+                              stdout=subprocess.DEVNULL, env=self.hosts.page.environment) as worker:
+            try:
+                self.tokens.append(int(self.hosts.run(
+                    "troupe lock store -- printenv TROUPE_LOCK_TOKEN").split()[-1]))
+                self.hosts.run(f"troupe create /flags/{flag}")
+                wait_until(lambda: any(due > began for due, _ in self.payouts()), "a payout", 90)
+            finally:
+                worker.terminate()
+        self.fences.append([fence for _, fence in self.payouts()[earlier:]])
+        wait_until(lambda: self.mirror.get(f"/flags/{flag}"), "the flag in the mirror", 90)
+
+    def lose_two(self):
+        self.hosts.run("troupe --server db-1:2190 sync /")
+        self.hosts.power_off("db-2")
+        self.hosts.power_off("db-3")
+        self.hosts.provide("db-4", "db-5")
+        self.follow("disaster.md", "Recover from a survivor")
+        self.hosts.run("troupe stat /flags/first")
+
+    def lose_all(self):
+        for name in MEMBERS:
+            self.hosts.power_off(name)
+        self.hosts.provide("new-1", "new-2", "new-3")
+        self.follow("disaster.md", "Restore a backup")
+
+    def check_outcome(self, backup_time):
+        self.hosts.run("troupe tasks explain payout || true", "...held...")
+        self.follow("disaster.md", "Afterwards")
+        self.assertEqual(self.tokens, sorted(set(self.tokens)))
+        for before, after in zip(self.fences, self.fences[1:]):
+            self.assertLess(max(before), min(after))
+        # A run that is unfinished in the backup executes at least once, and so may repeat.
+        paid = sorted(due for due, _ in self.payouts() if due > backup_time)
+        self.assertEqual(paid, sorted(set(paid)))
+        self.assertIn("is updated", self.hosts.ssh("new-1", "sh new-1/install.sh"))
+        self.assertEqual(re.findall(r"\w+", self.hosts.run("troupe ls /flags")), ["first", "last"])
+        self.assertEqual(set(self.mirror.snapshot()), {"/flags", "/flags/first", "/flags/last"})
+        self.hosts.run("troupe --server new-3:2190 recipe list", ".../troupe/mail...")
+        self.hosts.run("troupe init site --restore latest.backup; scp -r site/new-2 new-2:")
+        self.assertIn("running member", self.hosts.ssh("new-2", "sh new-2/install.sh", code=1))
+
+    def test_the_page(self):
+        try:
+            self.tell()
+        except Exception:
+            self.hosts.print_journals()
+            raise
+
+
+class Disaster(Story, unittest.TestCase):
+
+    def setUp(self):
+        self.hosts = Hosts(self, MEMBERS)
+
+    def tell(self):
+        """The backup follows the recovery, because an older one would need minutes to pass."""
+        self.found()
+        self.work("first")
+        self.lose_two()
+        self.hosts.run("troupe backup rotate backups; cp backups/* latest.backup")
+        backup_time = time.time()
+        self.work("lost")
+        self.lose_all()
+        self.work("last")
+        self.check_outcome(backup_time)
+
+
+class Effort(unittest.TestCase):
+
+    def test_eight_commands_restore_on_new_hosts(self):
+        """A loop counts once for each of its hosts."""
+        lines = [line for example in read_examples(section("disaster.md", "Restore a backup"))
+                 for line in example.text.splitlines() if not line.startswith(("for ", "done"))]
+        self.assertIn(sum(3 if line.startswith(" ") else 1 for line in lines), range(1, 9))
+
+
+if __name__ == "__main__":
+    os.umask(0o022)
+    network.enter()
+    main()
