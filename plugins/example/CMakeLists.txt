@@ -8,9 +8,13 @@ endif()
 
 troupe_add_plugin(
   barrier
-  SOURCES barrier.cpp
+  SOURCES barrier.cpp barrier_type.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" barrier.capnp
   TESTS test/barrier_test.cpp)
+
+if(PROJECT_IS_TOP_LEVEL) # The first build takes longer, and each edit of a handler less than half.
+  target_precompile_headers(plugin_barrier_code PRIVATE <troupe/sdk/typed_recipe.hpp>)
+endif()
 
 add_executable(meet client/meet.cpp)
 target_link_libraries(meet PRIVATE plugin_barrier_structs)

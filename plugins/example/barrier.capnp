@@ -6,6 +6,11 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("barrier_recipe::api");
 using Recipe = import "/recipe.capnp";
 
+struct StoredMember {
+  # The record in a member's znode.
+  role @0 :Text;
+}
+
 enum Problem {
   unknown @0;
   cancelled @1;
@@ -17,9 +22,9 @@ struct Failure $Recipe.jsonError {
 }
 
 interface Barrier {
-  join @0 (call :Recipe.CallOptions, group :Text, member :Text) -> (size :UInt32);
+  join @0 (call :Recipe.CallOptions, group :Text, member :Text, role :Text) -> (size :UInt32);
   # Adds `member` to `group` until the caller's session ends, and returns the size of the group.
-  # Repeating the call changes nothing.
+  # Repeating the call changes only the `role`, if it has one.
 
   meet @1 (call :Recipe.CallOptions, group :Text, member :Text, size :UInt32)
        -> (members :List(Text), failure :Failure);

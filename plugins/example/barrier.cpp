@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include <troupe/sdk/plugin.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "schemas/barrier.capnp.h"
@@ -50,11 +49,19 @@ std::vector<std::string> meeting(sdk::txn& txn, const sdk::znode& group, std::ui
   return members;
 }
 
+}  // namespace
+
 void define(sdk::recipe& recipe) {
   const auto max_members = static_cast<std::uint64_t>(recipe.options().integer("max_members"));
 
   recipe.serve(&methods::joinRequest, [max_members](sdk::txn& txn, auto params, auto results) {
     const auto group = join(txn, params.getGroup(), params.getMember(), max_members);
+    if (params.hasRole()) {
+      txn.require_room();
+      // An update keeps the record's other fields, also those that a later release adds.
+      sdk::update_record<api::StoredMember>(txn, group / params.getMember(),
+                                            [&](auto member) { member.setRole(params.getRole()); });
+    }
     results.setSize(static_cast<std::uint32_t>(txn.child_count(group)));
   });
 
@@ -84,19 +91,4 @@ void define(sdk::recipe& recipe) {
   });
 }
 
-}  // namespace
-
-void register_types(sdk::catalog& types) {
-  const auto max_members = sdk::option_spec::integer("max_members", "Maximum size of one group.")
-                               .by_default(1000)
-                               .between(1, 4000);
-  types.add(sdk::recipe_type({.name = "recipe.barrier",
-                              .summary = "Groups of members that come and go with their sessions.",
-                              .options = {max_members},
-                              .define = define}));
-}
-
 }  // namespace barrier_recipe
-
-TROUPE_PLUGIN(TROUPE_PLUGIN_NAME, TROUPE_PLUGIN_VERSION, "Recipe for group membership",
-              barrier_recipe::register_types)

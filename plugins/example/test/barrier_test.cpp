@@ -42,7 +42,7 @@ struct world : troupe::testing::recipe_fixture {
 TEST_CASE("each method keeps the recipe contract", "[simulation]") {
   using enum troupe::testing::call_effect;
   const std::vector<troupe::testing::sample_call> samples{
-      {"join", adds, R"({"group": "cooks", "member": "ann"})"},
+      {"join", adds, R"({"group": "cooks", "member": "ann", "role": "chef"})"},
       {"meet", waits, R"({"group": "cooks", "member": "ann", "size": 2})"},
       {"meet", adds, R"({"group": "cooks", "member": "bob", "size": 2})"},
       {"cancel", adds, R"({"group": "divers", "delay_ms": 600000})"},

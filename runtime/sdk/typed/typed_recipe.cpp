@@ -82,6 +82,8 @@ std::shared_ptr<capnp::MessageReader> detail::open_message(const blob& bytes) {
   return error == nullptr ? message : nullptr;
 }
 
+void recipe::add_method(served method) { handlers_.methods.push_back(std::move(method)); }
+
 void recipe::serve_page(std::function<std::string(txn&, std::string_view)> handler) {
   serve_page_with_flags(
       [handler = std::move(handler)](txn& in, role::recipe::page_request request) {

@@ -266,6 +266,8 @@ public:
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 
 private:
+  void add_method(served method);
+
   component_context& context_;
   handlers handlers_;
 };
@@ -298,8 +300,7 @@ void recipe::serve(request_function<Client, Params, Results> method, Handler han
       return write_params<Results>([&](auto results) { handler(in, root, results); });
     });
   };
-  handlers_.methods.push_back(
-      {detail::method_of(method), options, run, capnp::Schema::from<Results>()});
+  add_method({detail::method_of(method), options, run, capnp::Schema::from<Results>()});
 }
 
 }  // namespace troupe::sdk
