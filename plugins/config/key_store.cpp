@@ -140,7 +140,7 @@ void key_store::save() {
   TROUPE_CHECK(!corrupt_, "a corrupt key is being saved");
   if (!txn_.find(record())) sdk::require_share(txn_, key_limit(txn_, options_));
   trim();
-  sdk::write_record<api::StoredKey>(txn_, record(), [&](auto stored) {
+  sdk::update_record<api::StoredKey>(txn_, record(), [&](auto stored) {
     stored.setLatest(state_.latest);
     stored.setCurrent(state_.current);
     stored.setStaged(state_.staged);
@@ -447,16 +447,11 @@ void key_store::abort() {
 }
 
 void key_store::end_rollout(api::Kind outcome) {
-  const auto staged = find_info(state_.staged);
-  const auto number = state_.staged;
-  sdk::write_record<api::Revision>(txn_, revision_node("revisions", number), [&](auto revision) {
-    revision.setRevision(number);
+  const auto staged = revision_node("revisions", state_.staged);
+  if (!find_info(state_.staged)) txn_.put(staged, {});  // Replaces a corrupt record.
+  sdk::update_record<api::Revision>(txn_, staged, [&](auto revision) {
+    revision.setRevision(state_.staged);
     revision.setKind(outcome);
-    if (!staged) return;
-    revision.setAuthor((*staged)->getAuthor());
-    revision.setTimeMs((*staged)->getTimeMs());
-    revision.setMessage((*staged)->getMessage());
-    revision.setZxid((*staged)->getZxid());
   });
   state_.staged = 0;
   state_.percent = 0;

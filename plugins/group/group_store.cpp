@@ -473,7 +473,7 @@ void group_store::save() {
   if (!std::exchange(dirty_, false)) return;
   TROUPE_CHECK(!corrupt_, "a corrupt group is being saved");
   grant_unowned();
-  sdk::write_record<api::StoredGroup>(txn_, header_, [&](api::StoredGroup::Builder record) {
+  sdk::update_record<api::StoredGroup>(txn_, header_, [&](api::StoredGroup::Builder record) {
     record.setView(view_);
     record.setSettleMs(settle_ms_);
     record.setTimer(timer_);

@@ -221,7 +221,8 @@ void double_barrier::mark_broken() {
 }
 
 void double_barrier::save() {
-  sdk::write_record<api::StoredDoubleBarrier>(txn_, record_, [&](auto stored) {
+  if (corrupt_) txn_.put(record_, {});
+  sdk::update_record<api::StoredDoubleBarrier>(txn_, record_, [&](auto stored) {
     stored.setGeneration(generation_);
     stored.setParties(parties_);
     stored.setRunning(running_);

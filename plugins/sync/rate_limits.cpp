@@ -99,8 +99,9 @@ public:
   }
 
   void save() {
-    sdk::write_record<api::StoredBucket>(txn_, record, [&](auto stored) {
-      write_limit(stored.initLimit());
+    if (is_corrupt) txn_.put(record, {});
+    sdk::update_record<api::StoredBucket>(txn_, record, [&](auto stored) {
+      write_limit(stored.getLimit());
       stored.setCredit(bucket.credit);
       stored.setUpdatedMs(bucket.updated_ms);
       stored.setTimer(timer_);

@@ -219,17 +219,19 @@ void topic_store::save() {
 }
 
 void topic_store::store_header() {
-  sdk::write_record<StoredTopic>(txn_, header_, [&](auto record) {
+  sdk::update_record<StoredTopic>(txn_, header_, [&](auto record) {
     record.setGeneration(generation_);
     record.setFirstOffset(first_);
     record.setNextOffset(next_);
     record.setBytes(bytes_);
-    auto own = record.initRetention();
+    auto own = record.getRetention();
     own.setMaxMessages(own_.max_messages);
     own.setMaxBytes(own_.max_bytes);
     own.setMaxAgeMs(own_.max_age_ms);
-    if (defaults_.max_messages != 0) record.getDefaults().setMaxMessages(defaults_.max_messages);
-    if (defaults_.max_bytes != 0) record.getDefaults().setMaxBytes(defaults_.max_bytes);
+    if (record.hasDefaults() || defaults_.max_messages != 0 || defaults_.max_bytes != 0) {
+      record.getDefaults().setMaxMessages(defaults_.max_messages);
+      record.getDefaults().setMaxBytes(defaults_.max_bytes);
+    }
     record.setTimer(timer_);
     record.setTimerAtMs(timer_at_ms_);
     if (restores_.empty()) return;

@@ -69,6 +69,9 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
   }
   if (defined) {
     require_owner(txn, *defined);
+    // The new definition also replaces the fields that only a later release knows.
+    sdk::update_record<api::StoredRule>(txn, rule_record(txn, node.name()),
+                                        [](auto record) { record.getStatus().initRule(); });
   } else {
     require_no_record(txn, node.name());
     sdk::require_share(txn, rule_limit(txn));

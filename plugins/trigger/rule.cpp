@@ -41,10 +41,15 @@ void rule::take_definition(api::Rule::Reader given) {
 }
 
 void rule::write_status(api::Status::Builder status) const {
-  auto definition = status.initRule();
+  auto definition = status.getRule();
   definition.setName(name);
   definition.setPath(path);
   definition.setOn(kj::arrayPtr(on.data(), on.size()));
+  definition.disownQueue();
+  definition.disownTopic();
+  definition.disownJob();
+  definition.disownWebhook();
+  definition.disownReceiver();
   if (kind == action::queue) definition.setQueue(target);
   if (kind == action::topic) definition.setTopic(target);
   if (kind == action::job) definition.setJob(target);
@@ -109,6 +114,7 @@ std::optional<rule> read_rule(sdk::txn& txn, std::string_view name) {
   const auto stored = **record;
   const auto status = stored.getStatus();
   rule found;
+  found.is_stored = true;
   found.announces = troupe::parent_path(node.path()) != rules_parent(txn).path();
   found.take_definition(status.getRule());
   std::vector<troupe::identity> owner;
@@ -153,8 +159,10 @@ std::vector<rule> all_rules(sdk::txn& txn) {
 }
 
 void save_rule(sdk::txn& txn, const rule& changed) {
-  sdk::write_record<api::StoredRule>(txn, rule_record(txn, changed.name), [&](auto record) {
-    changed.write_status(record.initStatus());
+  const auto node = rule_record(txn, changed.name);
+  if (!changed.is_stored && txn.find(node)) txn.put(node, {});  // Replaces a corrupt record.
+  sdk::update_record<api::StoredRule>(txn, node, [&](auto record) {
+    changed.write_status(record.getStatus());
     auto owner = record.initOwner(static_cast<unsigned>(changed.owner.size()));
     for (unsigned i = 0; i < owner.size(); ++i) {
       owner[i].setScheme(changed.owner[i].scheme);

@@ -9,6 +9,7 @@
 #include <troupe/base/decision.hpp>
 
 #include "codec/record_codec.hpp"
+#include "codec/unknown_fields.hpp"
 #include "decisions/nodes/aside.hpp"
 
 namespace scheduler {
@@ -77,7 +78,7 @@ public:
   void commit(troupe::decision_tree& tree) {
     for (auto& [path, one] : slots_) {
       if (!one.record) continue;
-      const auto bytes = encode(*one.record);
+      const auto bytes = one.is_new ? encode(*one.record) : encode_update(*one.record, one.was);
       if (one.is_new) {
         create_node(tree, path, bytes);
         one.zxids = {tree.next_zxid(), tree.next_zxid()};
