@@ -52,6 +52,8 @@ add_subdirectory(unstable)
 set(unstable_plugins "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>"
                      "FIXED_PLUGIN=$<TARGET_FILE:plugin_unstable_fixed>")
 
+add_subdirectory(upgrade)
+
 add_subdirectory(ledger)
 troupe_process_test(recipes:member_reports test_member_reports.py 180
                     ENVIRONMENT "LEDGER_PLUGINS=$<TARGET_FILE_DIR:plugin_ledger_v1>")

@@ -24,6 +24,11 @@ sim_ensemble_options ensemble_for(const recipe_contract& contract, const std::st
           .plugins = contract.plugins};
 }
 
+/// A new mount rises to its recipe's data version soon after the members have exchanged offers.
+void await_data_version(sim_ensemble& ensemble, const std::string& mount) {
+  if (ensemble.client(1).mounts()->own()[mount].supported > 1) ensemble.run_for(milliseconds{1200});
+}
+
 }  // namespace
 
 std::string params_with_wait(const contract_call& call) {
@@ -38,6 +43,7 @@ contract_world::contract_world(const recipe_contract& contract, std::uint64_t se
       admin_(ensemble_, 3, mount_) {
   if (!ensemble_.start() || !ensemble_.client(1).open() || !stranger().open())
     throw std::runtime_error{"the simulated ensemble does not start"};
+  await_data_version(ensemble_, mount_);
   session_ = ensemble_.client(1).session();
   auto loaded = ensemble_.host().schema(1, mount_);
   if (!loaded) throw std::runtime_error{loaded.error().message};
@@ -54,6 +60,7 @@ contract_world::contract_world(const recipe_contract& contract, std::uint64_t se
   };
   if (!ensemble_.start() || !ensemble_.run_until(is_ready))
     throw std::runtime_error{"the simulated ensemble does not start"};
+  await_data_version(ensemble_, mount_);
 }
 
 const sdk::json_method& contract_world::method_named(const std::string& name) const {

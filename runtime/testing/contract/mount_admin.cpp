@@ -83,6 +83,11 @@ void mount_admin::ensure(const std::string& path) {
   require_ok(client_.create(path), "create " + path);
 }
 
+void mount_admin::put(const std::string& path, std::string_view data) {
+  ensure(path);
+  require_ok(client_.set(path, data), "write " + path);
+}
+
 void mount_admin::fill(std::size_t max_bytes) {
   ensure(ballast());
   // A binary search finds the largest ballast, however the tree counts bytes.

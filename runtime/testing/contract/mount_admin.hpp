@@ -31,6 +31,8 @@ public:
   void remove_ballast();
   /// Gives `owner` sole access to all znodes outside `.sdk`.
   void restrict_to(const identity& owner);
+  /// Sets the data, and creates the znode and its ancestors where they are missing.
+  void put(const std::string& path, std::string_view data);
   /// Creates an invalid znode. Returns false if the server refuses that.
   bool plant_garbage(const std::string& relative_path);
   /// Overwrites each znode and gives it an invalid child, as far as `writer` is allowed to.
