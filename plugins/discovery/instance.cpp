@@ -20,6 +20,17 @@ using troupe::discovery::documents::texts_at;
 
 constexpr std::string_view own_enabled = R"(,"enabled":false)";
 
+/// Returns the recipe's fields, including those of a later release. Clients can write them too, so
+/// they are dropped if they are too large, or if they would hide where the owner's part ends.
+json stored_recipe_fields(std::string_view document) {
+  auto fields = troupe::discovery::parse_instance(document).recipe_fields;
+  const auto text = dump(fields);
+  if (!fields.is_object() || text.size() > troupe::discovery::documents::max_document_bytes ||
+      text.find(own_key.substr(1)) != std::string::npos)
+    return json::object();
+  return fields;
+}
+
 }  // namespace
 
 state instance::current_state() const {
@@ -99,8 +110,12 @@ std::string curator_document(std::string_view service, const instance& added, st
 }
 
 std::string encode_instance(std::string_view document, const instance& changed) {
-  json own{{"weight", changed.endpoint.weight}};
+  auto own = stored_recipe_fields(document);
+  own["weight"] = changed.endpoint.weight;
+  own.erase("interval_ms");
+  own.erase("health");
   const auto add = [&own]<class Value>(const char* key, const Value& value) {
+    own.erase(key);
     if (value != Value{}) own[key] = value;
   };
   add("zone", changed.endpoint.zone);

@@ -10,7 +10,7 @@ troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mai
 
 # The recipe contract, on the shipped recipes and on a recipe with planted faults.
 troupe_small_test_program(contract_tests contract contract/faulty_recipe_test.cpp
-                          contract/shipped_recipes_test.cpp)
+                          contract/shipped_recipes_test.cpp contract/unknown_fields_test.cpp)
 _troupe_embed_schemas(contract_tests "${TROUPE_SCHEMA_DIR}/recipe.capnp" contract/faulty.capnp)
 if(NOT TROUPE_TEST_OBJECTS)
   add_dependencies(contract_tests program_and_plugins)

@@ -9,6 +9,7 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/server_files.hpp"
+#include "runtime/sdk/versions/stored_version.hpp"
 #include "runtime/internal/grouped_ids.hpp"
 #include "test/fuzz/script.hpp"
 #include "test/fuzz/targets.hpp"
@@ -54,6 +55,12 @@ void server_files(std::string_view input) {
     if (all.empty()) return;
     TROUPE_CHECK(decode_restores(append_restore(text, all.back())).back() == all.back(),
                  "the newest restore is read as it was written");
+    return;
+  }
+  if (which == 'V') {
+    const auto stored = sdk::versions::decode_version(text);
+    TROUPE_CHECK(sdk::versions::decode_version(encode_version(stored)) == stored,
+                 "a data version is read as it was written");
     return;
   }
   if (which % 3 == 0) return round_trip(identity_file, text, read_identity, write_identity);

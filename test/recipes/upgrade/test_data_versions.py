@@ -57,7 +57,7 @@ class RollingUpgrade(unittest.TestCase):
 
     def troupe(self, *words, code=0):
         return run_troupe(*words, "--server", f"127.0.0.1:{self.ensemble.native_ports[1]}",
-                          code=code)
+                          code=code).stdout
 
     def expect_listed(self, line):
         wait_until(lambda: line in self.troupe("recipe", "list").splitlines(), line)
