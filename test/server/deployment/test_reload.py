@@ -431,8 +431,7 @@ class OtherDeployments(Commands):
         original = file.read_text()
         file.write_text(original + COUNTERS)
         self.assertIn(f"member {follower} ", self.troupe("reload").stdout)
-        self.assertRegex(self.troupe("call", "counters", "add", "name=n", code=3).stderr,
-                         "no recipe is mounted at /counters on the leader.*troupe reload")
+        wait_until(lambda: ensemble.wait() == follower, "the handover")
         self.assertEqual(self.reload(server=address[leader]), {"counters": "added"})
         self.troupe("call", "counters", "add", "name=n")
 

@@ -49,23 +49,32 @@ class Plugins(unittest.TestCase):
         self.assertRegex(self.ensemble.log_path(victim).read_text(), r"cannot open plugin .*gone\.so")
         self.assertEqual(self.lock(self.ensemble.wait()), (0, ""))
 
-    def test_a_leader_without_the_recipe(self):
-        """Its callers are refused, and the operator is told; until all have the new deployment."""
-        former = self.changed(r"^(plugins:|.*type: recipe\.).*\n", "")
-        self.ensemble.files.update({2: former, 3: former})
+    def without_recipes(self):
+        return self.changed(r"^(plugins:|.*type: recipe\.).*\n", "")
+
+    def test_a_tie_breaker_hands_over(self):
+        """It wins each election by its id. A call waits for the handover."""
+        self.ensemble.files[3] = self.without_recipes()
+        self.ensemble.start_all()
+        self.assertEqual(self.lock(1), (0, ""))
+        first = self.ensemble.wait()
+        self.ensemble.wait_until_durable()
+        self.ensemble.end(first, signal.SIGTERM)
+        self.assertEqual(self.lock(3 - first), (0, ""))
+        self.assertEqual(self.ensemble.wait(), 3 - first)
+        self.assertIn("recipe_handover", self.ensemble.log_path(3).read_text())
+
+    def test_a_leader_stays_if_no_voter_has_all_recipes(self):
+        other = self.changed(r"mount: /locks\b", "mount: /other")
+        self.ensemble.files.update({2: other, 3: other})
         leader = self.ensemble.start_all()
         self.assertNotEqual(leader, 1)  # 2 and 3 prefer each other
         code, why = self.lock(1)
         self.assertEqual(code, 3, why)
         self.assertIn("no recipe is mounted at /locks on the leader", why)
+        self.assertIn("leads without the recipe at /locks", self.ensemble.http(1).get("/health")[2])
         wait_until(lambda: "recipe_missing" in self.ensemble.log_path(leader).read_text(),
                    "a line for the operator")
-        for number in (5 - leader, leader):
-            self.assertEqual(self.ensemble.end(number, signal.SIGTERM), 0)
-            self.ensemble.files[number] = self.shipped
-            self.ensemble.start(number)
-            self.ensemble.wait()
-        self.assertEqual(self.lock(1), (0, ""))
 
     def lock_and_restart(self, path):
         """Like `lock`, while members that end are started again; and who these were."""

@@ -279,7 +279,7 @@ call_record* call_router::host(server_id from, std::uint64_t number, const std::
   const auto origin = member_origin(from, number);
   // A member's input must not break the table's invariant that each origin names one call.
   forget(calls_.number_of(origin));
-  auto refusal = peers_.leads()
+  auto refusal = peers_.leads() && !awaits_handover(mount)
                      ? mounts_.refusal(mount, target)
                      : error_answer(error_code::not_leader, "this server is not the leader; retry");
   if (refusal) {

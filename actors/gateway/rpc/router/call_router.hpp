@@ -82,6 +82,13 @@ public:
   void applied_is(zxid applied);
   void epoch_is(std::uint32_t epoch) { mounts_.set_epoch(epoch); }
   void leader_is(std::optional<server_id> leader, bool this_member);
+  /// A new leader that lacks a recipe usually hands over. Until `end`, other members' calls of that
+  /// recipe wait for this.
+  void expect_handover_until(monotonic_time end) noexcept { handover_until_ = end; }
+  [[nodiscard]] bool awaits_handover(const std::string& mount) const {
+    return !mounts_.contains(mount) && ports_.now() < handover_until_ &&
+           !mounts_.failed().explain(mount);
+  }
   void link_up(server_id member, std::uint64_t link);
   void link_down(server_id member, std::uint64_t link);
   void received(server_id from, recipe_message&& message);
@@ -135,6 +142,7 @@ private:
   std::uint64_t calls_begun_ = 0;
   zxid applied_;
   bool awaits_retry_ = false;  ///< `retry_later` has been called, and `retry` has not.
+  monotonic_time handover_until_;
 };
 
 }  // namespace troupe::rpc

@@ -12,6 +12,7 @@ namespace {
 
 /// The pause before the router repeats a call that was answered with `not_leader`.
 constexpr nanoseconds retry_delay = std::chrono::milliseconds{50};
+constexpr nanoseconds recipe_handover_wait = std::chrono::seconds{5};
 
 }  // namespace
 
@@ -71,6 +72,7 @@ void recipe_channel::find_leader() {
   ++leader_token_;
   // A gateway without recipes may have started after the last mount, and taken the channel.
   if (server_.serving && !router_->mounts().list().empty()) attach();
+  router_->expect_handover_until(ports_.clock.now() + recipe_handover_wait);
   router_->leader_is(std::nullopt, server_.serving && server_.leading);
   if (server_.serving && peers_)
     broadcast_.send(role::broadcast::inspect{role::broadcast::asker{owner_.self()}, leader_token_});
@@ -85,7 +87,8 @@ void recipe_channel::on(const role::broadcast::inspection& message) {
 
 /// The forwarding member has the recipe, so the deployments differ or the recipe fails here.
 void recipe_channel::log_if_missing(server_id from, const std::string& mount) {
-  if (!server_.leading || router_->mounts().contains(mount)) return;
+  if (!server_.leading || router_->mounts().contains(mount) || router_->awaits_handover(mount))
+    return;
   if (const auto left_out = missing_recipes_.take(ports_.clock.now())) {
     sdk::log::error(
         "recipe_missing",
