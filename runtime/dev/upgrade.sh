@@ -48,6 +48,7 @@ command_upgrade_test() {
   if [[ $release == 0.4.0 ]]; then
     "${with_harness[@]}" "$root/test/recipes/test_alerts.py" Upgrade
     "${with_harness[@]}" "$root/test/release/compat/test_run_upgrade.py"
+    "${with_harness[@]}" "$root/test/release/compat/test_snapshot_upgrade.py"
   fi
   exec "${with_harness[@]}" "$root/test/release/compat/test_upgrade_under_load.py"
 }

@@ -16,6 +16,7 @@ from runner.catching_up import CATCHING_UP
 from runner.consumers import QUEUE_CONSUMERS
 from runner.discovery import DISCOVERY
 from runner.embedded import EMBEDDED
+from runner.distant_join import DISTANT_JOIN
 from runner.envelope import ENVELOPE
 from runner.ephemerals import EPHEMERALS
 from runner.http_api import HTTP_API
@@ -42,6 +43,7 @@ RESULTS = ROOT / "build" / "bench"
 PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
+SINGLE |= DISTANT_JOIN
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 MOST_STOLEN = 0.02

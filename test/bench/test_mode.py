@@ -20,6 +20,7 @@ from lying_proxy import LyingProxy
 from runner import (catching_up, consumers, discovery, embedded, envelope, ephemerals, http_api,
                     native, page, page_figures, paired, queues, security, single, snapshots,
                     submit_paths, tables)
+from runner.distant_join import distant_join
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.idle_workers import idle_workers
 from runner.jetstream import jetstream
@@ -290,6 +291,7 @@ def test_envelope(folder):
     figures = ephemerals.close_ephemerals(folder, Tiny(), ["troupe"], 2500)
     envelope.OPTIONS.update({"log.segment_bytes": "64KiB", "log.first_segment_bytes": "64KiB"})
     figures += envelope.envelope(folder, Tiny(), ["troupe"], 20_000)
+    figures += distant_join(folder, Tiny(), ["troupe"], 20_000)
     figures += undo(folder, Tiny(), ["troupe"], 10_000)
     expect_page_rows(figures, "close-ephemerals", "undo")
     figures += task_logs(folder, Tiny(), ["troupe"], 200_000, 1)

@@ -36,8 +36,6 @@ DEADLINE_S = 300.0
 MEMORY_BYTES, DISK_BYTES = 1000, 1500
 # The log is then trimmed after one snapshot, so a new member cannot start from it.
 OPTIONS: dict[str, object] = {**LONG_SESSIONS, "log.snapshots_kept": 1}
-# Loading ten million znodes can take longer than the default, and would interrupt the founding.
-ENSEMBLE_OPTIONS: dict[str, object] = {**OPTIONS, "broadcast.init_limit": "120s"}
 LINEAR = ("snapshot", "restart from the snapshot", "new member, from exec to serving")
 
 # Each figure's value and unit, by name.
@@ -94,6 +92,11 @@ def timed(readings: Readings, name: str) -> Iterator[None]:
     readings[name] = (time.monotonic() - start, "s")
 
 
+def take_snapshot(http: str) -> None:
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    direct.open(f"http://{http}/commands/snapshot?streaming=false", timeout=DEADLINE_S).close()
+
+
 def restart_seconds(server: Server, znodes: int) -> tuple[float, str]:
     server.kill9()
     return first_answer.seconds_to(server, known_read(znodes)), "s"
@@ -112,9 +115,7 @@ def measure_alone(server: Server, http: str, znodes: int) -> Readings:
     with watching(server, watches):
         readings["memory with sessions and watches"] = (server.resident_kib() * 1024 / 1e6, "MB")
         with timed(readings, "snapshot"):
-            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            direct.open(f"http://{http}/commands/snapshot?streaming=false",
-                        timeout=DEADLINE_S).close()
+            take_snapshot(http)
         readings["restart from the snapshot"] = restart_seconds(server, znodes)
     require_count(server, "zk_global_sessions", sessions)
     require_count(server, "zk_znode_count", znodes)
@@ -124,7 +125,7 @@ def measure_alone(server: Server, http: str, znodes: int) -> Readings:
 def measure(folder: pathlib.Path, znodes: int) -> Readings:
     """A single server builds the state and then founds an ensemble, which a third member joins."""
     http = f"127.0.0.1:{free_port()}"
-    ensemble = TroupeEnsemble(folder, **ENSEMBLE_OPTIONS)
+    ensemble = TroupeEnsemble(folder, **OPTIONS)
     founder, second, third = ensemble.members
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(ensemble.wipe)
@@ -135,14 +136,16 @@ def measure(folder: pathlib.Path, znodes: int) -> Readings:
         cleanup.callback(alone.kill9)
         readings = measure_alone(alone, http, znodes)
         alone.stop()
-        founder.spawn()
-        second.spawn()
-        second.wait_for_service(time.monotonic() + DEADLINE_S, [founder])
+        with timed(readings, "founding with two of three"):
+            founder.spawn()
+            second.spawn()
+            second.wait_for_service(time.monotonic() + DEADLINE_S, [founder])
         elections = elections_won(ensemble)
         with timed(readings, "new member, from exec to serving"):
             third.spawn()
             third.wait_for_service(time.monotonic() + DEADLINE_S, [founder, second])
         readings["leader elections meanwhile"] = (elections_won(ensemble) - elections, "")
+        readings["abandoned leaderships"] = (founder.log().count("leading_given_up"), "")
         expect_snapshot(third, True)
         require_count(third, "zk_znode_count", znodes)
         require_count(third, "zk_global_sessions", znodes // ZNODES_PER_SESSION)
@@ -154,7 +157,8 @@ def envelope(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
     """Memory, snapshot, restart and a new member, at a million and at ten million znodes."""
     require_resources(folder, znodes)
     small, large = (measure(folder / "envelope", size) for size in (znodes // 10, znodes))
-    bounds = {"memory per znode": MAX_BYTES_PER_ZNODE, "leader elections meanwhile": 0}
+    bounds = {"memory per znode": MAX_BYTES_PER_ZNODE, "leader elections meanwhile": 0,
+              "abandoned leaderships": 0}
     figures = []
     for name, (value, unit) in large.items():
         figures += [figure(f"{name}, {znodes // 10:,} znodes", small[name][0], unit),

@@ -81,6 +81,28 @@ class History(unittest.TestCase):
             client.close()
         self.assertEqual(server.process.returncode, 0)
 
+    def test_a_founding_with_two_of_three_survives_a_pause_and_a_kill(self):
+        for fault in (signal.SIGSTOP, signal.SIGKILL):
+            with self.subTest(fault.name):
+                ensemble = self.made(["broadcast.init_limit=1s"])
+                self.alone(ensemble, 1, ["a"])
+                slow = ensemble.add_slow_disks(2000)[2]
+                ensemble.start(2)
+                wait_until(lambda: "election_begins" in ensemble.members[2].log(), "member 2")
+                slow.touch()
+                ensemble.start(1)
+                wait_until((self.directory(ensemble, 1) / "offered").exists, "the founder's claim")
+                ensemble.send(2, signal.SIGSTOP)
+                wait_until(lambda: "leading_given_up" in ensemble.members[1].log(), "the timeout")
+                slow.unlink()
+                if fault == signal.SIGKILL:
+                    ensemble.end(2)
+                    ensemble.start(2)
+                else:
+                    ensemble.send(2, signal.SIGCONT)
+                self.assertEqual(ensemble.wait(), 1)
+                self.assertEqual(self.client(ensemble.hosts_of(2)).get_children("/all"), ["a"])
+
     def test_single_server_founds_an_ensemble(self):
         ensemble = self.made()
         names = [f"{number:03}" for number in range(100)]
