@@ -102,8 +102,8 @@ sections:
       meaning: A recipe has too many unanswered calls.
       action: Check the named session's client.
     recipe_timer_failed:
-      meaning: The handler of a recipe's timer or batch failed; it runs again after 10 s.
-      action: Follow `reason`.
+      meaning: The handler of a recipe's timer or batch failed. It runs again after 10 s to 5 min.
+      action: Follow `reason`, or [drop the timers](../operate/recipes.md#timers-that-fail).
     recipe_upgrade_failed:
       meaning: A step of a recipe's data upgrade failed, and changed nothing. The leader retries it.
       action: Repair the znode that `reason` names, or install a fixed plugin.

@@ -28,6 +28,8 @@ sections:
       action: >-
         [Free space](../operate/troubleshooting.md#full-disk).
   Ensemble:
+    recipe_handover:
+      meaning: This leader cannot serve `mount`, and [hands over](../operate/recipes.md#a-member-without-a-recipe) to member `to`.
     ensemble_id_stored:
       meaning: This member stored its [ensemble id](../operate/ensembles.md#the-ensemble-id).
     following:

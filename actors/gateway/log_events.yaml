@@ -50,6 +50,10 @@ sections:
         turns](../extend/plugin-faults.md#expensive-handlers) with other clients. The last run of `handler` took
         `run_ms`. At most one line per recipe and minute.
       action: Check the machine's load, or make the handler faster.
+    recipe_timers_dropped:
+      meaning: An administrator has deleted `timers` timers of `handler`.
+    mount_purged:
+      meaning: An administrator has deleted the data of a removed recipe.
     recipe_resumed:
       meaning: An administrator has resumed a quarantined recipe.
   Start, stop and components:

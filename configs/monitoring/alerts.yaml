@@ -318,6 +318,30 @@ groups:
           summary: "The members of {{ $labels.job }} differ: {{ $labels.kind }}."
           description: Run troupe doctor, which names each difference, and finish the rollout.
 
+      - alert: TroupeTimersFailing
+        expr: max by (job, finding) (troupe_health_finding{finding="timers_failing"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A recipe's timers keep failing in {{ $labels.job }}."
+          description: Run troupe doctor, which names the handler and the reason.
+
+      - alert: TroupeLeaderLacksRecipe
+        expr: max by (job, finding) (troupe_health_finding{finding="leader_lacks_recipe"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader lacks a recipe that another member has in {{ $labels.job }}."
+          description: Mount the same recipes on all voters.
+
+      - alert: TroupeUnservedMount
+        expr: max by (job, finding) (troupe_health_finding{finding="unserved_mount"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The tree has a removed recipe's data in {{ $labels.job }}."
+          description: Mount the recipe again, or run troupe recipe purge.
+
       - alert: TroupeDeploymentInvalid
         expr: troupe_health_finding{finding="deployment_invalid"} == 1
         for: 5m

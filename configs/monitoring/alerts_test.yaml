@@ -445,6 +445,12 @@ tests:
         values: 5e8x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="component_warning"}'
         values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="timers_failing"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="leader_lacks_recipe"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="unserved_mount"}'
+        values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="watches_refused"}'
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="waiting_refused"}'
@@ -477,6 +483,9 @@ tests:
           - { labels: '{alertname="TroupeClockStepped", finding="clock_stepped"}', value: 1 }
           - { labels: '{alertname="TroupeSlowDisk", finding="disk_slow"}', value: 1 }
           - { labels: '{alertname="TroupeComponentWarning", finding="component_warning"}', value: 1 }
+          - { labels: '{alertname="TroupeTimersFailing", finding="timers_failing"}', value: 1 }
+          - { labels: '{alertname="TroupeLeaderLacksRecipe", finding="leader_lacks_recipe"}', value: 1 }
+          - { labels: '{alertname="TroupeUnservedMount", finding="unserved_mount"}', value: 1 }
           - { labels: '{alertname="TroupeWatchesRefused", finding="watches_refused"}', value: 1 }
           - { labels: '{alertname="TroupeWaitingRefused", finding="waiting_refused"}', value: 1 }
           - { labels: '{alertname="TroupeDeploymentInvalid", finding="deployment_invalid"}', value: 1 }

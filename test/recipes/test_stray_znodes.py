@@ -264,8 +264,8 @@ class UnknownTimer(MessagingCase):
         admin = self.kazoo()
         admin.add_auth("digest", "super:test")
         admin.create("/troupe/queues/.sdk/timers/1", b"gone", makepath=True)
-        wait_until(lambda: "no timer handler named gone, so the timer is postponed"
-                   in self.server.log(), "the warning", DEADLINE_S)
+        wait_until(lambda: "no timer handler named gone" in self.server.log(), "the warning",
+                   DEADLINE_S)
 
 
 class CuratorFormat(MessagingCase):

@@ -84,6 +84,12 @@ const char* audit_name_of(const mount_request& request) {
 
 void mount_admin::execute(const timers_request& request, const completion& done) {
   if (!can_be_mount(request.mount)) return done(invalid_mount());
+  // The handler of sessions' ends is the plugin's, and a rollback can remove it.
+  if (request.drop.starts_with("sdk.") && request.drop != "sdk.session_end") {
+    return done({0, error_code::bad_arguments,
+                 "the SDK needs the timers of " + request.drop +
+                     "; remove the cause of their failure instead"});
+  }
   const auto parent = request.mount + "/.sdk/timers";
   const list_op listing{parent, "", request.after, mount_batch_znodes, false, true};
   submit_({operation{listing, newest_state, 0}}, [this, request, done,

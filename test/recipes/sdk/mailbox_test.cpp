@@ -197,6 +197,18 @@ TEST_CASE("timers fire in order, and one that fails holds up no other") {
   CHECK(world.take("late", 12000) == "poison");
 }
 
+TEST_CASE("a failing timer backs off, and can still be cancelled") {
+  post_office world{1};
+  const std::string timer = world.put("a", "poison", 1, 100)->getTimer();
+  world.put("a", "poison", 1, 100);
+  world.ensemble().run_for(12s);  // Both have failed twice.
+  CHECK(world.call(&calls::recallRequest, {}, [&](auto p) { p.setTimer(timer); })->getCancelled());
+  world.put("antidote", "x");
+  CHECK(world.take("late", 12000).empty());
+  CHECK(world.take("late", 12000) == "poison");
+  CHECK(world.take("late", 1000).empty());
+}
+
 TEST_CASE("timers count elapsed time, whether they were set before or after a clock step",
           "[clock]") {
   const auto step = GENERATE(as<troupe::milliseconds>{}, 45s, -45s, 8760h, -8760h);

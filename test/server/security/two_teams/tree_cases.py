@@ -98,6 +98,8 @@ NATIVE_ADMIN = {
     "history": ["changes", TOP],
     "revert": ["undo", TOP, "--to", "{zxid}", "--apply"],
     "resumeRecipe": ["recipe", "resume", "queues"],
+    "recipeTimers": ["recipe", "timers", "queues"],
+    "purgeMount": ["recipe", "purge", TOP],
     "reload": ["reload", "--dry-run"],
 }
 # No command sends these alone. The HTTP gateway or the ZooKeeper port runs the same code for the
