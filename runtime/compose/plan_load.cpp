@@ -82,16 +82,6 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
   }
 }
 
-/// Removes the components of unknown types, except those that look like a misspelt built-in type.
-void leave_out_unknown(config::deployment_file& file, const sdk::catalog& known) {
-  std::erase_if(file.components, [&](const auto& component) {
-    const auto& type = component.type.text;
-    if (type.empty() || known.find(type) != nullptr) return false;
-    const auto* const similar = known.find(known.suggest(type));
-    return similar == nullptr || !similar->plugin.empty();
-  });
-}
-
 }  // namespace
 
 bool is_zoo_cfg(const std::string& text) {
@@ -146,7 +136,10 @@ load_result load_tree(const std::string& name, config::located_value root, confi
   }
   auto brought = load_plugins(file, name, where, types, errors, running);
   const auto& known = brought.types ? *brought.types : types;
-  if (missing == missing_code::leave_out) leave_out_unknown(file, known);
+  if (missing == missing_code::leave_out) {
+    std::erase_if(file.components,
+                  [&](const auto& entry) { return known.find(entry.type.text) == nullptr; });
+  }
   report_missing_plugins(file, where, known, errors, running != nullptr);
   auto result = make_plan(file, known, errors);
   if (errors.empty()) check_files(result, file, files, errors);
