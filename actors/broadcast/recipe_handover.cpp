@@ -15,7 +15,9 @@ std::vector<std::string> mounts_gained(const std::map<std::string, sdk::own_moun
   for (const auto& [path, mount] : own) {
     const auto offer = heir.mounts.find(path);
     if (offer == heir.mounts.end() || offer->second.type != mount.type) return {};
-    const bool serves = offer->second.ready && offer->second.supported >= mount.stored;
+    // A new leader may not have read the stored version yet.
+    const auto needed = std::max(mount.stored, mount.supported);
+    const bool serves = offer->second.ready && offer->second.supported >= needed;
     if (!serves && !mount.is_outdated()) return {};
     if (serves && mount.is_outdated()) gained.push_back(path);
   }

@@ -21,11 +21,11 @@ public:
   static constexpr nanoseconds max_delay = std::chrono::minutes{5};
 
   /// Returns the time of the next attempt, or nothing if the timer already waits for one.
-  std::optional<monotonic_time> add(const std::string& id, monotonic_time now) {
+  std::optional<monotonic_time> add(const std::string& id, monotonic_time now, nanoseconds limit) {
     const std::scoped_lock lock{mutex_};
     auto& timer = timers_[id];
     if (timer.retry_at) return std::nullopt;
-    timer.delay = std::clamp(2 * timer.delay, first_delay, max_delay);
+    timer.delay = std::clamp(2 * timer.delay, first_delay, limit);
     timer.retry_at = now + timer.delay;
     return timer.retry_at;
   }

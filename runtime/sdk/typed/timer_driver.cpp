@@ -7,6 +7,7 @@
 
 #include "runtime/sdk/typed/session_marks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
+#include "runtime/sdk/versions/mount_versions.hpp"
 
 namespace troupe::sdk::typed {
 namespace {
@@ -114,7 +115,10 @@ void timer_driver::finished(const attempt& found, error_code error, const std::s
 void timer_driver::back_off(const attempt& failed, error_code error, const std::string& reason) {
   const auto now = actor_.ports().clock.now();
   if (failures_->size() == 0) has_faulty_handler_ = false;
-  const auto next_attempt = failures_->add(failed.id, now);
+  // An upgrade also resumes by itself, and the finding must end with it.
+  const bool is_upgrade = failed.handler == versions::upgrade_batch;
+  const auto next_attempt = failures_->add(
+      failed.id, now, is_upgrade ? failed_timers::first_delay : failed_timers::max_delay);
   if (!next_attempt) return;
   retry_at(*next_attempt);
   if (error == error_code::decision_failed || error == error_code::unimplemented)

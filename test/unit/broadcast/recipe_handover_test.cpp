@@ -45,7 +45,7 @@ TEST_CASE("recipe handover: the leader stays") {
   handover_world it;
   SECTION("with equal recipes") { it.other.mounts.erase("/b"); }
   SECTION("if it would lose a recipe") { it.other.mounts.erase("/a"); }
-  SECTION("if the heir's plugin is too old") { it.board->set_versions("/a", 2, 2); }
+  SECTION("if the heir's plugin is older") { it.board->set_versions("/a", 2, 1); }
   SECTION("if the recipe has not started") { it.other.mounts["/b"].ready = false; }
   SECTION("with an old report") { it.other.is_current = false; }
   SECTION("beside an observer") { it.learner.votes = false; }
