@@ -150,7 +150,8 @@ void expire_group(sdk::txn& txn, const settings& options, const sdk::znode& root
   const auto views = txn.find(group.views());
   if (!views || !views->data.view().empty() || !idle.is_idle(txn, group.views())) return;
   // The write starts another idle period, and wakes the waiting calls, which then register again.
-  if (options.watched->remove(group.name())) return txn.put(group.views(), {});
+  if (options.watched->was_read_after(group.name(), views->stat.mzxid))
+    return txn.put(group.views(), {});
   static_cast<void>(group.erase());  // A later pass continues with a long history.
 }
 

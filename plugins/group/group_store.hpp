@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,16 +27,19 @@ inline constexpr const char* settle_timer = "settle";
 class watched_groups {
 public:
   void add(const sdk::txn& txn, const std::string& name) {
-    if (epoch_ != txn.id().epoch()) names_.clear();
+    if (epoch_ != txn.id().epoch()) last_reads_.clear();
     epoch_ = txn.id().epoch();
-    names_.insert(name);
+    last_reads_[name] = txn.id();
   }
-  /// Returns whether the group was watched.
-  bool remove(const std::string& name) { return names_.erase(name) > 0; }
+  void remove(const std::string& name) { last_reads_.erase(name); }
+  [[nodiscard]] bool was_read_after(const std::string& name, troupe::zxid written) const {
+    const auto found = last_reads_.find(name);
+    return found != last_reads_.end() && found->second > written;
+  }
 
 private:
   std::uint32_t epoch_ = 0;
-  std::set<std::string> names_;
+  std::map<std::string, troupe::zxid> last_reads_;
 };
 
 /// The options and counters of one mount, which all its handlers share.
