@@ -61,8 +61,9 @@ private:
 
   void start_all(const std::string& title) {
     heading(title);
+    if (!plan_.founder.empty()) install(plan_.founder);
     for (const auto& [id, host] : members_)
-      install(host);
+      if (host != plan_.founder) install(host);
     if (!runs_in_place_)
       note("With the archive instead of the package, add its program: install.sh "
            "/opt/troupe/bin/troupe");
@@ -81,7 +82,7 @@ private:
          (order.survivor.empty() ? " restores the backup" : " keeps its data") +
          ", and the others copy its tree.");
     if (runs_in_place_) restore_in_place(order);
-    start_all("Start the members");
+    start_all("Start the members in this order, and do not continue after an error");
     note("\nThen give the clients the new addresses: see docs/operate/disaster.md.");
   }
 
