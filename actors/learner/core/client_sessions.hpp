@@ -17,18 +17,19 @@ class client_sessions {
 public:
   void heard(session_id session, milliseconds timeout, monotonic_time now) {
     sessions_[session] = {timeout, now};
-    extend_max_wait(timeout);
+    widen_waits(timeout);
   }
 
   void forget(session_id session) { sessions_.erase(session); }
-  /// Forgets the clients that were silent for their timeout. Only this lowers `max_wait`.
+  /// Forgets the clients that were silent for their timeout. Only this narrows the waits.
   void forget_absent(monotonic_time now) {
     std::erase_if(sessions_, [&](const auto& known) {
       return now > known.second.heard_at + known.second.timeout;
     });
+    min_wait_.reset();
     max_wait_.reset();
     for (const auto& known : sessions_)
-      extend_max_wait(known.second.timeout);
+      widen_waits(known.second.timeout);
   }
 
   /// Moves the sessions that cannot wait for `silence` to `into`.
@@ -40,7 +41,8 @@ public:
     });
   }
 
-  /// Of the client with the longest timeout. Empty without clients.
+  /// Of the clients with the shortest and the longest timeout. Empty without clients.
+  [[nodiscard]] std::optional<milliseconds> min_wait() const noexcept { return min_wait_; }
   [[nodiscard]] std::optional<milliseconds> max_wait() const noexcept { return max_wait_; }
 
 private:
@@ -49,12 +51,13 @@ private:
     monotonic_time heard_at = {};
   };
 
-  void extend_max_wait(milliseconds timeout) {
+  void widen_waits(milliseconds timeout) {
+    min_wait_ = std::min(min_wait_.value_or(timeout), timeout / 3);
     max_wait_ = std::max(max_wait_.value_or(milliseconds{0}), timeout / 3);
   }
 
   std::map<session_id, entry> sessions_;
-  std::optional<milliseconds> max_wait_;
+  std::optional<milliseconds> min_wait_, max_wait_;
 };
 
 }  // namespace troupe::zk_learner

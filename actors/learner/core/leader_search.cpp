@@ -62,6 +62,7 @@ std::string leader_search::member_report() const {
 void leader_search::skip_leader() {
   const auto leader = std::ranges::find(addresses_, address_) - addresses_.begin();
   next_ = (static_cast<std::size_t>(leader) + 1) % addresses_.size();
+  round_was_accepted_ = next_ != 0;  // A partial round cannot show that there is no leader.
 }
 
 nanoseconds leader_search::connect_limit() const {

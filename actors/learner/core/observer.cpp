@@ -42,18 +42,20 @@ void observer::continue_backoff(nanoseconds age, nanoseconds wait) {
 // ----------------------------------------------------------------- the link
 
 void observer::at(monotonic_time now) {
-  now_ = now;
-  if (state_ != state::serving || now_ <= serves_until()) return;
+  const bool has_expired = state_ == state::serving && now > serves_until();
+  const bool was_paused = now - std::exchange(now_, now) > 4 * probe_interval();
+  if (!has_expired) return;
   link_lost("the leader has answered no probe within sync_limit or a third of the clients' longest "
             "session timeout, or this process was paused");
-  search_.skip_leader();
+  if (!was_paused) search_.skip_leader();
 }
 
-/// Once no client can wait any longer, looking for another leader costs nothing.
+/// The link ends once no client can wait any longer, or if a pause prevents a timely disconnect.
 monotonic_time observer::serves_until() const {
-  const auto wait = clients_.max_wait();
-  if (!wait) return confirmed_at_ + settings_.sync_limit;
-  return confirmed_at_ + std::clamp<nanoseconds>(*wait, 4 * probe_interval(), settings_.sync_limit);
+  const auto limit = [this, max = settings_.sync_limit](std::optional<nanoseconds> wait) {
+    return std::clamp(wait.value_or(max), 4 * probe_interval(), max);
+  };
+  return std::min(confirmed_at_ + limit(clients_.max_wait()), now_ + limit(clients_.min_wait()));
 }
 
 void observer::disconnect_overdue_clients() {

@@ -321,6 +321,10 @@ TEST_CASE("observer: a short stall disconnects only the clients with short sessi
   CHECK(pair.run_for(1s) == observed::serving);
   CHECK(rig.disconnects == std::vector{client_session});
   CHECK(rig.dialed.size() == 1);
+
+  // After a pause of this process, the gateways must not answer a session that may have expired.
+  rig.core.touch({client_session});
+  CHECK(rig.core.serves_until() == rig.now + 2s);
 }
 
 TEST_CASE("observer: it keeps trying the other members while the leader hangs", "[learner]") {
@@ -328,7 +332,8 @@ TEST_CASE("observer: it keeps trying the other members while the leader hangs", 
   auto& rig = pair.rig;
   pair.leader.configuration = "server.1=zk:2888:3888\nserver.2=other:2:3\nversion=0";
   REQUIRE(pair.run_for(1s) == observed::serving);
-  rig.wait(11s);
+  for (int step = 0; step < 105; ++step)
+    rig.wait(100ms);
   for (int round = 0; round < 10; ++round) {
     REQUIRE(rig.dialed.back() == "other:2");
     rig.core.link_lost("refused", false);
