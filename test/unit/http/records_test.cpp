@@ -278,13 +278,14 @@ TEST_CASE("http connection: a body needs a minimum rate, and has no total time",
 TEST_CASE("http connection: a response needs a minimum rate, and has no total time", "[http]") {
   gateway_rig rig;
   const bool is_steady = GENERATE(true, false);
+  const bool reports_room = GENERATE(true, false);
   const auto& client = rig.connect(read_request, 0);
   rig.run();
   rig.reply_with_data(rig.sent.token, std::string(850'000, 'x') + "end");
   for (int second = 0; second < 9; ++second) {
     rig.run(1s);
     client.stream->room = is_steady ? 100'000 : 100;
-    client.events->writable();
+    if (reports_room) client.events->writable();
   }
   client.make_room();
   CHECK(client.take_output().ends_with("end") == is_steady);

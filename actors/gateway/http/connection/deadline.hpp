@@ -20,6 +20,7 @@ public:
 
   /// Replaces the earlier deadline.
   void set(nanoseconds delay);
+  [[nodiscard]] bool is_set() const noexcept { return due_.has_value(); }
   void clear() noexcept { due_.reset(); }
 
 private:

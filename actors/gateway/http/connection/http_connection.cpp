@@ -45,6 +45,11 @@ void http_connection::writable() {
 }
 
 void http_connection::on_deadline() {
+  if (is_writing()) {
+    // The kernel reports room only after a third of its buffer has left, which can take longer.
+    socket_.unblock();
+    if (flush() && (deadline_.is_set() || !socket_.has_output())) return advance();
+  }
   if (request_)
     request_->expire();
   else
@@ -183,11 +188,14 @@ bool http_connection::flush() {
   const bool is_connected = socket_.flush();
   if (const auto sent = socket_.take_sent(); sent > 0) {
     identity_.report(gateway_.traffic, gateway_.ports.clock.now(), socket_.take_received(), sent);
-    if (request_ && (request_->state() == request_state::writing ||
-                     request_->state() == request_state::finishing))
-      note_progress(sent);
+    if (is_writing()) note_progress(sent);
   }
   return is_connected;
+}
+
+bool http_connection::is_writing() const noexcept {
+  return request_ && (request_->state() == request_state::writing ||
+                      request_->state() == request_state::finishing);
 }
 
 void http_connection::note_progress(std::size_t bytes) {

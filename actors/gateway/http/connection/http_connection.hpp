@@ -68,6 +68,7 @@ private:
   void drop_request();
   /// Returns false if the connection is lost.
   bool flush();
+  [[nodiscard]] bool is_writing() const noexcept;
   void note_progress(std::size_t bytes);
 
   const std::uint64_t number_;
