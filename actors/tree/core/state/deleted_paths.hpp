@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/digest.hpp"
@@ -27,6 +28,8 @@ public:
                                  const node_store& nodes) const {
     // Some of these znodes show derived data, which change without a new version.
     if (is_at_or_below(path, "/zookeeper")) return true;
+    // A client may have seen this version in a history that a restore has discarded.
+    if (nodes.find(restores_path) != nullptr) return true;
     if (!looks_sequential(path) && !filter_.test(place_hash(path) % filter_bits)) return false;
     for (const node* at = &present; at != &nodes.root();) {
       at = nodes.parent(*at);
