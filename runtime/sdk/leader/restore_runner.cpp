@@ -113,12 +113,12 @@ void restore_runner::retry_step(error_code error, std::string_view reason) {
 void restore_runner::finish() { std::exchange(pass_, nullptr)->done(); }
 
 void restore_runner::add_finding(std::vector<std::pair<std::string, std::string>>& facts) const {
-  if (!pass_ || !pass_->has_failed) return;
+  if (!hook_) return;
   health::add_finding(facts,
                       {.name = "restore_hook_failed",
                        .subject = "recipes that cannot start after a restore",
                        .advice = "the event of this name in the leader's log gives the reason"},
-                      1);
+                      pass_ && pass_->has_failed ? 1 : 0);
 }
 
 }  // namespace troupe::sdk::leader

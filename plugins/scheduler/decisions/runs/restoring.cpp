@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/text.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/tasks/life.hpp"
@@ -14,12 +15,21 @@ constexpr std::size_t max_held_fire_times = 1'000;
 /// The record of a task can be large.
 constexpr std::size_t max_revoked_per_step = 32;
 
+/// A worker's multi has committed its own writes with this report, so the outcome must count.
+bool has_unread_outcome(book& with, const std::string& assignment) {
+  const auto found = with.tree().node(assignment + "/report");
+  if (!found) return false;
+  const auto report = read_report(found->data.view());
+  return report && report->state != report_text::what::running;
+}
+
 /// The lost interval may have had later attempts, so this one must not continue under its fence.
 /// Its worker has the grace period to stop. A cancelled attempt is stopping already.
 void revoke_assignment(book& with, const std::string& worker, const task_name& name) {
+  const auto path = with.paths().assignment(worker, name);
   auto* task = with.task(name);
   if (task == nullptr || !is_held(task->state) || task->state == task_state::cancelling ||
-      task->attempts.back().worker != worker)
+      task->attempts.back().worker != worker || has_unread_outcome(with, path))
     return;
   with.definition(name, *task);  // Refuses before any change if the run is corrupt.
   const auto& job = with.definition(name.job, with.run(name.job, name.run)->revision).job;
@@ -29,7 +39,6 @@ void revoke_assignment(book& with, const std::string& worker, const task_name& n
     rearm(with, name, *task);
   else
     move(with, name, *task, task_state::lost, reason::worker_gone);
-  const auto path = with.paths().assignment(worker, name);
   with.tree().remove(path + "/report", troupe::any_version);
   with.tree().remove(path, troupe::any_version);
 }
@@ -62,7 +71,10 @@ std::string handle_restore(book& with, const troupe::restore_info& restore,
     make_folders(with);
     auto shared = with.mount_trigger();
     shared.fence = std::max(shared.fence, restore.token_floor());
-    if (!restore.run_missed) shared.lost_until = restore.time.ms;
+    if (!restore.run_missed) {
+      shared.lost_until = restore.time.ms;
+      shared.gaps.clock_offset = with.clock_offset();
+    }
     with.set_mount_trigger(std::move(shared));
   }
   return revoke_assignments(with, position);
@@ -72,8 +84,14 @@ std::uint64_t fence_floor(book& with) {
   return troupe::zxid::of(troupe::zxid{with.mount_trigger().fence}.epoch(), 1).value;
 }
 
+instant lost_interval_end(book& with) {
+  const auto& shared = with.mount_trigger();
+  // A later step backwards shows that the restore's clock was ahead.
+  return shared.lost_until + std::min<duration>(with.clock_offset() - shared.gaps.clock_offset, 0);
+}
+
 bool hold_if_lost(book& with, const std::string& job, instant due) {
-  if (due > with.mount_trigger().lost_until) return false;
+  if (due > lost_interval_end(with)) return false;
   auto& held = trigger_of(with, job).held;
   if (!std::ranges::binary_search(held, due)) held.insert(std::ranges::upper_bound(held, due), due);
   if (held.size() > max_held_fire_times) {

@@ -18,6 +18,9 @@ std::string handle_restore(book& with, const troupe::restore_info& restore,
 /// The lowest fence of a new attempt. It exceeds every fence that a restore has lost.
 std::uint64_t fence_floor(book& with);
 
+/// Fire times up to this one may have run before a restore.
+instant lost_interval_end(book& with);
+
 /// Returns false, and does nothing, unless the fire time may have run in a lost interval.
 bool hold_if_lost(book& with, const std::string& job, instant due);
 

@@ -45,7 +45,7 @@ void note_evicted(book& with, const std::string& job, instant first, instant las
 /// `step` is the clock step that has just been noticed, or 0.
 void note_missed(book& with, const std::string& job, const schedule& when, dropped_range missed,
                  duration step) {
-  const auto lost_until = std::min(missed.last, with.mount_trigger().lost_until);
+  const auto lost_until = std::min(missed.last, lost_interval_end(with));
   if (missed.first <= lost_until) {
     auto lost = missed;
     lost.last = last_within(when, missed.first - 1, lost_until).value_or(missed.first);

@@ -1,0 +1,78 @@
+/// The rules after a restore that the model does not cover.
+#include <catch2/catch.hpp>
+
+#include "decisions/runs/explaining.hpp"
+#include "decisions/runs/restoring.hpp"
+#include "desk.hpp"
+
+namespace scheduler_restore_tests {
+namespace {
+
+using namespace scheduler;
+
+struct restored_mount : scheduler_tests::desk {
+  explicit restored_mount(misfire_policy policy = misfire_policy::fire_once,
+                          std::uint32_t shards = 0) {
+    auto payout = scheduler_tests::job("pay", {scheduler_tests::task("t")});
+    payout.schedule = "0 5 * * *";
+    payout.misfire.policy = policy;
+    payout.tasks.front().shards = shards;
+    decide([&](book& with) { define_job(with, payout); });
+  }
+
+  void restore() {
+    std::string position;
+    do {
+      position = decide([&](book& with) {
+        return handle_restore(with, {.epoch = 7, .time = tree.now()}, position);
+      });
+    } while (!position.empty());
+  }
+  void assign_run() {
+    worker("w", 1, "slots: 100");
+    decide([](book& with) { request_run(with, {"pay", "1", "", false}); });
+    assign(100);
+  }
+  trigger_record fire_job() {
+    decide([](book& with) { fire(with, "pay"); });
+    return decide([](book& with) { return *with.trigger("pay"); });
+  }
+};
+
+TEST_CASE("a restore holds the fire times that misfire would start") {
+  using enum misfire_policy;
+  for (const auto& [policy, count] : {std::pair{skip, 0U}, {fire_once, 1U}, {fire_all, 3U}}) {
+    restored_mount mount{policy};
+    mount.pass(3 * one_day);
+    mount.restore();
+    const auto trigger = mount.fire_job();
+    const bool holds_only_those = trigger.held.size() == count && trigger.active.empty();
+    CHECK(holds_only_those);
+    CHECK_THAT(mount.decide([](book& with) { return explain_job(with, "pay"); }),
+               Catch::Contains("lost interval") && !Catch::Contains("no leader"));
+    mount.tree.set_time({trigger.next});
+    CHECK(mount.fire_job().active.size() == 1);
+  }
+}
+
+TEST_CASE("a restore under a clock that was ahead holds nothing after the correction") {
+  restored_mount mount;
+  mount.pass(30 * one_day);
+  mount.restore();
+  mount.tree.step_calendar(troupe::milliseconds{-30 * one_day});
+  mount.tree.set_time({mount.fire_job().next});
+  CHECK(mount.fire_job().active.size() == 1);
+}
+
+TEST_CASE("a restore revokes a large inbox, except a task whose outcome is stored") {
+  restored_mount mount{misfire_policy::skip, 70};
+  mount.assign_run();
+  const auto inbox = mount.common.paths.inbox("w");
+  REQUIRE(mount.node_names(inbox).size() == 70);
+  mount.put_node(inbox + "/pay.k-1.t~5/report", "state: succeeded\nattempt: 1\nfence: 1\n\n");
+  mount.restore();
+  CHECK(mount.node_names(inbox) == std::set<std::string>{"pay.k-1.t~5"});
+}
+
+}  // namespace
+}  // namespace scheduler_restore_tests
