@@ -334,6 +334,14 @@ groups:
           summary: "The leader lacks a recipe that another member has in {{ $labels.job }}."
           description: Mount the same recipes on all voters.
 
+      - alert: TroupeRecipeUpgrade
+        expr: max by (job, finding) (troupe_health_finding{finding=~"recipe_upgrade_failed|recipe_outdated"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The upgrade of a recipe in {{ $labels.job }} is incomplete: {{ $labels.finding }}."
+          description: Run troupe doctor, which names the mount, and the failing step or the member.
+
       - alert: TroupeUnservedMount
         expr: max by (job, finding) (troupe_health_finding{finding="unserved_mount"}) == 1
         for: 1h

@@ -451,6 +451,10 @@ tests:
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="unserved_mount"}'
         values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="recipe_upgrade_failed"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="recipe_outdated"}'
+        values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="watches_refused"}'
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="waiting_refused"}'
@@ -486,6 +490,8 @@ tests:
           - { labels: '{alertname="TroupeTimersFailing", finding="timers_failing"}', value: 1 }
           - { labels: '{alertname="TroupeLeaderLacksRecipe", finding="leader_lacks_recipe"}', value: 1 }
           - { labels: '{alertname="TroupeUnservedMount", finding="unserved_mount"}', value: 1 }
+          - { labels: '{alertname="TroupeRecipeUpgrade", finding="recipe_upgrade_failed"}', value: 1 }
+          - { labels: '{alertname="TroupeRecipeUpgrade", finding="recipe_outdated"}', value: 1 }
           - { labels: '{alertname="TroupeWatchesRefused", finding="watches_refused"}', value: 1 }
           - { labels: '{alertname="TroupeWaitingRefused", finding="waiting_refused"}', value: 1 }
           - { labels: '{alertname="TroupeDeploymentInvalid", finding="deployment_invalid"}', value: 1 }

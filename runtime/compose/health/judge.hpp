@@ -51,6 +51,8 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"quarantine", "quarantine"},
     {"timers_failing", "component"},
     {"leader_lacks_recipe", "difference"},
+    {"recipe_upgrade_failed", "component"},
+    {"recipe_outdated", "component"},
     {"unserved_mount", "component"},
     {"tree_nearly_full", "budget"},
     {"bulk_nearly_full", "budget"},

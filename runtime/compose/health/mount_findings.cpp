@@ -1,5 +1,8 @@
-// The findings about failing timers, and about mounts that the leader or all members lack.
+// The findings about timers and data versions, and about mounts that the leader or all members
+// lack.
 #include <algorithm>
+
+#include <troupe/sdk/removable_metrics.hpp>
 
 #include "runtime/compose/health/judgement.hpp"
 #include "runtime/compose/health/wording.hpp"
@@ -19,6 +22,25 @@ void check_timers(judgement& judged, const member_report::component& recipe) {
            "timers " +
                recipe.name + "` lists them, and --drop deletes them")
       .detail = text_in(recipe.status, "timer_failure");
+}
+
+void check_data_version(judgement& judged, const member_report::component& recipe) {
+  if (text_in(recipe.status, "data_upgrade") == "failed") {
+    judged
+        .add("recipe_upgrade_failed", severity::warning,
+             "a step of the data upgrade of the mount " + recipe.mount + " fails",
+             "repair the znode that the error names, or install a fixed plugin; the upgrade then "
+             "continues")
+        .detail =
+        text_in(recipe.status, std::string{sdk::finding_detail_prefix} + "recipe_upgrade_failed");
+  }
+  if (const auto members = text_in(recipe.status, "outdated_members"); !members.empty()) {
+    judged.add("recipe_outdated", severity::warning,
+               "the mount " + recipe.mount + " has data version " +
+                   text_in(recipe.status, "data_version_stored") + ", which the plugin on member " +
+                   members + " cannot serve",
+               "install the newer plugin there, and restart one member at a time");
+  }
 }
 
 void check_leaders_recipes(judgement& judged) {
@@ -59,8 +81,10 @@ void check_unserved_mounts(judgement& judged) {
 }  // namespace
 
 void judge_mounts(judgement& judged) {
-  for (const auto& component : judged.report.components)
+  for (const auto& component : judged.report.components) {
     check_timers(judged, component);
+    check_data_version(judged, component);
+  }
   check_leaders_recipes(judged);
   check_unserved_mounts(judged);
 }

@@ -61,6 +61,8 @@ public:
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
     // An administrator can drop timers, whatever the recipe's code does.
     if (parent_path(what.path) == mount_ + "/.sdk/timers") return std::nullopt;
+    // An administrator must be able to delete a version that a client has forged.
+    if (what.path == versions_->path()) return std::nullopt;
     versions_->admit(tree);
     read_only_tree view{tree};
     txn in{view, mount_};

@@ -120,14 +120,15 @@ void typed_actor::decide_call(const leader::open_call& open) {
       method->method.name,
       [keep = handlers_, method, call = open.preferred_attempt(), may_wait = open.progress.may_wait,
        kept_results = open.progress.keeps_results, note = open.progress.note, top = mount(),
-       remembered = remembered_bytes_, rules = versions_, gate = gate()](decision_tree& tree) {
+       remembered = remembered_bytes_, rules = versions_,
+       awaits_handover = upgrader_->awaits_handover(), gate = gate()](decision_tree& tree) {
         txn in{tree, top, call.session, call.who};
         in.set_previous_note(note);
         call_record record{tree, top, method->method, call};
         auto earlier = record.recall();
         if (!earlier) earlier = legacy_calls::recall(in, record.options_id());
         if (earlier) return run_result{.results = *earlier, .recalled = true};
-        rules->admit_call(tree);
+        rules->admit_call(tree, awaits_handover);
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired,
                       "the caller's session has ended; open a new one");

@@ -33,7 +33,14 @@ progress continue_upgrade(txn& in, const std::vector<upgrade_step>& steps) {
   auto stored = version_in(in);
   if (!stored.position) return progress::done;
   const auto& step = steps.at(stored.number - 2);
-  stored.position = step ? step(in, *stored.position) : std::string{};
+  const auto writes = in.writes();
+  auto next = step ? step(in, *stored.position) : std::string{};
+  if (!next.empty() && next == *stored.position && in.writes() == writes) {
+    txn::refuse(error_code::bad_arguments,
+                "the upgrade step changes nothing and returns its own position, so it would never "
+                "end; report this to the plugin's author");
+  }
+  stored.position = std::move(next);
   if (stored.position->empty()) stored.position.reset();
   store_version(in, stored);
   if (stored.position) return progress::more;
@@ -72,16 +79,10 @@ void mount_versions::admit(tree_view& tree) const {
   if (stored > supported_) refuse_outdated(error_code::throttled, stored);
 }
 
-void mount_versions::admit_call(tree_view& tree) const {
+void mount_versions::admit_call(tree_view& tree, bool awaits_handover) const {
   const auto stored = read_version(tree, path_).number;
   if (stored <= supported_) return;
-  const auto may_serve = [&](const auto& entry) {
-    const auto& [is_current, mounts] = entry.second;
-    const auto found = mounts.find(mount_);
-    return !is_current ||
-           (found != mounts.end() && (!found->second.ready || found->second.supported >= stored));
-  };
-  const bool can_wait = std::ranges::any_of(board_->others(), may_serve);
+  const bool can_wait = awaits_handover && !board_->others().empty();
   refuse_outdated(can_wait ? error_code::not_leader : error_code::unimplemented, stored);
 }
 

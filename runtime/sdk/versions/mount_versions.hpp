@@ -37,8 +37,8 @@ public:
   /// Precedes every handler.
   /// @throws decision_refused with `throttled` if the plugin is too old for the data.
   void admit(tree_view& tree) const;
-  /// The same for a call, which its gateway repeats if another member may serve it.
-  void admit_call(tree_view& tree) const;
+  /// The same for a call, which its gateway repeats while the leader `awaits_handover`.
+  void admit_call(tree_view& tree, bool awaits_handover) const;
 
   /// Says why the version cannot rise above `stored`. Empty if all members offer the next one.
   [[nodiscard]] std::string obstacle(std::uint32_t stored) const;

@@ -13,20 +13,7 @@ constexpr milliseconds offer_poll_interval{500};
 /// A batch without progress for this long has stalled. A failed step waits as long.
 constexpr milliseconds step_retry_delay{5000};
 
-constexpr const char* failed_step_advice =
-    "repair the znode that the error names, or install a fixed plugin; the upgrade then continues";
-
-void add_outdated_finding(recipe::status_facts& facts, const std::vector<server_id>& members) {
-  std::string ids;
-  for (const auto member : members)
-    ids += (ids.empty() ? "" : ", ") + std::to_string(member.value);
-  health::add_finding(facts,
-                      {.name = "recipe_outdated",
-                       .subject = "members whose plugin is too old for its data",
-                       .advice = "install the newer plugin on member " + ids +
-                                 ", and restart one member at a time"},
-                      members.size());
-}
+constexpr milliseconds max_handover_wait{5000};
 
 }  // namespace
 
@@ -58,7 +45,11 @@ void upgrader::read() {
 
 void upgrader::review() {
   const auto number = latest_->stored.number;
-  if (number > versions_->supported()) return;
+  if (number > versions_->supported()) {
+    handover_deadline_ =
+        actor_.start_timer(max_handover_wait, [this] { awaits_handover_ = false; });
+    return;
+  }
   if (latest_->stored.position)
     return later(step_retry_delay, [this, number] { run_step(number); });
   if (number >= versions_->offered()) return;
@@ -86,10 +77,11 @@ void upgrader::run_step(std::uint32_t target) {
 
 void upgrader::step_failed(std::uint32_t target, const std::string& reason) {
   if (!std::exchange(failure_, reason).empty()) return;
-  log::error("recipe_upgrade_failed", {{"mount", versions_->mount()},
-                                       {"data_version", target},
-                                       {"reason", reason},
-                                       {"do", failed_step_advice}});
+  log::error("recipe_upgrade_failed",
+             {{"mount", versions_->mount()},
+              {"data_version", target},
+              {"reason", reason},
+              {"do", "repair the znode that the reason names, or install a fixed plugin"}});
 }
 
 void upgrader::later(nanoseconds delay, std::function<void()> action) {
@@ -120,12 +112,10 @@ void upgrader::add_facts(recipe::status_facts& facts) const {
     facts.emplace_back("data_upgrade", "waiting");
     facts.emplace_back("data_upgrade_obstacle", obstacle());
   }
-  health::add_finding(facts,
-                      {.name = "recipe_upgrade_failed",
-                       .subject = "upgrade steps that fail",
-                       .advice = failed_step_advice},
-                      failure_.empty() ? 0 : 1);
-  add_outdated_finding(facts, versions_->outdated_members(stored.number));
+  std::string outdated;
+  for (const auto member : versions_->outdated_members(stored.number))
+    outdated += (outdated.empty() ? "" : ", ") + std::to_string(member.value);
+  if (!outdated.empty()) facts.emplace_back("outdated_members", outdated);
 }
 
 }  // namespace troupe::sdk::versions

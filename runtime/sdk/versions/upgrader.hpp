@@ -12,7 +12,7 @@
 namespace troupe::sdk::versions {
 
 /// Starts each upgrade, whose further steps are a batch. If that batch stalls, because a step fails
-/// or its timer was dropped, the upgrader runs the step itself, and reports its error. Exists for
+/// or its timer is gone, the upgrader runs the step itself, and reports its error. Exists for
 /// one term as leader.
 class upgrader {
 public:
@@ -29,6 +29,8 @@ public:
 
   /// The version's znode has changed.
   void changed();
+  /// True early in the term, when an outdated leader may still find a member that can serve.
+  [[nodiscard]] bool awaits_handover() const noexcept { return awaits_handover_; }
   void add_facts(recipe::status_facts& facts) const;
 
 private:
@@ -46,6 +48,8 @@ private:
   bool is_deciding_ = false;  ///< A decision is in flight, and `next_` does not run.
   std::string failure_;       ///< The error of the step at the present position, or empty.
   timer next_;
+  bool awaits_handover_ = true;
+  timer handover_deadline_;  ///< Runs only if the plugin is outdated.
 };
 
 }  // namespace troupe::sdk::versions

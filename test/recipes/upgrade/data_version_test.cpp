@@ -7,7 +7,7 @@
 #include <troupe/testing/memory_tree.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
-#include "runtime/sdk/versions/stored_version.hpp"
+#include "runtime/sdk/versions/mount_versions.hpp"
 #include "schemas/shows.capnp.h"
 
 namespace troupe::testing {
@@ -172,6 +172,14 @@ TEST_CASE("a stored version keeps its bytes, and any position survives") {
       version.position->push_back(static_cast<char>(random.below(64)));
     REQUIRE(decode_version(encode_version(version)) == version);
   }
+}
+
+TEST_CASE("a step without progress fails") {
+  memory_tree tree;
+  sdk::txn txn{tree, "/m"};
+  txn.put(sdk::znode{"/m/.sdk/version"}, "2\na");
+  const sdk::upgrade_step stuck = [](sdk::txn&, const std::string& position) { return position; };
+  CHECK_THROWS_AS(sdk::versions::continue_upgrade(txn, {stuck}), decision_refused);
 }
 
 TEST_CASE("repeated updates do not grow a record, and spare other data") {

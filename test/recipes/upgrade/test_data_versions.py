@@ -81,13 +81,13 @@ class RollingUpgrade(unittest.TestCase):
         self.configure(1, 2)
         self.troupe("reload")
         self.expect_listed("/shows: data version 1; offered: 2; upgrade failed")
-        self.assertRegex(self.diagnosis(), "upgrade steps that fail.*/shows/stray")
+        self.assertRegex(self.diagnosis(), "mount /shows fails.*/shows/stray")
         self.troupe("delete", "/shows/stray")
         self.expect_listed("/shows: data version 2; offered: 2")
-        self.assertNotIn("upgrade steps that fail", self.diagnosis())
+        self.assertNotIn("mount /shows fails", self.diagnosis())
 
         self.restart(2, 1)
-        wait_until(lambda: "newer plugin on member 2" in self.diagnosis(), "the finding")
+        wait_until(lambda: "member 2 cannot serve" in self.diagnosis(), "the finding")
         self.assertEqual(json.loads(self.troupe("call", "shows", "get", "show=lear", "--json")),
                          {"title": "King Lear", "free": 90, "price": 25})
         [listed] = json.loads(self.troupe("recipe", "list", "--json"))["recipes"]
