@@ -29,14 +29,21 @@ std::string sign_of_use(const restore_options& options, sdk::disk& target) {
   return "";
 }
 
-/// The directory may be corrupt, so this takes whatever is readable.
-std::uint32_t highest_epoch_in(sdk::disk& directory) {
+struct replaced_epoch {
   std::uint32_t highest = 0;
-  if (const auto epochs = storage::read_epochs(directory); epochs && *epochs)
-    highest = (*epochs)->accepted;
-  if (const auto snapshots = storage::list_snapshots(directory); snapshots && !snapshots->empty())
-    highest = std::max(highest, snapshots->back().epoch());
-  return highest;
+  bool is_unused = false;  ///< A restore has chosen it, and no server has begun an epoch since.
+};
+
+/// The directory may be corrupt, so this takes whatever is readable.
+replaced_epoch epoch_in(sdk::disk& directory) {
+  const auto snapshots = storage::list_snapshots(directory);
+  const auto newest = snapshots && !snapshots->empty() ? snapshots->back() : zxid{};
+  const auto stored = storage::read_epochs(directory);
+  if (!stored || !*stored) return {newest.epoch()};
+  const auto& epochs = **stored;
+  return {std::max(epochs.accepted, newest.epoch()), !epochs.shared &&
+                                                         newest == zxid::of(epochs.accepted, 1) &&
+                                                         has_file(directory, origin_file)};
 }
 
 std::optional<server_id> server_in(sdk::disk& directory) {
@@ -44,13 +51,22 @@ std::optional<server_id> server_in(sdk::disk& directory) {
   return identity && *identity ? std::optional{(*identity)->server} : std::nullopt;
 }
 
-result<std::uint32_t> choose_epoch(std::uint32_t highest, const restore_options& options) {
+result<std::uint32_t> choose_epoch(const restore_source& source, const replaced_epoch& replaced,
+                                   const restore_options& options) {
+  auto highest = std::max(source.epoch, replaced.highest);
   if (highest > internal::max_restore_epoch - internal::restore_epoch_gap) {
     return failure{"the source or " + options.directory + " has the epoch " +
                    std::to_string(highest) +
                    ", which cannot be raised; copy the znodes with 'troupe tree-export --from'"};
   }
-  return std::max(internal::restore_epoch(highest, options.now), options.min_epoch);
+  // An unused epoch has no unknown successors, so a repeated restore needs no gap after it.
+  if (replaced.is_unused) {
+    const bool is_source =
+        source.epoch == replaced.highest && source.info.last == zxid::of(replaced.highest, 1);
+    highest = is_source ? 0 : source.epoch;
+  }
+  return std::max(
+      {internal::restore_epoch(highest, options.now), replaced.highest + 1, options.min_epoch});
 }
 
 restore_info begin_new_history(tree::state& state, std::uint32_t epoch,
@@ -108,7 +124,7 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
   auto source = load_source(options, replaces);
   if (!source) return source.error();
   const auto epoch =
-      choose_epoch(std::max(source->epoch, replaces ? highest_epoch_in(*replaced) : 0), options);
+      choose_epoch(*source, replaces ? epoch_in(*replaced) : replaced_epoch{}, options);
   if (!epoch) return epoch.error();
 
   const auto server = options.server || !replaces ? options.server : server_in(*replaced);

@@ -1,5 +1,6 @@
 // `troupe backup restore`.
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <ostream>
@@ -45,6 +46,15 @@ std::uint32_t next_min_epoch(const restore_info& record) {
   return std::min(record.epoch + internal::restore_epoch_gap, internal::max_restore_epoch);
 }
 
+std::string further_restore_text(const restore_info& record) {
+  constexpr std::int64_t first_elections = 10;
+  const std::chrono::minutes lead{first_elections + record.epoch -
+                                  internal::clock_epoch(record.time)};
+  return "Until " + utc_text((record.time + lead).ms) +
+         ", a further restore of older data into an empty directory needs --min-epoch " +
+         std::to_string(next_min_epoch(record)) + ".\n";
+}
+
 std::string consequences_text(const offline::restore_report& report, bool keeps_sessions) {
   const auto& record = report.record;
   const auto since = record.source_time.ms > 0 ? utc_text(record.source_time.ms) : "the start";
@@ -59,13 +69,9 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
               : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
   text += keeps_sessions ? "The source's sessions survive.\n" : "No session can resume.\n";
   if (!report.kept.empty()) text += "The replaced data is in " + harmless(report.kept) + ".\n";
-  text += record.epoch > internal::clock_epoch(record.time)
-              ? "The epoch is ahead of the clock. A further restore"
-              : "Within the next minutes, a further restore";
-  return text + " into an empty directory needs --min-epoch " +
-         std::to_string(next_min_epoch(record)) +
-         ".\nNext, start this server. In an ensemble, start the others with empty data "
-         "directories.\n";
+  return text + further_restore_text(record) +
+         "Next, start this server, and any other members with empty data directories. Then save a "
+         "new backup.\n";
 }
 
 void print_restore(const offline::restore_report& report, const offline::restore_options& options,

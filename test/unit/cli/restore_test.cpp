@@ -97,10 +97,10 @@ TEST_CASE("restore: the epoch exceeds that of the replaced directory, also a cor
   CHECK_FALSE(restore(data.options).ok());
   data.options.replace = true;
   CHECK(restore(data.options)->server == server_id{7});
-  CHECK(data.epoch_in() == 510'000);
+  CHECK(data.epoch_in() == 500'001);  // No server has used the first restore.
   fs::resize_file(data.options.directory + "/epochs", 3);
   REQUIRE(restore(data.options).ok());
-  CHECK(data.epoch_in() == 520'000);
+  CHECK(data.epoch_in() == 510'001);
 }
 
 TEST_CASE("restore: a directory that is its own source survives an interruption at every step") {
@@ -121,7 +121,7 @@ TEST_CASE("restore: a directory that is its own source survives an interruption 
     REQUIRE((is_refused || epoch == 500'000 || epoch == 525'600));
 
     REQUIRE(restore(options).ok());
-    CHECK(data.epoch_in() == (epoch == 525'600 ? 535'600U : 525'600U));
+    CHECK(data.epoch_in() == (epoch == 525'600 ? 525'601U : 525'600U));
     CHECK(data.epoch_in("before-restore-20270101T000000Z") == 500'000);
     CHECK_FALSE((data.has("creating") || data.has("restore-moving") || data.has("restore-moved")));
     if (disk->has_failed()) continue;
