@@ -73,7 +73,7 @@ int record_backup(workplace& at, std::int64_t warn_after_ms) {
   const blob data{std::string_view{text}};
   auto error = at.with.write(set_data_op{path, data}).front().error;
   if (error == error_code::no_node)
-    error = at.with.write(create_op{path, data, client::open_acl()}).front().error;
+    error = at.with.write(create_op{path, data, znodes::open_acl()}).front().error;
   if (error == error_code::ok || error == error_code::node_exists) return exit_ok;
   at.err << "troupe: the backup is saved, but the ensemble has not recorded it; check the next "
             "error\n";
