@@ -15,7 +15,11 @@ import (
 const (
 	checkInterval = 250 * time.Millisecond // Timers do not notice a suspension of the machine.
 	closeTimeout  = 3 * time.Second
-	idleWait      = 30 * time.Second
+
+	idleWait = 25 * time.Second // Many proxies end a request after 30 s.
+	// Polls stay short for this long after a failure or a new session, because only a poll's result
+	// ends a helper's outage.
+	settleTime = 10 * time.Second
 
 	spareKeepalives = 10 // At most so many start in the second half of a session's timeout.
 )
@@ -40,6 +44,7 @@ type Session struct {
 }
 
 func (c *Client) openSession(ctx context.Context) (*Session, error) {
+	defer c.transport.noteDisturbance()
 	body, err := api.Marshal(struct {
 		TimeoutMs int64 `json:"timeout_ms"`
 	}{c.options.SessionTimeout.Milliseconds()})
@@ -110,8 +115,7 @@ func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
 		}
 	}
 	r := request{Call: call}
-	// Rarer keepalives would notice a silent member later than short polls do.
-	if idle, ok := ctx.Value(idleKey{}).(context.Context); ok && r.Wait > 0 && s.Timeout <= s.client.transport.timeout {
+	if idle, ok := ctx.Value(idleKey{}).(context.Context); ok && r.Wait > 0 && s.mayIdle() {
 		r = r.withWait(idleWait)
 		r.idle = idle
 	}
@@ -120,6 +124,12 @@ func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
 		return nil, err
 	}
 	return answer.body, nil
+}
+
+// mayIdle is false if the keepalives would notice a silent member later than short polls do.
+func (s *Session) mayIdle() bool {
+	disturbed := s.client.transport.disturbed.Load()
+	return s.Timeout <= s.client.transport.timeout && (disturbed == nil || time.Since(*disturbed) >= settleTime)
 }
 
 func (s *Session) send(parent context.Context, r request) (*response, error) {

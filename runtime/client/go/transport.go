@@ -87,6 +87,12 @@ type transport struct {
 	userAgent    string
 	hasConnected atomic.Bool               // A member has answered, so the TLS settings work.
 	confirmed    atomic.Pointer[time.Time] // The start of the attempt that has succeeded last.
+	disturbed    atomic.Pointer[time.Time] // The last interrupted attempt or new session.
+}
+
+func (t *transport) noteDisturbance() {
+	now := time.Now()
+	t.disturbed.Store(&now)
 }
 
 func (t *transport) send(ctx context.Context, r request) (*response, error) {
@@ -145,6 +151,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 		} else if problem == nil && r.Wait == 0 && t.members.unansweredFor(member, begun) >= share {
 			t.failOver(member, false) // The callers' deadlines are too short for the timer.
 		}
+		t.noteDisturbance()
 		pause := jitter(backoff)
 		backoff = shorter(2*backoff, maxBackoff)
 		if sleep(ctx, pause) && (since(start) >= r.Wait+r.limit || inDoubt && r.key == "") {

@@ -15,7 +15,7 @@ from .queues import QueueTroupe
 from .single import figure
 from .task_crowd import polling_workers, processor_seconds
 
-POLL_PERIOD_S = 30
+POLL_PERIOD_S = 25
 WORKERS = """
 import sys, threading, troupe
 for _ in range(int(sys.argv[2])):
@@ -36,6 +36,7 @@ def idle_workers(folder: pathlib.Path, _timing: Timing, _kinds: list[str], count
             cwd=ROOT / "runtime/client/python", stdin=subprocess.PIPE))
         cleanup.callback(workers.kill)
         wait_until(lambda: polling_workers(Api(polled.http_port)) == count, "the workers' polls")
+        select.select([], [], [], duration_s / 2)  # A new client polls more often.
         before = [processor_seconds(server.pid) for server in (polled, empty)]
         select.select([], [], [], duration_s)  # The period of the measurement.
         return [figure(name, 1000 * (processor_seconds(server.pid) - start) / duration_s, "ms/s")

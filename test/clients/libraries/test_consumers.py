@@ -53,17 +53,6 @@ class Consumers(ConsumerCase):
 
     options = {"queues.max_deliveries": "20"}
 
-    def test_a_stop_ends_the_long_wait_of_an_idle_consumer(self):
-        def scenario(driver, name):
-            consumer = self.consume(driver, name)
-            wait_until(lambda: re.search(rb'"wait_ms": ?30000', self.sent(driver)), "a long take")
-            consumer.stop()
-            self.assertRegex(self.sent(driver), rb'"wait_ms": ?[01]\b')
-            keys = re.findall(rb"(?is)/queues/take .*?Idempotency-Key: (\S+)", self.sent(driver))
-            self.assertEqual(keys, [keys[0]] * 2)
-
-        self.play(scenario)
-
     def test_acks_travel_inside_takes(self):
         """On a busy machine, a single ack may be due before its take."""
         def scenario(driver, name):

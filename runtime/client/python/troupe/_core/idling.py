@@ -3,11 +3,15 @@
 import contextlib
 import contextvars
 import dataclasses
+import time
 from collections.abc import Callable, Iterator
 
 from .transport import Request
 
-IDLE_WAIT_S = 30.0
+IDLE_WAIT_S = 25.0  # Many proxies end a request after 30 s.
+# Polls stay short for this long after a failure or a new session, because only a poll's result
+# ends a helper's outage.
+SETTLE_S = 10.0
 _stop: contextvars.ContextVar[Callable[[], bool] | None] = contextvars.ContextVar(
     "stop", default=None)
 
@@ -22,9 +26,9 @@ def idling(stop: Callable[[], bool]) -> Iterator[None]:
         _stop.reset(token)
 
 
-def prolonged(request: Request) -> Request:
+def prolonged(request: Request, disturbed_at: float) -> Request:
     """Returns a poll with a long wait, and any other request unchanged."""
     stop = _stop.get()
-    if stop is None or not request.wait or stop():
+    if stop is None or not request.wait or stop() or time.monotonic() < disturbed_at + SETTLE_S:
         return request
     return dataclasses.replace(request.waiting_only(IDLE_WAIT_S), stop=stop)

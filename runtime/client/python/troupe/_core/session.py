@@ -59,6 +59,7 @@ class Session:
         opened = await transport.send(Request(
             "POST", "/v1/sessions", encode_json({"timeout_ms": round(timeout * 1000)}),
             JSON_CONTENT, is_write=False))
+        transport.disturbed_at = time.monotonic()
         session = cls(transport, opened.json())
         # Opening may have taken long, so the first deadline needs a keepalive of its own.
         await session._keep_alive_once()
@@ -110,7 +111,7 @@ class Session:
         request = _call_request(component, method, parameters)
         # Rarer keepalives would notice a silent member later than short polls do.
         if self.timeout <= self._transport.timeout:
-            request = prolonged(request)
+            request = prolonged(request, self._transport.disturbed_at)
         return await self._send(request, key or uuid.uuid4().hex)
 
     async def _claim(self, component: str, method: str, parameters: Json, key: str) -> Response:

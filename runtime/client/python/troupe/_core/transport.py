@@ -157,6 +157,7 @@ class Attempts:
             raise error
         if isinstance(error, OutcomeUnknown) and error.problem.get("result_gone"):
             raise error
+        self._transport.disturbed_at = time.monotonic()
         if was_sent and status not in (408, 429, 503):
             self._unconfirmed()
         if status != 429:
@@ -190,6 +191,7 @@ class Transport:
         self._slots = port.mutex(port.max_calls) if port.max_calls else None
         self._served_at: float | None = None  # The last success. It proves the TLS settings.
         self.confirmed_at = -math.inf  # The start of the last attempt that has succeeded.
+        self.disturbed_at = -math.inf  # The last interrupted attempt or new session.
         self._tls_errors: dict[str, str | None] = {}  # Until then: each URL's last one.
 
     async def send(self, request: Request, cancel: Event | None = None,

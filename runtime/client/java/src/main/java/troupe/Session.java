@@ -16,7 +16,8 @@ import troupe.api.Codec;
 public final class Session implements Caller {
   /** How long a {@code close} waits for the server. */
   static final Duration CLOSE_LIMIT = Duration.ofSeconds(3);
-  private static final Duration IDLE_WAIT = Duration.ofSeconds(30);
+  /** Many proxies end a request after 30 s. */
+  private static final Duration IDLE_WAIT = Duration.ofSeconds(25);
   private static final Request KEEPALIVE = Request.harmless("POST", "/v1/sessions/keepalive", null);
   /** At most so many start in the second half of the timeout. */
   private static final int SPARE_KEEPALIVES = 10;
@@ -37,6 +38,7 @@ public final class Session implements Caller {
 
   Session(Transport transport, Duration requestedTimeout, Signal cancel) {
     this.transport = transport;
+    transport.noteDisturbance();
     // A session that a lost response leaves behind owns nothing, and expires.
     record Wanted(long timeoutMs) {}
     byte[] body = Codec.encode(new Wanted(requestedTimeout.toMillis()));
@@ -82,7 +84,8 @@ public final class Session implements Caller {
   /** Returns a caller whose polls may wait long, but return when {@code stop} is true. */
   Caller idling(BooleanSupplier stop) {
     // Rarer keepalives would notice a silent member later than short polls do.
-    if (timeout.compareTo(transport.timeout) > 0 || stop.getAsBoolean()) return this;
+    if (timeout.compareTo(transport.timeout) > 0) return this;
+    if (!transport.hasSettled() || stop.getAsBoolean()) return this;
     return call -> call.waitTime().isZero() ? invoke(call)
         : send(Request.of(transport.components.withComponent(call)).waitingOnly(IDLE_WAIT),
             transport.timeout, stop).body();

@@ -46,6 +46,7 @@ final class Transport {
   private static final Duration RETRY_WINDOW = Duration.ofSeconds(120); // The life of a key.
   private static final Duration MAX_RENEWAL = Duration.ofSeconds(240);
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(250);
+  private static final Duration SETTLE_TIME = Duration.ofSeconds(10);
   private static final int MAX_EARLIER_ATTEMPTS = 2;
   private static final Set<Integer> REFUSED_FOR_NOW = Set.of(408, 429, 503);
   private static final Set<Integer> UNCONFIRMED = Set.of(502, 504);
@@ -65,6 +66,7 @@ final class Transport {
   private volatile String authorization;
   private volatile boolean hasConnected; // A member has responded, so the TLS settings work.
   private volatile Deadline confirmed = Deadline.now(); // The start of the last success.
+  private volatile Deadline settled = Deadline.now();
 
   /** {@code sent} is the start of the attempt that succeeded. */
   record Response(byte[] body, HttpHeaders headers, Deadline sent) {}
@@ -94,6 +96,15 @@ final class Transport {
   /** Returns the time for one attempt of a small request. One URL may stand for many members. */
   Duration share(Duration limit) {
     return limit.dividedBy(MEMBERS_PER_TIMEOUT);
+  }
+
+  /** Keeps polls short for a while, because only a poll's result ends a helper's outage. */
+  void noteDisturbance() {
+    settled = Deadline.after(SETTLE_TIME);
+  }
+
+  boolean hasSettled() {
+    return settled.hasPassed();
   }
 
   Response get(String target) {
@@ -385,6 +396,7 @@ final class Transport {
       boolean changedNothing = REFUSED_FOR_NOW.contains(status) || error instanceof ConnectException
           || error instanceof HttpConnectTimeoutException || error instanceof SSLHandshakeException
           || error instanceof UnknownHostException || Tunnel.isRefusal(error);
+      noteDisturbance();
       if (!changedNothing) unconfirmed(exchange);
       if (status != 429) failOver(exchange.route, error instanceof HttpTimeoutException);
       LOG.log(DEBUG, () -> request + " failed on " + exchange.member + ": " + error);
