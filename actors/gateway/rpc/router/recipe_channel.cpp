@@ -51,7 +51,6 @@ void recipe_channel::close() {
 }
 
 void recipe_channel::on(const role::recipe::mounted& message) {
-  attach();  // A second gateway, which may host no recipe, takes the channel when it starts.
   router_->on(message);
   report_new_era();
   // A gateway without recipes may have started later, and taken the channel.
