@@ -116,6 +116,7 @@ struct TreeDigest {
 struct Leave {
   reason @0 :Data;             # for people
   successor @1 :UInt32;        # server id; 0: nobody
+  stays @2 :Bool;              # The sender keeps running, and joins the successor.
 }
 
 struct Entry {

@@ -138,6 +138,7 @@ void put_body(builder into, const zab::leave& m) {
   auto leave = into.initLeave();
   leave.setReason(bytes_of(m.reason));
   leave.setSuccessor(m.successor.value);
+  leave.setStays(m.stays);
 }
 void put_body(builder into, const zab::session_claims& m) {
   auto all = into.initSessionClaims(static_cast<unsigned>(m.claims.size()));
@@ -298,7 +299,9 @@ zab::body get_body(reader from) {
   case wire::ZabMessage::PING:
     return zab::ping{from.getPing()};
   case wire::ZabMessage::LEAVE:
-    return zab::leave{text_of(from.getLeave().getReason()), {from.getLeave().getSuccessor()}};
+    return zab::leave{text_of(from.getLeave().getReason()),
+                      {from.getLeave().getSuccessor()},
+                      from.getLeave().getStays()};
   case wire::ZabMessage::TREE_DIGEST:
     return zab::tree_digest{{from.getTreeDigest().getAt()}, from.getTreeDigest().getDigest()};
   case wire::ZabMessage::TREE_DIFFERS:

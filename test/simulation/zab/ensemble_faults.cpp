@@ -82,7 +82,9 @@ void ensemble::hand_over(server& one) {
   if (!one.process || one.leads == 0) return;
   say("hand over " + std::to_string(one.id.value));
   ++counts_.handed_over;
-  one.process->hand_over("the test wants it");
+  const auto& next = servers_[one.id.value % servers_.size()];
+  const bool names_heir = counts_.handed_over % 3 == 0 && next.votes && !options_.reconfigures;
+  one.process->hand_over("the test wants it", names_heir ? next.id : server_id{});
   act(one);
 }
 

@@ -90,6 +90,13 @@ TEST_CASE("zab: whom the leader names leads without an election") {
   SECTION("unless it would have to wait for the one that leaves") {
     CHECK(it.hears(one, leave{"it stops", two}) == "serve no more, look");
   }
+  SECTION("also with only the old leader, if that stays, and with time for a distant one") {
+    CHECK(it.hears(one, leave{"it lacks a recipe", two, true}) == "serve no more");
+    it.core.at(monotonic_time{2s});
+    it.core.tick();
+    CHECK(it.does().empty());
+    CHECK(it.core.leader_id() == two);
+  }
   SECTION("also of others, who may be told earlier") {
     it.core.link_up(three);
     CHECK(it.hears(three, join{2, 2, {}, true, true, true}).empty());

@@ -52,6 +52,7 @@ outcome follower::take(const leave& message) {
   // This server may not have received the reconfiguration that makes the successor a voter.
   if (shared_.members.is_published() || shared_.members.voters().is_voter(message.successor))
     successor_ = message.successor;
+  leader_stays_ = message.stays;
   return outcome::over;
 }
 

@@ -50,6 +50,7 @@ public:
   [[nodiscard]] bool distrusts_tree() const noexcept { return distrusts_tree_; }
   /// Whom the leader has handed over to, or follows itself; zero if nobody.
   [[nodiscard]] server_id successor() const noexcept { return successor_; }
+  [[nodiscard]] bool leader_stays() const noexcept { return leader_stays_; }
   /// Sends writes to the leader. Only while `serving`.
   void forward_to_leader(std::vector<write_request> requests) { say(forward{std::move(requests)}); }
   void tell_touched(std::vector<session_id> sessions) { say(touched{std::move(sessions)}); }
@@ -106,6 +107,7 @@ private:
   const server_id leader_;
   const std::uint64_t conversation_;
   server_id successor_;
+  bool leader_stays_ = false;  ///< See `leave`.
   bool distrusts_tree_ = false;
   phase phase_ = phase::discovery;
   bool joined_ = false;

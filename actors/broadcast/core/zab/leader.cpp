@@ -241,7 +241,7 @@ outcome leader::leave_if_handed_over() {
   const auto next = handover_.successor(commits_.is_drained());
   if (!next) return outcome::goes_on;
   successor_ = *next;
-  learners_.dismiss(handover_.reason(), successor_);
+  learners_.dismiss(handover_.reason(), successor_, stays());
   return outcome::over;
 }
 

@@ -64,6 +64,7 @@ public:
   [[nodiscard]] server_id outdone_by() const noexcept { return discovery_.outdone_by(); }
   /// The server that the learners were sent to, or zero.
   [[nodiscard]] server_id successor() const noexcept { return successor_; }
+  [[nodiscard]] bool stays() const noexcept { return handover_.leader_stays(); }
 
 private:
   outcome take(learner& from, const join& request);

@@ -96,13 +96,16 @@ void member::end_role() {
     if (one->installing()) out_.emplace_back(effect::install_abandon{});
     // Who is named would wait for the one that leaves. That one is back soon, perhaps, and then
     // finds nobody who looks for a leader.
-    const bool hands_over = served && !for_good_ && has_quorum_without(one->leader());
+    predecessor_stays_ = one->leader_stays();
+    const bool hands_over =
+        served && !for_good_ && (predecessor_stays_ || has_quorum_without(one->leader()));
     const bool follows_another = !served && (for_good_ || roster_.is_published());
     if (one->successor() != server_id{} && (hands_over || follows_another))
       successor_ = one->successor();
     if (one->distrusts_tree()) doubts_ = std::max(doubts_, doubt::tree);
   } else if (auto* const other = std::get_if<leader>(&role_)) {
     other->dismiss("the election has chosen another leader");
+    predecessor_stays_ = other->stays();
     // When a disk that held this server up is ready again, that one may be gone.
     const auto next = for_good_ ? other->outdone_by() : other->successor();
     if (next != server_id{} && at_rest()) successor_ = next;
@@ -163,7 +166,7 @@ void member::elect_if_succession_stalls() {
   const bool all_connected = std::ranges::all_of(roster_.voters().voters(), [this](server_id id) {
     return id == fixed_.self || links_.contains(id);
   });
-  if (all_connected && now_ < *elect_after_ + fixed_.sync_limit / 2) return;
+  if ((all_connected || predecessor_stays_) && now_ < *elect_after_ + fixed_.sync_limit / 2) return;
   elect_after_.reset();
   tell_election();
 }
@@ -473,11 +476,6 @@ level_status member::lowest_offer() const {
 bool member::leads() const noexcept {
   const auto* const one = std::get_if<leader>(&role_);
   return one && one->established();
-}
-
-bool member::hands_over() const noexcept {
-  const auto* const role = std::get_if<leader>(&role_);
-  return role && role->hands_over();
 }
 
 bool member::serves() const noexcept {

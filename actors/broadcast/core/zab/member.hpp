@@ -102,7 +102,10 @@ public:
 
   [[nodiscard]] feature_level required_level() const noexcept { return required_level_; }
   [[nodiscard]] bool leads() const noexcept;
-  [[nodiscard]] bool hands_over() const noexcept;
+  [[nodiscard]] bool hands_over() const noexcept {
+    const auto* const role = std::get_if<leader>(&role_);
+    return role && role->hands_over();
+  }
   [[nodiscard]] const roster& members() const noexcept { return roster_; }
   [[nodiscard]] bool serves() const noexcept;
   [[nodiscard]] std::optional<server_id> leader_id() const noexcept;
@@ -176,6 +179,7 @@ private:
   bool stands_ = false;         ///< the election offers this server, or says that it leads
   monotonic_time withdraw_at_;  ///< if the disk still holds this server up then
   bool successor_is_unelectable_ = false;  ///< An election would only undo the succession.
+  bool predecessor_stays_ = false;  ///< The last leader takes part in its successor's quorum.
   /// Of a role that began without an election: when that is asked after all, unless it serves.
   std::optional<monotonic_time> elect_after_;
   zxid due_;                  ///< was committed at `due_since_`, and is to become durable here

@@ -181,6 +181,7 @@ struct sessions_moved {
 struct leave {
   std::string reason;
   server_id successor;
+  bool stays = false;  ///< The sender keeps running, and joins the successor.
 };
 
 /// The newest membership that the sender knows to be committed. It belongs to no conversation.

@@ -18,6 +18,8 @@ public:
   void start(const std::string& reason, server_id heir);
   [[nodiscard]] bool is_active() const noexcept { return !reason_.empty(); }
   [[nodiscard]] const std::string& reason() const noexcept { return reason_; }
+  /// A leader that stops, or whose disk fails, names no heir.
+  [[nodiscard]] bool leader_stays() const noexcept { return heir_ != server_id{}; }
   /// Returns nothing while the leader must wait. Otherwise it returns a learner that has the whole
   /// history, or zero. `drained`: all proposals are committed and delivered.
   [[nodiscard]] std::optional<server_id> successor(bool drained) const;

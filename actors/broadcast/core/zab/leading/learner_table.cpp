@@ -109,9 +109,9 @@ void learner_table::apply_members(std::uint32_t epoch) {
   });
 }
 
-void learner_table::dismiss(const std::string& reason, server_id successor) {
+void learner_table::dismiss(const std::string& reason, server_id successor, bool stays) {
   for (auto& each : all()) {
-    send(each, leave{reason, successor});
+    send(each, leave{reason, successor, stays});
     release_snapshot(each);
   }
   learners_.clear();

@@ -125,7 +125,7 @@ public:
   /// Updates which learners vote, and drops those that the members no longer admit.
   void apply_members(std::uint32_t epoch);
   /// Ends all conversations.
-  void dismiss(const std::string& reason, server_id successor);
+  void dismiss(const std::string& reason, server_id successor, bool stays = false);
 
   [[nodiscard]] learner_overview describe(const learner& subject, bool responsive) const;
   /// The lowest level that this server or a learner offers, and the first member that is absent.
