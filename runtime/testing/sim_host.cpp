@@ -23,7 +23,9 @@ public:
         [this](const role::recipe::answered& m) { owner_.answered(m); },
         [this](const role::component::start&) { report_ready(); },
         [this](const role::component::stop&) { finish(); },
-        [](const role::component::report_status&) { /* tests ask the host itself */ });
+        [this](const role::component::report_status& m) {
+          supervisor_.send(role::component::status_report{m.token, number_, {}});
+        });
   }
   void on_exit() override { owner_.process_ended(server_); }
   const char* name() const override { return "testing.host"; }
