@@ -53,7 +53,8 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .promoted = events("promoted"),
                .aborted = events("aborted"),
                .adopted = events("adopted"),
-               .reverted = events("reverted")});
+               .reverted = events("reverted"),
+               .keep_idle = given.milliseconds("keep_idle")});
 }
 
 /// Reconciles a page of keys. It ends at the first change, to stay within a transaction's budget.

@@ -102,7 +102,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .recovered = events("recovered"),
                .ejected = events("ejected"),
                .picked = events("picked"),
-               .expires_services = false});
+               .expires_services = given.milliseconds("keep_idle").count() != 0});
 }
 
 void define_gauges(sdk::recipe& recipe, const shared_registry& shared) {

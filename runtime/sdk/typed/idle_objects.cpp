@@ -27,7 +27,7 @@ bool idle_clock::begin_pass(txn& in) {
   for (; !readings_.empty() && now - readings_.front().first >= period_; readings_.pop_front())
     horizon_ = std::max(horizon_, readings_.front().second);
   if (readings_.empty() || readings_.back().second != in.id()) readings_.emplace_back(now, in.id());
-  return !is_new_term && readings_.empty();
+  return !is_new_term && in.has_level(feature_level::v0_5);
 }
 
 bool idle_clock::is_idle(txn& in, const znode& node) {

@@ -73,7 +73,7 @@ bool may_use_reserve(txn& in, const shared_limit& limit, std::uint64_t used) {
   for (const auto* assigned : grants.roles)
     for (const auto& grant : assigned->grants)
       held.add(grant);
-  return false;
+  return !held.has_enough();
 }
 
 }  // namespace
@@ -97,7 +97,8 @@ void report_limits(recipe& owner, std::string_view subject,
                        objects);
   const auto step = [limits = std::move(limits)](txn& in, typed::patrol::pass& state) {
     for (const auto& limit : limits(in))
-      if (const auto count = count_objects(in, limit); count >= limit.max) state.values[0] = 0;
+      if (const auto count = count_objects(in, limit); count >= limit.max)
+        state.values[0] += static_cast<double>(count);
   };
   owner.while_leading([step, objects](leader_context& context) {
     return std::make_unique<typed::patrol>(context, std::chrono::seconds{5}, step,

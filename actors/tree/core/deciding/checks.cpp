@@ -129,7 +129,8 @@ quota_usage counted_by(const quota_table::entry& quota, std::string_view path, q
 
 /// Znodes share their ACLs, so no quota counts them. Instead, a client adds a new list below a
 /// pattern or group only while all lists take a small share of the tree's limit. Long lists are
-/// refused first, so that they leave room for the usual ones of other teams.
+/// refused first, so that they leave room for the usual ones. The last eighth is a reserve for
+/// the teams whose own lists are few.
 bool has_room_for_acl(const check_context& in, std::string_view path, std::string_view data,
                       const acl& list) {
   if (in.is_decision || !enforces_quotas(in) || in.options.max_bytes == 0) return true;
@@ -140,9 +141,12 @@ bool has_room_for_acl(const check_context& in, std::string_view path, std::strin
   const auto more = acls.bytes_to_add(list);
   if (more == 0 || (more <= max_short_acl_bytes && acls.bytes() <= in.options.max_bytes / 4))
     return true;
+  const auto ceiling = in.options.max_bytes / 8 * 3;
+  const auto share = (ceiling - std::min(ceiling, acls.bytes())) / 4;
   bool is_limited = false;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool) {
-    is_limited = is_limited || (!quota.limits.is_plain() && quota.limits.is_hard());
+    const auto held = static_cast<std::uint64_t>(quota.shared->acl_bytes) + more;
+    is_limited = is_limited || (!quota.limits.is_plain() && quota.limits.is_hard() && held > share);
   });
   return !is_limited;
 }
