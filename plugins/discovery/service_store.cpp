@@ -127,6 +127,8 @@ void service_store::save(const instance& changed) {
 
 void service_store::remove(const std::string& id) {
   if (sdk::remove_leaf(txn_, existing_child(root_, id))) publish(id, false);
+  for (const auto* timer : {expiry_timer, silence_timer})
+    cancel_timer(timer, id);
 }
 
 void service_store::publish(const std::string& id, bool withheld) {
