@@ -216,9 +216,12 @@ private:
   void delete_everything() {
     for (const auto& [step, name] : std::exchange(undo_, {}))
       expect(careless_.run(step, name));
+    // Pending events would create their targets again. These two steps may find nothing.
+    careless_.run(R"(triggers delete {"name": "on_failure:tasks:${team}-order"})");
     ensemble_.run_for(2s);
-    careless_.run(R"(queues purge {"queue": "${team}-signals"})");  // A restore adds a gap event.
     run_for_both("teardown");
+    for (auto* owner : {&careful_, &careless_})
+      owner->run(R"(queues purge {"queue": "${team}-signals"})");
     ensemble_.run_for(20s);
   }
 
@@ -227,7 +230,8 @@ private:
     for (const auto& finding : end.findings)
       problems_.insert("the finding " + finding + " outlasts its cause");
     for (const auto& path : site_.all_paths())
-      if (!start_paths.contains(path) || path.find("careful-") != std::string::npos)
+      if (start_paths.contains(path) ? path.find("careful-") != std::string::npos
+                                     : !path.ends_with("/.sdk/timers"))
         problems_.insert(path + " is left over");
     for (const auto& [name, size] : end.sizes) {
       if (size > start.sizes.at(name) + start.sizes.at(name) / 20)

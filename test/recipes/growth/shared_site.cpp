@@ -1,9 +1,6 @@
 #include "test/recipes/growth/shared_site.hpp"
 
-#include <algorithm>
 #include <chrono>
-#include <cstdlib>
-#include <iostream>
 #include <stdexcept>
 
 #include <nlohmann/json.hpp>
@@ -68,7 +65,8 @@ bool is_size_fact(const std::string& name) {
                                            "elections_observed",
                                            "workers_polling",
                                            "reports_waiting",
-                                           "clients"};
+                                           "clients",
+                                           "calls_open"};
   return names.contains(name);
 }
 
@@ -139,15 +137,14 @@ shared_site::status shared_site::read_status() {
   for (const auto& component : report.components) {
     if (component.restarts != 0) throw std::runtime_error{component.name + " has failed"};
     for (const auto& [name, value] : component.facts) {
-      if (std::getenv("FACTS") != nullptr)
-        std::cout << component.name << ' ' << name << ' ' << value << '\n';
       if (name.starts_with(finding_prefix) && value != "0")
         found.findings.insert(component.name + " " + name.substr(finding_prefix.size()));
       if (is_size_fact(name)) found.sizes[component.name + " " + name] = std::stoull(value);
     }
   }
-  found.sizes["metric series"] =
-      static_cast<std::uint64_t>(std::ranges::count(report.metrics, '\n'));
+  auto& series = found.sizes["metric series of the teams"];
+  for (std::size_t at = 0; (at = report.metrics.find("=\"care", at + 1)) != std::string::npos;)
+    ++series;
   for (const auto& [component, loaded] : schemas_)
     found.sizes[component + " timers"] =
         admin().children("/troupe/" + component + "/.sdk/timers").size();

@@ -21,7 +21,8 @@ public:
 
   /// The team's sessions are at `member`.
   team(shared_site& site, std::string name, std::uint32_t member)
-      : site_(site), name_(std::move(name)), client_(site.ensemble().client(member)) {}
+      : site_(site), name_(std::move(name)), client_(site.ensemble().client(member)),
+        requests_(std::uint64_t{member} << 32U) {}
 
   [[nodiscard]] testing::sim_client& client() noexcept { return client_; }
   [[nodiscard]] std::string new_name() { return name_ + "-" + std::to_string(++names_); }
@@ -43,7 +44,7 @@ private:
   const std::string name_;
   testing::sim_client& client_;
   identities caller_;
-  std::uint64_t names_ = 0, requests_ = 0, fault_at_ = 0;
+  std::uint64_t names_ = 0, requests_, fault_at_ = 0;
   std::map<std::string, nlohmann::json> results_;  ///< The latest of each method.
 };
 
