@@ -53,6 +53,7 @@ kj::Own<kj::AsyncIoStream> dial_any_address(kj::AsyncIoContext& io, kj::Network&
 
 /// Asks the first server that accepts a connection, and no other: a reload concerns one server.
 reload_answer request_reload(const client::settings& settings, bool dry_run) {
+  const client::quiet_lookups quiet;
   auto io = kj::setupAsyncIo();
   auto& timer = io.provider->getTimer();
   auto network = client::unfiltered_network(io.provider->getNetwork(), *io.lowLevelProvider);

@@ -46,6 +46,7 @@ public:
 private:
   void run(std::promise<const kj::Executor*>& begun, settings how, listener told) {
     embed::refuse_signals();  // they are the application's
+    const quiet_lookups quiet;
     auto io = kj::setupAsyncIo();
     timer_ = &io.provider->getTimer();
     const std::uint64_t seed = std::random_device{}();

@@ -10,7 +10,6 @@
 #include <string>
 
 #include <kj/debug.h>
-#include <kj/function.h>
 
 #include "runtime/internal/classic_stream.hpp"
 
@@ -72,16 +71,8 @@ private:
   const sockaddr_in reserved_;
 };
 
-/// KJ resolves a name on a new thread. If the caller has cancelled the lookup, that thread prints
-/// its exception to standard error. Threads that start while this object exists print nothing.
-class quiet_lookups final : public kj::ExceptionCallback {
+class silent_kj_log final : public kj::ExceptionCallback {
 public:
-  kj::Function<void(kj::Function<void()>)> getThreadInitializer() override {
-    return [](kj::Function<void()> lookup) {
-      const quiet_lookups quiet;
-      lookup();
-    };
-  }
   void logMessage(kj::LogSeverity, const char*, int, int, kj::String&&) override {}
 };
 
@@ -92,7 +83,6 @@ public:
 
   kj::Promise<kj::Own<kj::NetworkAddress>> parseAddress(kj::StringPtr text,
                                                         kj::uint port_hint) override {
-    const quiet_lookups quiet;
     return inner_.parseAddress(text, port_hint).then([this](kj::Own<kj::NetworkAddress>&& address) {
       return unfiltered(kj::mv(address));
     });
@@ -120,6 +110,13 @@ private:
 
 kj::Own<kj::Network> unfiltered_network(kj::Network& network, kj::LowLevelAsyncIoProvider& io) {
   return kj::heap<network_with_reserved_ranges>(network, io);
+}
+
+kj::Function<void(kj::Function<void()>)> quiet_lookups::getThreadInitializer() {
+  return [](kj::Function<void()> lookup) {
+    const silent_kj_log silent;
+    lookup();
+  };
 }
 
 }  // namespace troupe::client

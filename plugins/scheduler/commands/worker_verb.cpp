@@ -239,6 +239,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   settings.mount = find_worker_mount(settings.connection, options.mount);
   background_log log{at.show, at.err};  // It outlives `signals`, so a signal can end its last wait.
   shutdown_signals signals{"running tasks finish first"};
+  const client::quiet_lookups quiet;
   auto io = kj::setupAsyncIo();
   auto& timer = io.provider->getTimer();
   auto network = client::unfiltered_network(io.provider->getNetwork(), *io.lowLevelProvider);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <kj/async-io.h>
+#include <kj/function.h>
 
 namespace troupe::client {
 
@@ -9,5 +10,13 @@ namespace troupe::client {
 /// these ranges as reserved, but Kubernetes clusters use them for pods. Both arguments must outlive
 /// the result and its addresses.
 kj::Own<kj::Network> unfiltered_network(kj::Network& network, kj::LowLevelAsyncIoProvider& io);
+
+/// KJ resolves a name on a new thread, which prints an exception if the lookup was cancelled. Keep
+/// this object on the stack of an event loop's thread, and the KJ threads that it starts log
+/// nothing.
+class quiet_lookups final : public kj::ExceptionCallback {
+public:
+  kj::Function<void(kj::Function<void()>)> getThreadInitializer() override;
+};
 
 }  // namespace troupe::client
