@@ -36,7 +36,7 @@ class Takes(BatchCase):
         second = self.call("take", max=2, acks=[b, a]).ok().json
         self.assertEqual([(message["data"], message["alone"]) for message in second["messages"]],
                          [("b", False), ("c", False)])
-        self.assertEqual((second["stale"], self.counts()), ([b], {"in_flight": 2}))
+        self.assertEqual((second["stale"], self.counts()), ([b], {"ready": 0, "in_flight": 2}))
 
 
 class FeatureLevel3(BatchCase):
