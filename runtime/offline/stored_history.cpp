@@ -117,6 +117,8 @@ std::optional<failure> stored_history::read_small_files() {
 std::optional<failure> stored_history::check_pending_repairs() const {
   for (const std::string directory : {"", storage::log_directory, storage::snapshot_directory}) {
     const auto names = disk_->list(directory);
+    if (!names && names.error().code == ENOENT && directory == storage::snapshot_directory)
+      continue;
     if (!names) return failure{names.error().message};
     for (const auto& name : *names) {
       const auto path = directory.empty() ? name : directory + "/" + name;
@@ -142,6 +144,7 @@ result<std::unique_ptr<storage::snapshot_reader>> stored_history::open_snapshot(
 
 std::optional<failure> stored_history::verify_snapshots() {
   const auto all = storage::list_snapshots(*disk_);
+  if (!all && all.error().code == ENOENT) return {};  // A copy can lack an empty directory.
   if (!all) return failure{all.error().message};
   for (const auto at : *all) {
     auto& entry = snapshots_.emplace_back();

@@ -209,7 +209,7 @@ class Tree(ApiCase):
                                    {"Last-Event-ID": subtree.last_id})):
             self.assertEqual([resumed.change()["type"] for _ in range(2)],
                              ["data_changed", "deleted"])
-        self.assertEqual(self.api.get(f"/watch/?after={1 << 62}").outcome, (400, "bad_request"))
+        self.assertEqual(self.api.get(f"/watch/?after={1 << 62}").outcome, (410, "overrun"))
         self.doCleanups()
         self.wait_until_idle()
 

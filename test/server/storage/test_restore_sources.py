@@ -25,11 +25,12 @@ class Sources(BackupCase):
     def test_tokens_grow_and_a_mirror_follows_on_every_way_back(self):
         server = self.serve()
         data = server.data_dir
-        client = self.enterContext(troupe.Client(f"127.0.0.1:{self.http_port}"))
+        client = self.enterContext(troupe.connect(f"127.0.0.1:{self.http_port}"))
         client.create("/kept")
         self.troupe("backup", "save", "b")
         server.stop()
         shutil.copytree(data, self.home / "copy")
+        shutil.rmtree(self.home / "copy/snapshots")  # Some tools copy no empty directory.
         server.start()
         mirror = self.enterContext(client.mirror("/kept"))
 
@@ -42,7 +43,7 @@ class Sources(BackupCase):
         for go_back in (lambda: self.troupe(*restore, "b", "--replace"),
                         lambda: self.troupe(*restore, "--from-data-dir", "copy"),
                         copy_with_min_epoch):
-            client.create("/kept/lost")
+            self.connect(server.address).ok(wire.create("/kept/lost"))
             wait_until(lambda: mirror.get("/kept/lost"), "the write in the mirror")
             last = self.token(server.address)
             server.stop()
@@ -71,7 +72,7 @@ class Sources(BackupCase):
         older, newer = (self.directory(ensemble, number) for number in (behind, leader))
         restore = ("backup", "restore", "--from-data-dir", newer, "--data-dir")
         for target in (newer, "elsewhere"):
-            self.assertRegex(self.troupe(*restore, target, code=1).stderr, "in use|is using")
+            self.assertRegex(self.troupe(*restore, target, code=1).stderr, "server (uses|is using)")
         ensemble.end(leader)
 
         self.assertEqual(self.json("inspect", older, newer)["newest"], str(newer))
