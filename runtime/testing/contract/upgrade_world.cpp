@@ -20,10 +20,10 @@ std::string hold_option(const examined_release& older, const examined_release& n
 
 }  // namespace
 
-examined_release examined_release::of(const recipe_contract& contract) {
-  contract_world world{contract, 1};
-  return {contract, world.schema(),
-          world.ensemble().client(1).mounts()->own().at(contract.mount).supported};
+examined_release examined_release::of(const recipe_contract& release) {
+  contract_world world{release, 1};
+  return {release, world.schema(),
+          world.ensemble().client(1).mounts()->own().at(release.mount).supported};
 }
 
 upgrade_world::upgrade_world(const examined_release& older, const examined_release& newer,

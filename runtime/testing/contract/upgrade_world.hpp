@@ -10,7 +10,7 @@ namespace troupe::testing {
 
 /// One release of a recipe, as a running server describes it.
 struct examined_release {
-  [[nodiscard]] static examined_release of(const recipe_contract& contract);
+  [[nodiscard]] static examined_release of(const recipe_contract& release);
 
   recipe_contract contract;
   sdk::recipe_schema schema;
