@@ -100,8 +100,10 @@ class Release020(unittest.TestCase):
 
     def test_the_backup_restores(self):
         self.open("state.backup")
-        self.replay_reads("/tree", "/queues/peek", "/topics/read", "/config/history",
+        self.replay_reads("/tree", "/queues/peek", "/config/history",
                           "/sync/get_counter", "/tasks/describe_job", "/services/get")
+        gap, = self.call("topics", "read", topic="live", offset=1, wait_ms=WAIT_MS)["messages"]
+        self.assertIn("a restore has lost changes", gap["data"])
         group, = self.call("topics", "stats", topic="orders")["groups"]
         self.assertEqual((group["offset"], group["consumer"]), (1, ""))
         self.assertRegex(self.server.api.get("/tree/zookeeper/restores").ok().body.decode(),
