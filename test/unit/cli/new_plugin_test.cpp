@@ -79,7 +79,7 @@ TEST_CASE("new-plugin writes every template, with the name put in", "[cli]") {
     for (const auto* mark : {"@name@", "@Name@", "@id@"})
       CHECK(text.find(mark) == std::string::npos);
   }
-  CHECK(files == 8);
+  CHECK(files == 9);
   const auto schema = text_of(folder.path / "parcel_desk" / "parcel_desk.capnp");
   CHECK(schema.find("interface ParcelDesk {") != std::string::npos);
   CHECK(entries_of(folder.path) == 1);  // nothing beside it
