@@ -84,6 +84,26 @@ void audit_session_indexes(const state& tree, const znode_census& census) {
                "exactly the ending sessions are listed as ending");
 }
 
+struct audited_znode {
+  const node* stored;
+  std::string path;
+  std::string part = {}, object = {};  ///< Empty unless the znode is in a part of an object.
+};
+
+std::vector<audited_znode> list_for_quotas(const state& tree) {
+  const auto& nodes = tree.nodes();
+  std::vector<audited_znode> all;
+  if (tree.quotas().empty()) return all;
+  for (const node* znode = &nodes.root(); znode; znode = nodes.next_in_preorder(*znode)) {
+    auto& listed = all.emplace_back(audited_znode{znode, nodes.path_of(*znode)});
+    if (const auto part = tree.mounts().part_of(listed.path)) {
+      listed.part = part.top;
+      listed.object = part.object(nodes.data(*tree.find(part.top)));
+    }
+  }
+  return all;
+}
+
 void audit_quota_table(const state& tree, const znode_census& census) {
   const auto& nodes = tree.nodes();
   const auto is_registered = [&](const auto& expected) {
@@ -95,19 +115,18 @@ void audit_quota_table(const state& tree, const znode_census& census) {
                    std::ranges::all_of(census.quotas, is_registered),
                "the quota table has exactly the quotas below /zookeeper/quota");
   std::map<const quota_table::account*, quota_usage> sums;
+  const auto znodes = list_for_quotas(tree);
   for (const auto& [subject, quota] : tree.quotas().all()) {
     quota_usage usage;
     decltype(quota.acl_users) acl_users;
-    for (const node* znode = &nodes.root(); znode; znode = nodes.next_in_preorder(*znode)) {
-      const auto path = nodes.path_of(*znode);
+    for (const auto& [znode, path, part, object] : znodes) {
+      const int is_covered = quota.covers(path) ? 1 : 0;
+      const int is_owned = !part.empty() && quota.covers(object) && !quota.covers(part) ? 1 : 0;
+      const auto times = is_covered + is_owned;
+      if (times == 0) continue;
       const auto overhead = quota.limits.is_plain() ? 0 : state::node_bytes + std::ssize(path);
-      const quota_usage own{1, overhead + std::ssize(nodes.data(*znode))};
-      if (quota.covers(path)) usage += own;
-      if (quota.covers(path) && !quota.limits.is_plain()) ++acl_users[znode->acl];
-      const auto part = tree.mounts().part_of(path);
-      if (part && !quota.covers(part.top) &&
-          quota.covers(part.object(nodes.data(*tree.find(part.top)))))
-        usage += own;
+      usage += {times, times * (overhead + std::ssize(nodes.data(*znode)))};
+      if (is_covered != 0 && !quota.limits.is_plain()) ++acl_users[znode->acl];
     }
     TROUPE_AUDIT(quota.usage == usage, "a quota's usage is that of its subtree");
     TROUPE_AUDIT(quota.acl_users == acl_users, "a quota counts the ACLs of its subtree");
