@@ -145,6 +145,11 @@ shared_site::status shared_site::read_status() {
   auto& series = found.sizes["metric series of the teams"];
   for (std::size_t at = 0; (at = report.metrics.find("=\"care", at + 1)) != std::string::npos;)
     ++series;
+  // The careless team trades a few large znodes for many small ones. Its quota bounds the bytes.
+  const auto quotas = nlohmann::json::parse(administer({.what = access_op::action::list_quotas}));
+  for (const auto& quota : quotas.at("quotas"))
+    if (quota.at("name") == "careless")
+      found.sizes["tree nodes"] -= quota.at("nodes").get<std::uint64_t>();
   for (const auto& [component, loaded] : schemas_)
     found.sizes[component + " timers"] =
         admin().children("/troupe/" + component + "/.sdk/timers").size();
