@@ -216,7 +216,7 @@ TEST_CASE("snapshot_transfers: a snapshot outlives retention until release", "[s
   CHECK(rig.run() == lines{"reader 1 begins 0x100000001", "snapshot wanted", "reader 2 busy"});
   advance(2);
   CHECK(rig.disk.exists(snapshot_path(zxid::of(1, 1))));
-  transfers.read_chunk(1);
+  transfers.read_chunk(1, false);
   transfers.release(1);
   CHECK(rig.run().empty());
   advance(3);
@@ -235,7 +235,7 @@ TEST_CASE("snapshot_installer: ends the other users of the old history", "[stora
   rig.parts.installer.end();
   REQUIRE(rig.parts.changes.begin_if_due());
   CHECK(rig.run() == lines{"snapshot failed", "installed 0x100000009"});
-  rig.parts.transfers.read_chunk(1);
+  rig.parts.transfers.read_chunk(1, false);
   CHECK(rig.run() == lines{"reader 1 none"});
 }
 
