@@ -72,6 +72,16 @@ class DisasterUnderSystemd(Story, unittest.TestCase):
                    "the former member's stop", 90)
         self.hosts.power_off("db-2")
 
+    def restore_on_the_same_hosts(self):
+        self.hosts.run("troupe init site --restore latest.backup")
+        for name in MEMBERS[-3:]:
+            self.hosts.ssh(name, "systemctl stop troupe")
+        for name in MEMBERS[-3:]:
+            self.hosts.run(f"scp -r site/{name} {name}:; ssh {name} sh {name}/install.sh")
+        self.work("again")
+        self.assertLess(*self.tokens[-2:])
+        self.assertEqual(set(self.mirror.snapshot()), {"/flags", "/flags/first", "/flags/again"})
+
     def tell(self):
         """The backup precedes the recovery, so only the clock lets the last epoch outrank it."""
         self.found()
@@ -82,17 +92,19 @@ class DisasterUnderSystemd(Story, unittest.TestCase):
         self.lose_two()
         self.work("lost")
         self.boot_a_lost_member()
-        wait_until(lambda: (time.time() - FIRST_EPOCH) // 60 >= self.tokens[-1] >> 32,
+        wait_until(lambda: (time.time() - FIRST_EPOCH) // 60 > self.tokens[-1] >> 32,
                    "one minute for each election", 600)
         self.lose_all()
         self.work("last")
         self.check_outcome(backup_time)
+        self.hosts.run("troupe doctor --ignore disk --ignore memory")
         earlier = self.backups()
         self.run_block("production.md", "6. Schedule backups")
         self.assertGreater(self.backups(), earlier)
         self.hosts.power_off("new-1")
         self.hosts.boot("new-1")
         self.hosts.run("troupe --server new-1:2190 stat /flags/last")
+        self.restore_on_the_same_hosts()
 
 
 if __name__ == "__main__":

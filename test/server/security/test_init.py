@@ -256,6 +256,8 @@ class Init(unittest.TestCase):
         self.assertIn("CN=ann", refused.stderr)
         run_troupe("create", "/a", variables=login)
         run_troupe("changes", "/a", "--since", "1m", variables=login)  # It needs disk.key.
+        run_troupe("backup", "rotate", self.home / "backups", variables=login)
+        run_troupe(*ann, "set", "/zookeeper/backup", "0", variables=login, code=3)
         self.assertTrue((self.home / hosts[2] / "data").is_dir())
 
 
