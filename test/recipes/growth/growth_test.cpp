@@ -54,6 +54,8 @@ private:
   std::uint64_t random_below(std::uint64_t end) { return ensemble_.world().random().below(end); }
 
   bool expect(const team::outcome& result) {
+    if (result.error == error_code::no_auth)
+      throw std::runtime_error{result.text + "; the users are " + site_.list_users()};
     if (result.error != error_code::ok) problems_.insert(result.text);
     return result.error == error_code::ok;
   }

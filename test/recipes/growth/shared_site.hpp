@@ -35,6 +35,9 @@ public:
   /// Returns the identities of a caller with a new token.
   std::vector<identity> log_in(const std::string& user, milliseconds lifetime);
 
+  [[nodiscard]] std::string list_users() {
+    return administer({.what = access_op::action::list_users});
+  }
   [[nodiscard]] status read_status();
   /// Without /zookeeper.
   [[nodiscard]] std::set<std::string> all_paths();
