@@ -4,6 +4,7 @@
 #include <iterator>
 #include <vector>
 
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/reading/stream_filter.hpp"
@@ -137,6 +138,15 @@ std::string missing_grant_of(const state& current, const role::tree::read_change
   return reason;
 }
 
+/// A restore is the only transaction of its epoch, which a lost ensemble may have just begun.
+bool is_lost_position(const state& current, zxid position) {
+  if (position.epoch() >= current.applied().epoch() || position.counter() <= 1) return false;
+  const node* const record = current.find(restores_path);
+  if (record == nullptr) return false;
+  const auto restores = decode_restores(current.nodes().data(*record));
+  return !restores.empty() && restores.back().epoch == position.epoch();
+}
+
 /// The znode that follows the subtree of `root` in the preorder of the subtree of `top`.
 const node* next_after_subtree(const node_store& nodes, const node* root, const node* top) {
   while (root != top && nodes.next_sibling(*root) == nullptr)
@@ -203,8 +213,9 @@ role::tree::changes read_changes(const state& current, const change_feed& all,
   if (!answer.denial.empty()) return answer;
   std::vector<const change_window*> windows;
   std::vector<wanted_subtree> wanted;
+  const bool is_lost = is_lost_position(current, asked.after);
   const auto select = [&](const std::string& prefix) {
-    const auto complete = all.select(prefix, asked.after, windows);
+    const auto complete = is_lost ? current.applied() : all.select(prefix, asked.after, windows);
     if (complete > asked.after) answer.lost.push_back({prefix, complete});
     wanted.emplace_back(prefix, complete);
   };

@@ -56,8 +56,9 @@ class Sources(BackupCase):
         link.ok(wire.create("/kept/new"))
         new = wait_until(lambda: mirror.get("/kept/new"), "the write in the mirror")
         self.assertEqual(new.stat.czxid, link.last_zxid)
-        with self.assertRaisesRegex(troupe.Error, "overrun"):
-            client.watch("/kept", after=link.last_zxid + 2**32)
+        for position in (link.last_zxid + 2**32, (1_999_000_000 << 32) + 2):
+            with self.assertRaisesRegex(troupe.Error, "overrun"):
+                client.watch("/kept", after=position)
 
     def test_the_newest_survivor_founds_an_ensemble_with_its_sessions(self):
         ensemble = self.ensemble()

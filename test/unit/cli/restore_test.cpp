@@ -61,7 +61,7 @@ struct restored_directory {
   restored_directory() {
     options.directory = (fs::temp_directory_path() / "troupe-restore-XXXXXX").string();
     REQUIRE(::mkdtemp(options.directory.data()) != nullptr);
-    options.file = "test/frozen/release-0.2.0/state.backup";
+    options.file = "test/frozen/backup/with-source.backup";
     options.now = at_minute(500'000);
     options.server = server_id{7};
     REQUIRE(restore(options).ok());
