@@ -341,6 +341,14 @@ class Conformance(ScenarioCase):
             self.assertEqual(self.cluster.api.claims(path), [])
         self.assertEqual(client.instances(), [])
 
+    def test_ca_from_the_environment(self):
+        self.launcher = ("env", f"TROUPE_TLS_CA={self.cluster.ca}")
+        self.play(self.ca_from_the_environment)
+
+    def ca_from_the_environment(self, client):
+        self.assertEqual(client.connect_securely(ca=self.cluster.foreign_ca).error(), "tls_error")
+        client.connect_securely(ca="").result()
+
     def test_revoked_token(self):
         access = self.cluster.access
         token = access.add_user("revoked", "read,write /")
