@@ -1,7 +1,8 @@
 /// When a mount's data version rises, how its steps run, and what an older plugin may do.
 #include <catch2/catch.hpp>
 
-#include <memory>
+#include <fstream>
+#include <sstream>
 #include <string>
 
 #include <troupe/testing/memory_tree.hpp>
@@ -161,8 +162,14 @@ TEST_CASE("a plugin below the stored version runs neither calls nor timers") {
 
 TEST_CASE("a stored version keeps its bytes, and any position survives") {
   using namespace sdk::versions;
-  CHECK(encode_version({2}) == "2");
-  CHECK(encode_version({12, "lear"}) == "12\nlear");
+  const auto check_sample = [](const std::string& name, const stored_version& expected) {
+    std::ostringstream frozen;
+    frozen << std::ifstream{"test/frozen/data_version/" + name}.rdbuf();
+    CHECK(decode_version(frozen.str()) == expected);
+    CHECK(encode_version(expected) == frozen.str());
+  };
+  check_sample("finished", {2});
+  check_sample("running", {12, "lear"});
   for (const auto* invalid : {"", "x", "-2", "0\na", "1\na", "99999999999\na"})
     CHECK(decode_version(invalid) == stored_version{});
   prng random{1};
