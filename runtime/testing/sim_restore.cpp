@@ -61,7 +61,9 @@ void write_restored_directory(sim_disk& disk, tree::state& restored, const resto
 }  // namespace
 
 sim_backup sim_ensemble::backup() {
-  run_for(milliseconds{50});  // The followers can commit a write before the leader has logged it.
+  // The followers can commit a write before the leader has logged it, and each job of a simulated
+  // disk takes up to 200 ms.
+  run_for(milliseconds{600});
   if (!run_until([this] { return leader().has_value(); }))
     throw std::runtime_error{"a backup needs a leader, but no member leads"};
   auto& disk = server(leader().value()).disk();
