@@ -15,6 +15,13 @@ server_role announced_role(const role::broadcast::serving_changed& state) {
   return state.mode == server_mode::observer ? server_role::observer : server_role::standalone;
 }
 
+health_report health_in(role::findings::report report) {
+  // The findings of a stop would only name the components that have ended.
+  if (report.own.stopping) return {"stopping", "the server is stopping"};
+  const auto& verdict = report.own.verdict;
+  return {verdict.status, verdict.reason, verdict.ready, std::move(report.all)};
+}
+
 }  // namespace
 
 state_monitor::state_monitor(caf::actor_config& config, sdk::reactor_unit& home,
@@ -32,9 +39,8 @@ caf::behavior state_monitor::make_behavior() {
         poll_health();
       },
       [this](role::findings::report& report) {
-        const auto& verdict = report.own.verdict;
         if (const auto entry = queries_.extract(report.own.token))
-          entry.mapped()({verdict.status, verdict.reason, verdict.ready, std::move(report.all)});
+          entry.mapped()(health_in(std::move(report)));
       });
 }
 

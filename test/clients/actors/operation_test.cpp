@@ -1,6 +1,8 @@
 // What an application learns about its embedded server.
 #include <algorithm>
 #include <atomic>
+#include <filesystem>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -180,6 +182,21 @@ TEST_CASE("embedded server: its health and metrics need no port") {
   CHECK(member.health().get().status == "stopped");
   CHECK(member.metrics().get().families.empty());
   CHECK_THAT(member.wait_serving().value().message, Catch::Contains("has ended"));
+}
+
+TEST_CASE("embedded server: a clean stop raises no finding") {
+  actor_application app;
+  const scratch directory;
+  std::optional<embed::deployment> member;
+  std::future<embed::health_report> during_stop;
+  embed::settings added;
+  added.types.add(own_type("app.own", {.on_stop = [&] { during_stop = member->health(); }}));
+  member.emplace(app.system, server(directory.path, "  own: { type: app.own }\n"), added);
+  REQUIRE_FALSE(member->wait_serving());
+  REQUIRE(member->stop().clean);
+  const auto report = during_stop.get();
+  CHECK(report.status == "stopping");
+  CHECK(report.findings.empty());
 }
 
 TEST_CASE("embedded server: a failed start ends the wait, and a check starts nothing") {
