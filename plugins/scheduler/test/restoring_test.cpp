@@ -55,6 +55,16 @@ TEST_CASE("a restore holds the fire times that misfire would start") {
   }
 }
 
+TEST_CASE("a restore holds a fire time that was queued") {
+  restored_mount mount;
+  const auto due = mount.fire_job().next - one_day;
+  mount.decide([&](book& with) { with.trigger("pay")->queued = {due}; });
+  mount.restore();
+  const auto trigger = mount.fire_job();
+  CHECK(trigger.held == std::vector{due});
+  CHECK((trigger.active.empty() && trigger.queued.empty()));
+}
+
 TEST_CASE("a restore under a clock that was ahead holds nothing after the correction") {
   restored_mount mount;
   mount.pass(30 * one_day);

@@ -11,6 +11,7 @@
 #include "decisions/runs/eviction.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/history.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/runs/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -279,6 +280,8 @@ void release_run(book& with, const std::string& job, const std::string& run) {
 }
 
 void advance_line(book& with, const std::string& job) {
+  std::erase_if(trigger_of(with, job).queued,
+                [&](instant due) { return hold_if_lost(with, job, due); });
   if (!can_advance_line(with, job)) return;
   drop_late_fire_times(with, job);
   while (start_next_in_line(with, job)) {

@@ -85,6 +85,10 @@ public:
 
   /// The job's timer rings.
   void ring() {
+    std::erase_if(line_, [&](const auto& entry) {
+      return entry.first <= lost_until && !runs.contains(entry.second) &&
+             held.insert(entry.second).second;
+    });
     start_next();
     while (!fire_times.empty() &&
            offer_fire_time(fire_times.begin()->second, fire_times.begin()->first))
