@@ -132,6 +132,7 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
                         server.value_or(source->identity.server)};
   auto plan = plan_restored_directory(*source, options);
   plan.server = report.server;
+  report.required_level = plan.required_level;
   plan.keys = *keys;
   tree::codec::snapshot_stream content{source->tree.state()};
   const chunk_source next_chunk = [&]() -> result<blob> { return content.next_chunk(); };

@@ -68,6 +68,9 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
               ? "  - Missed fire times start, even if they have run before (--run-missed).\n"
               : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
   text += keeps_sessions ? "The source's sessions survive.\n" : "No session can resume.\n";
+  if (report.required_level < feature_level::v0_5)
+    text += "The data is below feature level 5. Run release 0.5.0 or later on all members, because "
+            "an older leader issues lower task fences and holds no fire times.\n";
   if (!report.kept.empty()) text += "The replaced data is in " + harmless(report.kept) + ".\n";
   return text + further_restore_text(record) +
          "Next, start this server, and any other members with empty data directories. Then save a "

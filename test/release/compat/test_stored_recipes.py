@@ -30,8 +30,9 @@ class Release020(unittest.TestCase):
             self.server.log_in(tokens["root"])
         if source.endswith(".backup"):
             for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
-                subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
-                               timeout=DEADLINE_S, check=True)
+                done = subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
+                                      timeout=DEADLINE_S, check=True, stderr=subprocess.PIPE)
+            self.assertIn(b"below feature level 5", done.stderr)
         else:
             shutil.copytree(self.frozen / source, self.server.data_dir)
         if source == "encrypted":
