@@ -1,6 +1,9 @@
 /// A topic on three simulated servers.
 #include <catch2/catch.hpp>
 
+#include <filesystem>
+#include <fstream>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -206,4 +209,22 @@ TEST_CASE("retention counts elapsed time", "[simulation][clock]") {
   CHECK(joined_data(test.on_topic(&methods::readRequest)) == "ab");
   test.run_for(32s);
   CHECK(joined_data(test.on_topic(&methods::readRequest)) == "b");
+}
+
+TEST_CASE("a frozen topic keeps its offset at a restore", "[simulation]") {
+  std::ifstream file{std::filesystem::path{__FILE__}.parent_path() / "frozen/restored-1.bin"};
+  const std::string frozen{std::istreambuf_iterator<char>{file}, {}};
+  world test;
+  test.publish("a");
+  auto& admin = test.ensemble().client(1);
+  admin.act_as({{"super", ""}});
+  REQUIRE(admin.set("/topics/.sdk/data/topics/t", frozen) == error_code::ok);
+  const auto page = test.call(&methods::readRequest, {}, [](auto params) {
+    params.setTopic("t");
+    params.setOffset(7);
+    params.setEpoch(1);
+  });
+  CHECK(page->getEpoch() == 525'800);
+  CHECK(page->getLost() == 4);
+  CHECK(page->getPage().getMissed() == 2);
 }

@@ -1,6 +1,8 @@
 /// The restore hook, on three simulated servers.
 #include <catch2/catch.hpp>
 
+#include <fstream>
+#include <iterator>
 #include <string>
 
 #include <troupe/testing/recipe_fixture.hpp>
@@ -81,6 +83,23 @@ TEST_CASE("each step of the restore hook commits once, before calls and timers")
     world.run_for(milliseconds{3000});
     CHECK(world.journal().size() == journal_steps + 3);
   }
+}
+
+TEST_CASE("the restore hook continues at a frozen mark") {
+  const auto frozen = [](const std::string& name) {
+    std::ifstream file{"test/frozen/restores/" + name};
+    return std::string{std::istreambuf_iterator<char>{file}, {}};
+  };
+  journal_world world;
+  REQUIRE(world.journal() == "c");
+  auto& admin = world.ensemble().client(1);
+  admin.act_as({{"super", ""}});
+  admin.create("/journal/.sdk");
+  REQUIRE(admin.create("/journal/.sdk/restored", frozen("mark-v1")) == error_code::ok);
+  REQUIRE(admin.create(std::string{restores_path}, frozen("v1")) == error_code::ok);
+  world.ensemble().crash(world.ensemble().leader().value());
+  // The mark's position has four characters.
+  CHECK(world.journal() == "c" + std::string(journal_steps - 4, 'r') + "c");
 }
 
 TEST_CASE("a failing restore hook holds back calls and messages, and misses no restore") {
