@@ -155,15 +155,24 @@ bool is_active(sdk::txn& txn, const topic_store& topic, std::string_view group,
   return consumer && consumer->stat.czxid.value == token;
 }
 
+/// Consumers join again by themselves if the error names the list of restores.
+void refuse_if_restored(sdk::txn& txn, std::string_view group, std::uint64_t token) {
+  const std::string path{troupe::restores_path};
+  const auto listed = txn.find(sdk::znode{path});
+  const auto restores = troupe::decode_restores(listed ? listed->data.view() : "");
+  if (restores.empty() || token > restores.back().token_floor()) return;
+  throw troupe::decision_refused{error_code::fenced,
+                                 "this consumer joined the group " + std::string{group} +
+                                     " before a restore (" + path +
+                                     "), which may have lost messages and commits; join again",
+                                 {.path = path}};
+}
+
 /// Returns the group's cursor.
 std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view group,
                             std::uint64_t token) {
   if (is_active(txn, topic, group, token)) return topic.cursor(group).value();
-  if (topic.epoch() > 1 && troupe::zxid{token}.epoch() < topic.epoch()) {
-    sdk::txn::refuse(error_code::fenced,
-                     "this consumer joined the group " + std::string{group} +
-                         " before a restore, which may have lost messages and commits; join again");
-  }
+  refuse_if_restored(txn, group, token);
   sdk::txn::refuse(error_code::fenced,
                    "this consumer is not active in the group " + std::string{group} +
                        ", for example because its session has ended, another consumer has taken "

@@ -137,6 +137,24 @@ class AfterRestore(CommandCase):
         self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1],
                          "fenced")
 
+    def test_consumers_with_surviving_sessions_join_again(self):
+        client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}"))
+        topic = client.topic("orders")
+        topic.publish("kept")
+        output = self.background("topic", "consume", "orders", "--group", "shell")
+        committing, fetching = (self.enterContext(topic.consumer(group)) for group in "ab")
+        wait_until(lambda: "kept" in output(), "the consumer")
+        self.copy_directory()
+        topic.publish("lost")
+        for consumer in (committing, fetching):
+            self.assertEqual([next(consumer).data for _ in range(2)], [b"kept", b"lost"])
+        fetching.commit()
+        self.restore("--from-data-dir copy")
+        topic.publish("new")
+        for consumer in (committing, fetching):
+            self.assertEqual([next(consumer).data for _ in range(2)], [b"kept", b"new"])
+        wait_until(lambda: output().endswith("new\n"), "the new message")
+
     def test_a_trigger_sends_one_gap_that_names_the_restore(self):
         def next_event():
             taken = self.call("queues", "take", queue="events", wait_ms=20_000)

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/base/restore_info.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/stdout_pipe.hpp>
 
@@ -54,7 +55,7 @@ public:
       find_start();
     std::optional<int> code;
     while (!code && (options_.count == 0 || handled_ < options_.count) && life_.keep_going())
-      code = has_group() && !is_in_joined_session() ? join() : consume_page();
+      code = step();
     // A command's session ends with it, which frees the group. The shell's session goes on.
     if (client_.at.in_shell && joined_in_ != 0) life_.try_call("leave", position_);
     return code.value_or(cli::exit_ok);
@@ -64,6 +65,20 @@ private:
   [[nodiscard]] bool has_group() const { return !options_.group.empty(); }
   [[nodiscard]] bool is_in_joined_session() {
     return joined_in_ == life_.sessions().session_number();
+  }
+
+  std::optional<int> step() {
+    try {
+      return has_group() && (must_rejoin_ || !is_in_joined_session()) ? join() : consume_page();
+    } catch (const cli::recipe_refusal& refusal) {
+      if (refusal.error != error_code::fenced ||
+          std::string_view{refusal.what()}.find(troupe::restores_path) == std::string_view::npos)
+        throw;
+      client_.at.err << "troupe: the servers were restored, so the consumer joins again at the "
+                        "group's restored cursor; messages and offsets may repeat\n";
+      must_rejoin_ = true;
+      return std::nullopt;
+    }
   }
 
   /// A mistyped name would otherwise look like a quiet topic.
@@ -107,6 +122,7 @@ private:
     if (joined->at("active") == false) return cli::exit_refused;
     position_["token"] = joined->at("token");
     joined_in_ = life_.sessions().session_number();
+    must_rejoin_ = false;
     return std::nullopt;
   }
 
@@ -235,6 +251,7 @@ private:
   /// The topic, with the group and its token, or with the offset and its generation.
   json_value position_;
   std::uint64_t joined_in_ = 0;  ///< The number of the session that has the token; zero for none.
+  bool must_rejoin_ = false;     ///< A restore has ended the token, but not the session.
   std::uint64_t handled_ = 0;
 };
 

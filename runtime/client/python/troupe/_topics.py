@@ -83,7 +83,7 @@ def _page_from(fields: Json) -> Page:
 class Consumer:
     """A group's active consumer. Asking for the next message commits the previous one.
 
-    After a lost session, it joins the group again, and continues at the group's cursor.
+    After a lost session or a restore, it joins again, and continues at the group's cursor.
     """
 
     def __init__(self, runner: Runner, own: RenewedSession, call: Calls, request: Json,
@@ -137,12 +137,23 @@ class Consumer:
             self.commit()
         except Stopped:  # The runner has logged that the message may be delivered again.
             self._committed = self._position
-        except Fenced:
+        except Fenced as error:
+            if self._reset_if_restored(error):
+                return
             if not self._has_lost_session():
                 raise
             log.warning("%s has lost its session before its commit, so the message at offset %d "
                         "will be delivered again", self._runner.subject, self._committed)
             self._committed = self._position
+
+    def _reset_if_restored(self, error: Error) -> bool:
+        if error.problem.get("path") != "/zookeeper/restores":
+            return False
+        log.warning("%s joins again after a restore, so messages and offsets may repeat",
+                    self._runner.subject)
+        self._session, self._committed = None, self._position
+        self._request["from"] = "earliest"  # The restore may have lost the group itself.
+        return True
 
     def _has_lost_session(self) -> bool:
         try:
@@ -174,8 +185,8 @@ class Consumer:
             page = _page_from(self._runner.retry_in_session(lambda: self._call.in_session(session)(
                 "fetch", token=str(self.token), offset=self._position,
                 wait_ms=milliseconds(POLL_S))))
-        except (Fenced, SessionExpired):
-            if self._has_lost_session():
+        except (Fenced, SessionExpired) as error:
+            if self._reset_if_restored(error) or self._has_lost_session():
                 return
             raise
         if page.missed:
