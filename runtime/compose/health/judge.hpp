@@ -50,7 +50,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"component_warning", "component"},
     {"quarantine", "quarantine"},
     {"timers_failing", "component"},
-    {"leader_lacks_recipe", "difference"},
+    {"leader_lacks_recipe", "component"},
     {"recipe_upgrade_failed", "component"},
     {"recipe_outdated", "component"},
     {"unserved_mount", "component"},

@@ -125,8 +125,10 @@ class Members(DoctorCase):
         ensemble.start(1)
         ensemble.start(2)
         ensemble.settings += ["sync.mount=/moved", f"peers.listen=0.0.0.0:{ensemble.peers[3][1]}"]
-        ensemble.start_all()
-        texts = self.expect(["warning difference", "warning difference", "warning open_port 3"])
+        leader = ensemble.start_all()
+        texts = self.expect([f"warning component {leader}", "warning difference",
+                             "warning difference", "warning open_port 3"])
+        self.assertIn("leads without the recipe at /", texts["component"])
         self.assertIn("not mounted on member 3", texts["difference"])
         self.assertRegex(self.troupe("recipe", "list").stdout,
                          r"/moved .* sync [\d.]+ \(3\), not mounted \(1, 2\)")

@@ -119,7 +119,7 @@ TEST_CASE("zab: a slow successor keeps its turn while all voters are connected")
   script it{one};
   it.leads();
   it.core.link_up(three);
-  it.core.hand_over("an operator asked for it", two);
+  it.core.hand_over("the disk is too slow");
   REQUIRE(it.does() == "leave to 2, serve no more, join to 2");
   it.core.at(monotonic_time{2s});
   it.core.tick();
