@@ -12,6 +12,7 @@
 
 #include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
+#include <troupe/config/yaml_reader.hpp>
 
 #include "runtime/cli/security/authority.hpp"
 #include "runtime/cli/security/init_security.hpp"
@@ -248,6 +249,12 @@ private:
   [[nodiscard]] std::optional<deployment_template> read_template(const std::string& name) const {
     const auto text = read(name);
     if (!text) return std::nullopt;
+    config::report errors;
+    if (!config::read_yaml(errors.add_source({path_of(name), *text}), errors)) {
+      auto message = errors.text("nothing was changed");
+      message.pop_back();
+      throw std::invalid_argument(message);
+    }
     return deployment_template{path_of(name), *text};
   }
 

@@ -73,7 +73,7 @@ std::string deployment_template::for_member(const site_layout& layout, int id) c
     const std::string line{part};
     const auto indent = std::min(line.find_first_not_of(' '), line.size());
     const auto key = line.substr(indent, line.find(':') - indent);
-    if (!line.ends_with(managed_mark)) {
+    if (!line.substr(0, line.find_last_not_of(" \t\r") + 1).ends_with(managed_mark)) {
       if (optional.contains(key) && !optional.at(key).empty())
         throw std::invalid_argument(path + " sets `" + key + "` itself; remove that line");
       edited += line + '\n';

@@ -102,6 +102,8 @@ class Init(unittest.TestCase):
         self.init("a,b,c")
         self.add_queue("a/troupe.yaml", "own")
         self.add_queue("troupe.yaml", "shared")
+        shared = self.site / "troupe.yaml"
+        shared.write_bytes(shared.read_bytes().replace(b"\n", b" \r\n"))
         self.assertRegex(self.init("a,b,c,d").stderr, r"^.*/a/troupe.yaml has its own edits.*\n$")
         for host, queue in ("a", "own"), ("b", "shared"), ("d", "shared"):
             self.assertEqual({"own", "shared"} & set(self.deployment(host)["components"]), {queue})
@@ -166,6 +168,7 @@ class Init(unittest.TestCase):
         self.init("a,b,c")
         for name, text, message in (*((name, None, "is missing") for name in SHARED),
                                     ("site.json", "{", "is corrupt"),
+                                    ("troupe.yaml", "a: [\n", "troupe.yaml:"),
                                     ("c/disk.key", "other", "differs from"),
                                     ("c/server-key.pem", "junk", "not in PEM format"),
                                     ("c/troupe.yaml", "troupe: 1\n", "ends with `# init`")):
