@@ -19,8 +19,10 @@ from support.servers import wait_until
 
 DURATION_S = 60 * float(os.environ.get("TROUPE_GROWTH_MINUTES", "10"))
 ROUND_S = 1.0
-LOG_OPTIONS = ("log retain=30s snapshot_log_bytes=1MiB first_segment_bytes=256KiB"
-               " segment_bytes=256KiB")
+# The rounds are ten times as frequent as in the simulation, so more objects await their expiry.
+OWN_OPTIONS = ("log retain=30s snapshot_log_bytes=1MiB first_segment_bytes=256KiB",
+               "log segment_bytes=256KiB", "groups max_groups=80", "queues max_queues=60",
+               "services max_services=60")
 # The growth from the third quarter to the fourth that counts as level: a share, and an amount.
 TOLERANCES = {"memory_kib": (0.02, 256), "descriptors": (0, 2), "disk_kib": (0.1, 512),
               "znodes": (0.05, 10)}
@@ -33,7 +35,7 @@ def sections(kind):
 
 
 def settings():
-    for component, *options in map(str.split, [*sections("options")[0], LOG_OPTIONS]):
+    for component, *options in map(str.split, [*sections("options")[0], *OWN_OPTIONS]):
         yield from (f"{component}.{option}" for option in options)
 
 
@@ -83,9 +85,9 @@ class Team:
     def write_tree(self, method, path, acl_entries=0):
         if method == "delete":
             return self.api.delete("/tree" + path)
-        acl = [{"scheme": "sasl", "id": f"{path}-{number}", "permissions": ["read"]}
+        acl = [{"scheme": "sasl", "id": f"{path}-{number}", "permissions": "r"}
                for number in range(acl_entries)]
-        acl.append({"scheme": "world", "id": "anyone", "permissions": ["read"]})
+        acl.append({"scheme": "world", "id": "anyone", "permissions": "r"})
         return self.api.txn({"op": "create", "path": path, "acl": acl})
 
     def play(self, steps):
@@ -121,7 +123,7 @@ class RealMembers(unittest.TestCase):
     def setUp(self):
         self.ensemble, self.access = self.enterContext(closed_ensemble(list(settings())))
         self.access.troupe("auth", "apply", "-", stdin=json.dumps(
-            {"teams": {"careful": {"quota": "384KiB"}, "careless": {"quota": "384KiB"}}}))
+            {"teams": {"careful": {"quota": "512KiB"}, "careless": {"quota": "512KiB"}}}))
         self.careful, self.careless = Team(self.access, "careful"), Team(self.access, "careless")
 
     def run_round(self, number):
