@@ -23,6 +23,7 @@ class Runner:
         self._core = runner.Runner(sessions.core, subject, stop)
         self.subject = subject
         self.should_stop = self._core.should_stop
+        self.idling = self._core.idling
         self.release_signal = self._core.release_signal
         self.interrupted = self._core.interrupted
 
