@@ -164,4 +164,16 @@ TEST_CASE("a lease of release 0.4.0 stays readable") {
         std::vector<std::int64_t>{2, 200, 9000, 1000});
 }
 
+TEST_CASE("the losses of release 0.5.0 stay readable") {
+  lease_rig rig;
+  rig.overwrite("/queues/lease", from_hex(frozen_lost_lease));
+  const auto stored = rig.tree.run([](auto& view) {
+    txn in{view, "/queues"};
+    return queues::lease::read(in, in.mount() / "lease").value();
+  });
+  CHECK(stored.message_at(0, true).losses == 1);
+  const troupe::blob record{std::string_view{from_hex(frozen_lost_message)}};
+  CHECK(queues::decode_message(record).value().losses == 2);
+}
+
 }  // namespace queue_tests
