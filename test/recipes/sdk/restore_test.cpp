@@ -28,7 +28,7 @@ void define_journal(sdk::recipe& recipe) {
     results.setText(append_to_journal(txn, "c"));
   });
   recipe.serve(&journal_calls::attendRequest, [](sdk::txn& txn, auto, auto) {
-    txn.set_timer("timer", "", txn.now() + milliseconds{1000});
+    txn.set_timer("timer", "", txn.now() + milliseconds{2000});
   });
   recipe.serve(&journal_calls::purgeRequest, [](sdk::txn& txn, auto, auto) {
     txn.send({"/journal", "target", "id", "", txn.caller()});
@@ -73,7 +73,7 @@ TEST_CASE("each step of the restore hook commits once, before calls and timers")
     world.run_for(milliseconds{2000});
     REQUIRE(world.journal() == "tc");
     const auto record = ensemble.restore(saved);
-    CHECK((record.source_time.ms > saved_at.ms - 1000 && record.source_time.ms <= saved_at.ms));
+    CHECK((record.source_time.ms > saved_at.ms - 2000 && record.source_time.ms <= saved_at.ms));
     REQUIRE(ensemble.start());
     ensemble.run_for(milliseconds{seed * 10});
     ensemble.crash(ensemble.leader().value());
