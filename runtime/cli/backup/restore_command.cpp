@@ -63,7 +63,8 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
       " is lost. As a result:\n"
       "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
       "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
-      "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n";
+      "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n"
+      "  - Tokens that were created since are unknown; replace them, and restart their clients.\n";
   text += record.run_missed
               ? "  - Missed fire times start, even if they have run before (--run-missed).\n"
               : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
