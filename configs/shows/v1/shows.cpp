@@ -19,6 +19,8 @@ sdk::znode existing_show(sdk::txn& txn, capnp::Text::Reader name, troupe::permis
 }
 
 void define(sdk::recipe& recipe) {
+  recipe.support_quotas({});
+
   recipe.serve(&methods::addRequest, [](sdk::txn& txn, auto params, auto) {
     const auto node = txn.mount() / params.getShow();
     txn.require_at_parent(node, troupe::permission_create);

@@ -25,6 +25,7 @@ void move_title(sdk::txn& txn, const sdk::znode& node) {
 }
 
 void define(sdk::recipe& recipe) {
+  recipe.support_quotas({});
   recipe.data_version(2, sdk::for_each_child(move_title));
 
   recipe.serve(&methods::addRequest, [](sdk::txn& txn, auto params, auto) {

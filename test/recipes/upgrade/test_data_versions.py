@@ -35,7 +35,7 @@ class Page(unittest.TestCase):
 class RollingUpgrade(unittest.TestCase):
 
     def setUp(self):
-        self.ensemble = Ensemble()
+        self.ensemble = Ensemble(settings=["tree.enforce_quota=true"])
         self.addCleanup(self.ensemble.remove)
         self.core = self.ensemble.files[1].read_text().partition("  locks: ")[0]
         for number in self.ensemble.ports:
@@ -67,6 +67,8 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_hold_failed_step_and_outdated_member(self):
         self.troupe("call", "shows", "add", "show=lear", "title=King Lear", "seats=90")
+        self.troupe("call", "shows", "add", "show=full", "title=At its quota")
+        self.troupe("quota", "set", "/shows/full", "--hard-bytes", "1")
         self.troupe("create", "/shows/stray", "text")
         self.assertNotIn("data version", self.troupe("recipe", "list"))
         for number in (2, 3):

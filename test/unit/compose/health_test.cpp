@@ -84,6 +84,8 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{{"process", "member_unlinked:2", "true"}}, "serving: link_down"},
       {{{"process", "member_differences", "2"}}, "serving: members_differ"},
       {{{"tree", "level_awaits", "2"}}, "serving: level_blocked"},
+      {{{"recipe", "data_upgrade", "failed"}}, "serving: recipe_upgrade_failed"},
+      {{{"recipe", "outdated_members", "2"}}, "serving: recipe_outdated"},
       {{{"recipe", "timers_failing", "3"}}, "serving: timers_failing"},
       {{{"tree", "leading", "true"}, {"tree", "unmounted:1", "/old"}}, "serving: unserved_mount"},
       {{{"tree", "leading", "true"}, {"tree", "unmounted:1", "/shop"}}, "serving"},
