@@ -68,7 +68,7 @@ class RollingUpgrade(unittest.TestCase):
     def test_hold_failed_step_and_outdated_member(self):
         self.troupe("call", "shows", "add", "show=lear", "title=King Lear", "seats=90")
         self.troupe("call", "shows", "add", "show=full", "title=At its quota")
-        self.troupe("quota", "set", "/shows/full", "--hard-bytes", "1")
+        self.troupe("quota-set", "/shows/full", "--hard-bytes", "1")
         self.troupe("create", "/shows/stray", "text")
         self.assertNotIn("data version", self.troupe("recipe", "list"))
         for number in (2, 3):
