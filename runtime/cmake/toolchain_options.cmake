@@ -20,6 +20,9 @@ if(PROJECT_IS_TOP_LEVEL)
     # Unlike GCC, clang inlines well at this level, which compiles a quarter faster. Less inlining
     # would save a tenth more, but costs pipelined requests a third of their rate.
     set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g0 -DNDEBUG")
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    # Debian 12's valgrind, which counts the benchmark's instructions, cannot read clang's DWARF 5.
+    string(APPEND CMAKE_CXX_FLAGS_RELEASE " -fdebug-default-version=4")
   endif()
   # Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
   # function without arguments. The null check of UBSan is off below for the same reason; a null
