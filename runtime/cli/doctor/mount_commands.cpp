@@ -71,6 +71,11 @@ int show_recipe_timers(timers_request request, workplace& at) {
     dropped += page.at("dropped").get<std::int64_t>();
     request.after = page.at("next").get<std::string>();
   } while (!request.after.empty());
+  if (dropped > 0) {
+    at.err << "troupe: warning: the work of the dropped timers will never be done. If the recipe "
+              "still has this handler, objects that wait for it stay as they are; delete them, or "
+              "submit them again\n";
+  }
   auto text =
       handlers.empty() ? harmless(request.mount) + " has no timers\n" : timer_table(handlers);
   if (!request.drop.empty())
@@ -127,7 +132,8 @@ void declare_mount_commands(command_spec& group, command_host& host) {
   timers.add_option("NAME", listing->mount, "The component's name, or its mount")->required();
   timers.add_option("--drop", listing->drop, "Delete all timers of this handler")
       ->type_name("HANDLER");
-  timers.footer("Only for administrators. The work of a dropped timer is never done.");
+  timers.footer("Only for administrators. Drop only the timers of a handler that fails or is gone: "
+                "their work, such as ending a delay or a lease, is never done.");
   timers.callback([take = host.take, listing] {
     take([listing](workplace& at) { return show_recipe_timers(*listing, at); });
   });
