@@ -12,6 +12,11 @@ sections:
     downgrade_requested:
       meaning: The server has started with `allow_downgrade`.
       action: Finish the [downgrade](../operate/upgrade.md#downgrade), or restart without the option.
+    recovered_without_restore:
+      meaning: >-
+        `supersede`, `leave_ensemble` or `min_epoch` has only raised the epoch, as in an embedded server. Recipes and
+        streams do not learn of lost writes, so runs and fences can repeat.
+      action: Stop the server, and [restore its directory](../operate/backup.md#from-a-survivor-or-a-copy).
     leaving_ensemble:
       meaning: A member's directory runs alone because `--supersede` or `leave_ensemble` is set.
       action: Finish [the recovery](../operate/ensembles.md#recover-from-the-loss-of-a-majority).

@@ -46,6 +46,15 @@ class Restore(AccidentCase):
         restored.kill9()
         self.assertGreater(self.token(restored.start().address) >> 32, first >> 32)
 
+    def test_a_recovery_that_cannot_restore_says_what_can_repeat(self):
+        server = self.single().start()
+        self.create(server.address, range(3))
+        server.stop()
+        (server.data_dir / "restore-moving").touch()  # The restore needs this directory.
+        server.set_option("broadcast.min_epoch", 1000)
+        self.assertEqual(self.created(server.start().address), list(range(3)))
+        self.assertRegex(server.log_tail(1000), "error recovered_without_restore .*can repeat")
+
     def test_a_restored_ensemble_inherits_the_raised_epoch(self):
         ensemble = self.ensemble()
         self.create(ensemble.address(2), range(3))
@@ -58,6 +67,7 @@ class Restore(AccidentCase):
         alone = self.single(options, data_dir=self.directory(ensemble, 2)).start()
         self.assertEqual(alone.stop(), 0)
         self.assertIn("warning leaving_ensemble", alone.log_tail())
+        self.assertNotIn("recovered_without_restore", alone.log_tail(1000))
 
         ensemble.start_all()
         self.assertGreater(self.token(ensemble.address(1)) >> 32, 1000)
