@@ -52,7 +52,7 @@ sections:
     members_agree:
       meaning: The members no longer differ in `subject`.
     members_differ:
-      meaning: The [members differ](../operate/member-reports.md) in `subject`. Each difference is logged once.
+      meaning: The [members differ](../operate/health.md#members-that-differ) in `subject`. Each difference is logged once.
       action: None during a rollout; otherwise follow `do`.
   Recipes and plugins:
     decision_hangs:
