@@ -93,7 +93,8 @@ target_compile_options(troupe_commands PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 
 # libtroupe-testing.so: the simulator.
 sources_below(sources testing)
-add_library(troupe_testing SHARED ${sources})
+set(sim_restore_source "${CMAKE_CURRENT_SOURCE_DIR}/offline/sim_restore.cpp")
+add_library(troupe_testing SHARED ${sources} ${sim_restore_source})
 troupe_public_library(troupe_testing testing DEVELOPMENT)
 target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_testing PUBLIC troupe PRIVATE nlohmann_json::nlohmann_json)
@@ -118,7 +119,7 @@ set(program_sources "${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp"
                     "${CMAKE_CURRENT_SOURCE_DIR}/cli/prompt.cpp")
 set(allocator_source "${CMAKE_CURRENT_SOURCE_DIR}/cli/allocator.cpp")
 list(REMOVE_ITEM sources ${program_sources} ${allocator_source} ${zoo_cfg_sources}
-     ${directory_sources})
+     ${directory_sources} ${sim_restore_source})
 # `troupe migrate` adapts the package's unit.
 set(unit_source "${CMAKE_CURRENT_BINARY_DIR}/generated/packaged_unit.c++")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS packaging/troupe-zookeeper.service)
