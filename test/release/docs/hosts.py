@@ -11,6 +11,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import unittest
+from collections.abc import Sequence
 
 from page import Example
 from run_page import PageRunner
@@ -28,11 +30,11 @@ STAND_INS = {
 }
 
 
-def shell(script, *words):
+def shell(script: str, *words: str | pathlib.Path) -> None:
     subprocess.run(["sh", "-ec", script, "sh", *words], check=True)
 
 
-def children_of(pid):
+def children_of(pid: int) -> list[str]:
     return subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True,
                           check=False).stdout.split()
 
@@ -44,12 +46,12 @@ class Hosts:
     OWN_FOLDERS = ("/etc/troupe", "/etc/systemd/system", "/var/lib", "/var/log", "/run", "/home")
     JOURNAL = "cat /var/log/journal.txt"
 
-    def __init__(self, case, names):
+    def __init__(self, case: unittest.TestCase, names: Sequence[str]) -> None:
         if reason := network.impossible():
             case.skipTest(reason)
         self.case = case
         self.numbers = {name: number for number, name in enumerate(names, 1)}
-        self.running = {}
+        self.running: dict[str, tuple[subprocess.Popen[bytes], int]] = {}
         self.folder = pathlib.Path(case.enterContext(tempfile.TemporaryDirectory()))
         self.layers = self.folder / "layers"
         self._isolate_files()
@@ -61,7 +63,7 @@ class Hosts:
         self.page = PageRunner(self.folder, pathlib.Path("/usr/bin/troupe"))
         self.page.environment["PATH"] = "/usr/local/bin:/usr/bin:/bin"
 
-    def _isolate_files(self):
+    def _isolate_files(self) -> None:
         isolation.enter_mount_namespace()
         shell('mkdir "$1"; mount -t tmpfs tmpfs "$1"', self.layers)
         self.case.addCleanup(shell, 'umount -l "$1"', self.layers)
@@ -78,7 +80,7 @@ class Hosts:
         pathlib.Path("/etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(
             f"{network.Network.host(number)} {name}\n" for name, number in self.numbers.items()))
 
-    def _install_program(self):
+    def _install_program(self) -> None:
         """Puts the build where the user troupe can run it, as the package does."""
         shell('cd /usr/local; mkdir -p troupe /etc/troupe /etc/systemd/system\n'
               'mount --bind "$1" troupe; ln -sf "$PWD/troupe/bin/troupe" /usr/bin\n'
@@ -88,23 +90,23 @@ class Hosts:
               pathlib.Path(troupe_program()).resolve().parent.parent, ROOT / "runtime/packaging",
               ROOT / "configs", pathlib.Path(__file__).resolve().with_name("systemctl.py"))
 
-    def _power_on(self, name):
+    def _power_on(self, name: str) -> tuple[subprocess.Popen[bytes], str]:
         """Returns the parent of the host's first process, and that process's id."""
         mounts = "".join(f"mount -t tmpfs -o mode=755 none {path}; " for path in self.OWN_FOLDERS)
         parent = subprocess.Popen(
             [*self.network.inside(self.numbers[name]), "unshare", "--pid", "--fork", "--mount-proc",
              "sh", "-ec", mounts + "echo up; exec cat"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        self.case.assertEqual(parent.stdout.readline(), b"up\n")
+        self.case.assertEqual(parent.stdout and parent.stdout.readline(), b"up\n")
         return parent, children_of(parent.pid)[0]
 
-    def boot(self, name):
+    def boot(self, name: str) -> None:
         parent, pid = self._power_on(name)
         self.running[name] = parent, os.pidfd_open(int(pid))
         self.case.addCleanup(self.power_off, name)
         (INIT_PIDS / name).write_text(pid)
 
-    def power_off(self, name):
+    def power_off(self, name: str) -> None:
         """Kills all processes of a host at once."""
         if name in self.running:
             parent, init = self.running.pop(name)
@@ -113,34 +115,34 @@ class Hosts:
             os.close(init)
             parent.communicate(timeout=60)
 
-    def install_package(self, name):
+    def install_package(self, name: str) -> None:
         self.ssh(name, "mkdir -p /run/systemd/system",
                  "cp /usr/local/package/troupe.service /run/systemd/system",
                  "cp /usr/local/package/troupe.yaml /etc/troupe", "systemctl start troupe")
 
-    def provide(self, *names):
+    def provide(self, *names: str) -> None:
         for name in names:
             self.boot(name)
             self.install_package(name)
 
-    def ssh(self, name, *commands, code=0):
+    def ssh(self, name: str, *commands: str, code: int | None = 0) -> str:
         """`code=None` accepts any exit code."""
         done = subprocess.run([TOOLS / "ssh", name, " && ".join(commands)], text=True, timeout=120,
                               stdin=subprocess.DEVNULL, capture_output=True, check=False)
         self.case.assertIn(code, (None, done.returncode), done)
         return done.stdout + done.stderr
 
-    def execute(self, example):
+    def execute(self, example: Example) -> str:
         """Runs a block on the administrator's machine, and returns its output."""
         log = self.folder / f"line-{example.line}.log"
         log.write_text("")
         self.page.execute(example)
         return log.read_text()
 
-    def run(self, script, *expected):
+    def run(self, script: str, *expected: str) -> str:
         return self.execute(Example(0, "run", language="sh", text=script, expected=list(expected)))
 
-    def print_journals(self):
+    def print_journals(self) -> None:
         for name in self.running:
             print(f"--- {name}\n{self.ssh(name, f'{self.JOURNAL} | tail -n 20', code=None)}")
 
@@ -150,16 +152,17 @@ class SystemdHosts(Hosts):
 
     JOURNAL = "journalctl --quiet --no-pager -u 'troupe*'"
 
-    def __init__(self, case, names, package, root):
+    def __init__(self, case: unittest.TestCase, names: Sequence[str], package: pathlib.Path,
+                 root: pathlib.Path) -> None:
         self.package, self.root, self.boots = package, root, 0
         super().__init__(case, names)
         shell("mount -t tmpfs tmpfs /run")  # For the files of systemd-nspawn.
 
-    def _install_program(self):
+    def _install_program(self) -> None:
         shell('dpkg-deb --extract "$1" /usr/local/troupe\n'
               "ln -sf /usr/local/troupe/usr/bin/troupe /usr/bin", self.package)
 
-    def _new_cgroups(self, name):
+    def _new_cgroups(self, name: str) -> list[pathlib.Path]:
         """Returns new children of this process's cgroups. Each systemd manages a whole subtree."""
         top = pathlib.Path("/sys/fs/cgroup")
         mounts = ({"": top} if (top / "cgroup.procs").exists()
@@ -175,7 +178,7 @@ class SystemdHosts(Hosts):
         self.case.assertTrue(groups, f"systemd needs the cgroups at {top}")
         return groups
 
-    def _power_on(self, name):
+    def _power_on(self, name: str) -> tuple[subprocess.Popen[bytes], str]:
         system = self.layers / name / "root"
         if not system.exists():
             shell('mkdir "$1"; cd "$1"; mkdir root upper work\n'
@@ -184,7 +187,7 @@ class SystemdHosts(Hosts):
                   ": >root/etc/resolv.conf; cp /etc/hosts root/etc", system.parent, self.root)
             shutil.copy(TOOLS / "sudo", system / "usr/local/bin")
         self.boots += 1
-        groups = self._new_cgroups(self.boots)
+        groups = self._new_cgroups(str(self.boots))
         joins = "".join(f"echo $$ >'{group}/cgroup.procs'; " for group in groups)
         parent = subprocess.Popen(
             ["sh", "-ec", joins + 'exec "$@"', "sh", *self.network.inside(self.numbers[name]),
@@ -193,7 +196,7 @@ class SystemdHosts(Hosts):
              f"--directory={system}", f"--bind-ro={self.package}:/mnt/troupe.deb"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
-        def booted():
+        def booted() -> list[str]:
             self.case.assertIsNone(parent.poll(), "systemd-nspawn has failed")
             return [pid for pid in children_of(parent.pid)
                     if os.path.exists(f"/proc/{pid}/root/run/systemd/private")]
@@ -201,9 +204,9 @@ class SystemdHosts(Hosts):
         wait_until(booted, f"systemd on {name}", 120)
         return parent, booted()[0]
 
-    def boot(self, name):
+    def boot(self, name: str) -> None:
         super().boot(name)
         self.ssh(name, "systemctl is-system-running --wait", code=None)
 
-    def install_package(self, name):
+    def install_package(self, name: str) -> None:
         self.ssh(name, "dpkg --install /mnt/troupe.deb", "systemctl is-active troupe")
