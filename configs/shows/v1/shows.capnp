@@ -1,7 +1,7 @@
 @0xc6e1b7a93f52d840;
 
 using Cxx = import "/capnp/c++.capnp";
-$Cxx.namespace("shows::api");
+$Cxx.namespace("shows::api_v1");
 using Recipe = import "/recipe.capnp";
 
 struct Show {

@@ -7,6 +7,7 @@
 namespace shows {
 namespace {
 
+namespace api = api_v1;
 namespace sdk = troupe::sdk;
 using methods = api::Shows::Client;
 using troupe::error_code;

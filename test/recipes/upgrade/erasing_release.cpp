@@ -7,6 +7,7 @@
 namespace shows {
 namespace {
 
+namespace api = api_v1;
 namespace sdk = troupe::sdk;
 
 void define_erasing(sdk::recipe& recipe) {
