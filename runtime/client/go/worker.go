@@ -23,6 +23,9 @@ type WorkerOptions struct {
 
 	// SecretsDir has one file for each secret. Without it, the worker takes no task with secrets.
 	SecretsDir string
+
+	// NamePrefix replaces the host in the worker's unique name. A team passes its own name.
+	NamePrefix string
 }
 
 // TaskHandler executes one attempt of a task, and returns its result. Its context ends after a
@@ -47,9 +50,12 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 		options.SecretsDir = directory
 	}
 	options.Slots = orDefault(options.Slots, 1)
+	if options.NamePrefix == "" {
+		options.NamePrefix = hostName()
+	}
 	// A lost session would keep the worker's name, and get new tasks, until it expires.
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
-		name:  fmt.Sprintf("%s-%d-%.6s", hostName(), os.Getpid(), randomID()),
+		name:  fmt.Sprintf("%s-%d-%.6s", options.NamePrefix, os.Getpid(), randomID()),
 		slots: make(chan struct{}, options.Slots)}
 	var cancel context.CancelFunc
 	w.ctx, cancel = join(detached{ctx}, c.ctx)

@@ -54,6 +54,17 @@ class Workers(ScenarioCase):
             wait_until(lambda line=f"features: {features}\n": line in record(), features)
             worker.stop()
 
+    def test_the_name_has_its_prefix(self):
+        def scenario(client):
+            client.connect_securely().result()
+            worker, run = client.work(), client.start_run()
+            worker.next("task")
+            summary = self.cluster.call("tasks", "describe_run", job=client.name, run=run)
+            self.assertRegex(summary["tasks"][0]["attempts"][0]["worker"], r"^team-\d+-\w+$")
+            worker.finish()
+
+        self.play(scenario)
+
     def test_inputs(self):
         self.play(self.inputs)
 

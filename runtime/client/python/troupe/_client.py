@@ -169,15 +169,17 @@ class Client:
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
-               ) -> Callable[[TaskFunction], Worker]:
+               name_prefix: str = "") -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
         a `secrets_dir` takes tasks that have secrets.
+
+        `name_prefix` replaces the host in the worker's unique name. A team passes its own name.
         """
         component = self._choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions.core, component, function, slots, labels,
-                                       jobs, secrets_dir)
+                                       jobs, secrets_dir, name_prefix)
 
     def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

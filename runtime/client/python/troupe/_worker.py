@@ -54,10 +54,10 @@ class Worker:
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
-                 secrets_dir: str | os.PathLike[str] | None = None) -> None:
+                 secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "") -> None:
         self._function = function
         self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs,
-                                   secrets_dir)
+                                   secrets_dir, name_prefix)
 
     def __call__(self, task: Task) -> Any:
         return self._function(task)

@@ -36,7 +36,7 @@ class _Registration:
     """A worker's name, and the session that has it. The name is unique, and outlasts sessions."""
 
     def __init__(self, sessions: Sessions, component: Component, settings: Json,
-                 secrets_dir: Path | None) -> None:
+                 secrets_dir: Path | None, name_prefix: str) -> None:
         #: In which the worker has last registered. None before the first registration.
         self.session: Session | None = None
         self.port = sessions.port
@@ -49,7 +49,7 @@ class _Registration:
         self._component = component
         self._settings = settings
         host = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
-        self._name = f"{host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
+        self._name = f"{name_prefix or host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
         self._closed = self.port.event()
 
     async def renew(self, is_draining: bool) -> Session:
@@ -373,7 +373,7 @@ class Worker:
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
-                 secrets_dir: str | os.PathLike[str] | None = None) -> None:
+                 secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "") -> None:
         if slots < 1:
             raise ValueError(f"a worker needs at least one slot, not {slots}")
         if secrets_dir is not None and not os.path.isdir(secrets_dir):
@@ -382,6 +382,7 @@ class Worker:
         self._sessions = sessions
         self._component = component
         self._function = function
+        self._name_prefix = name_prefix
         self._settings: Json = {"slots": slots,
                                 "labels": [labels] if isinstance(labels, str) else list(labels)}
         if jobs:  # A server of release 0.2.0 does not know the field.
@@ -398,7 +399,7 @@ class Worker:
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
         registration = _Registration(self._sessions, self._component, self._settings,
-                                     self._secrets_dir)
+                                     self._secrets_dir, self._name_prefix)
         attempts = _Attempts(registration, self._function, self._slots)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):

@@ -186,16 +186,18 @@ class Client(client.Client):
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
-               ) -> Callable[[TaskFunction], Worker]:
+               name_prefix: str = "") -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. The function gets a
         CancelledError when `task.cancelled` is set. Only a worker with a `secrets_dir` takes tasks
         that have secrets.
+
+        `name_prefix` replaces the host in the worker's unique name. A team passes its own name.
         """
         component = self._components.choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions, component, function, slots, labels, jobs,
-                                       secrets_dir)
+                                       secrets_dir, name_prefix)
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

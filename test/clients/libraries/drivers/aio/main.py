@@ -141,7 +141,7 @@ class Command:
                                                stop=self.stopping, **delay, **options)
 
     async def work(self, label, secrets_dir):
-        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None)
+        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team")
         async def worker(task):
             self.attempt = task
             result = await self._handle("task", data=task.payload.decode(),

@@ -144,7 +144,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return err
 		})
 	case "work":
-		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label}, SecretsDir: c.SecretsDir},
+		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label},
+			SecretsDir: c.SecretsDir, NamePrefix: "team"},
 			func(ctx context.Context, task *troupe.Task) ([]byte, error) {
 				c.task.Store(task)
 				result, err := c.handle(ctx, "task", fields{"data": string(task.Payload),

@@ -222,7 +222,7 @@ public final class Driver {
           "date", assignment.date());
       if (result != null && assignment.task().equals("list")) started.setItems(List.of(result));
       return result;
-    }).labels(text("label"));
+    }).labels(text("label")).namePrefix("team");
     if (!text("secrets_dir").isEmpty()) worker.secretsDir(Path.of(text("secrets_dir")));
     loop(worker);
   }

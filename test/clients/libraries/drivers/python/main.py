@@ -136,7 +136,7 @@ class Command:
                                          stop=self.stopping, **delay, **options)
 
     def work(self, label, secrets_dir):
-        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None)
+        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team")
         def worker(task):
             self.attempt = task
             result = self._handle(task.cancelled, "task", data=task.payload.decode(),

@@ -19,8 +19,7 @@ import troupe.api.Tasks;
 public final class Worker extends Loop {
   private static final long POLL_MS = 1000; // A poll reports a cancellation only after its wait.
 
-  final String name = "java-" + ProcessHandle.current().pid() + "-"
-      + UUID.randomUUID().toString().substring(24);
+  String name = uniqueName("java");
   final Handler handler;
   /** A cancelled handler keeps its slot until it returns. */
   Semaphore freeSlots = new Semaphore(1);
@@ -82,6 +81,17 @@ public final class Worker extends Loop {
     }
     secretsDir = directory;
     return this;
+  }
+
+  /** Sets the beginning of the worker's unique name. A team passes its own name. */
+  public Worker namePrefix(String prefix) {
+    name = uniqueName(prefix);
+    return this;
+  }
+
+  private static String uniqueName(String prefix) {
+    return prefix + "-" + ProcessHandle.current().pid() + "-"
+        + UUID.randomUUID().toString().substring(24);
   }
 
   /** Selects a scheduler other than the default one. */
