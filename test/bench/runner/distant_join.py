@@ -119,7 +119,7 @@ def distant_join(folder: pathlib.Path, timing: Timing, _kinds: list[str],
             for proxy in proxies:
                 proxy.one_way_s = round_trip_s / 2
             samples[round_trip_s].append(join_seconds(ensemble, znodes))
-    near, far = map(statistics.median, samples.values())
+    near, far = (statistics.median(seconds) for seconds in samples.values())
     return [figure("join on loopback", near, "s"), figure("join at 80 ms", far, "s"),
             figure("join at 80 ms, against loopback", far / near, "times", MAX_RATIO)]
 

@@ -43,13 +43,13 @@ struct transfer_progress {
   chunk_window chunks;
   bool awaits_vouching = false;  ///< It has been sent everything; see `is_vouched_for`.
   std::uint64_t range_token = 0, snapshot_token = 0, hash_token = 0;
-  zxid min_snapshot;               ///< The learner's snapshot must not be older.
-  monotonic_time advanced_at;      ///< When the learner joined, or last made progress.
-  nanoseconds pace{0};             ///< The time between its last two acknowledgements.
-  nanoseconds round_trip{0};       ///< The time from its join to the start of its transfer.
+  zxid min_snapshot;                 ///< The learner's snapshot must not be older.
+  monotonic_time advanced_at;        ///< When the learner joined, or last made progress.
+  nanoseconds pace{0};               ///< The time between its last two acknowledgements.
+  nanoseconds round_trip{0};         ///< The time from its join to the start of its transfer.
   std::vector<zxid> unacked_ranges;  ///< Their ends. Empty after transactions from memory.
-  std::uint64_t lag = UINT64_MAX;  ///< Its distance from the log's end at the last range read.
-  bool outrun = false;             ///< The log once grew by more than a range had brought.
+  std::uint64_t lag = UINT64_MAX;    ///< Its distance from the log's end at the last range read.
+  bool outrun = false;               ///< The log once grew by more than a range had brought.
 };
 
 /// The part of a learner that `ping_rounds` writes.
