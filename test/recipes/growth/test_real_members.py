@@ -18,7 +18,6 @@ from support.case import main
 from support.servers import wait_until
 
 DURATION_S = 60 * float(os.environ.get("TROUPE_GROWTH_MINUTES", "10"))
-ROUND_S = 1.0
 # The rounds are ten times as frequent as in the simulation, so more objects await their expiry.
 OWN_OPTIONS = ("log retain=30s snapshot_log_bytes=1MiB first_segment_bytes=256KiB",
                "log segment_bytes=256KiB", "groups max_groups=80", "queues max_queues=60",
@@ -147,6 +146,10 @@ class RealMembers(unittest.TestCase):
         for member in self.ensemble.members:
             wait_until(self.access.api(member=member).serves, "the API")
 
+    def services_have_expired(self):
+        listed = self.access.api(self.careful.token).call("services", "services")
+        return not listed.ok().json["services"]
+
     def measure(self):
         sample = {}
         for number, member in self.ensemble.members.items():
@@ -159,17 +162,16 @@ class RealMembers(unittest.TestCase):
 
     def test_the_second_half_is_level(self):
         self.ensemble.token = self.access.admin
-        rounds = int(DURATION_S / ROUND_S)
         quarters, scheduled = [[], [], [], []], [0] * 4
-        for number in range(rounds):
-            next_round = time.monotonic() + ROUND_S
-            # A later change of the leader would hide the growth of its tables.
-            if number in (rounds // 20, rounds // 10):
-                self.replace_leader()
-            scheduled[4 * number // rounds] += self.run_round(number)
-            if number % 3 == 0:
-                quarters[4 * number // rounds].append(self.measure())
-            time.sleep(max(0.0, next_round - time.monotonic()))  # This sets the rate of the load.
+        start, numbers = time.monotonic(), itertools.count()
+        while (quarter := int(4 * (time.monotonic() - start) / DURATION_S)) < 4:
+            for number in itertools.islice(numbers, 3):
+                # A later change of the leader would hide the growth of its tables.
+                if number in (10, 20):
+                    self.replace_leader()
+                scheduled[quarter] += self.run_round(number)
+            wait_until(self.services_have_expired, "the expiry of the services", poll_s=0.2)
+            quarters[quarter].append(self.measure())
         print(f"leader {self.ensemble.leader()}; scheduled runs by quarter: {scheduled}")
         self.assertGreater(min(scheduled), 0)
         for member, name in quarters[0][0]:
