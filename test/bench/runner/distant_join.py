@@ -33,12 +33,17 @@ class DelayProxy(socketserver.ThreadingTCPServer):
     one_way_s = 0.0
 
     def __init__(self, port: int, target: int) -> None:
-        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
         self._target = target
+        self._closed = threading.Event()  # Ends the simulated latency.
+        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
+
+    def server_close(self) -> None:
+        self._closed.set()
+        super().server_close()
 
     def finish_request(self, request: object, client_address: object) -> None:
         assert isinstance(request, socket.socket)
-        time.sleep(2 * self.one_way_s)  # TCP's handshake.
+        self._closed.wait(2 * self.one_way_s)  # TCP's handshake.
         with contextlib.suppress(OSError), \
                 socket.create_connection(("127.0.0.1", self._target)) as upstream:
             answers = threading.Thread(target=self._forward, args=(upstream, request), daemon=True)
@@ -59,7 +64,7 @@ class DelayProxy(socketserver.ThreadingTCPServer):
         with contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for due, data in iter(in_flight.get, (0, b"")):
-                time.sleep(max(0, due - time.monotonic()))
+                self._closed.wait(due - time.monotonic())
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_RDWR)
 
