@@ -209,7 +209,8 @@ private:
       std::uint64_t peak = 0;
       for (std::size_t shift = 0; shift < (sizes_.size() + 1) / 2; ++shift)
         peak = std::max(peak, sizes_[shift][name]);
-      if (last > peak + peak / 20 + 10)
+      // The sizes vary with the time since the scheduler's last compaction.
+      if (last > peak + peak / 8 + 10)
         problems_.insert(name + " grows from " + std::to_string(peak) + " to " +
                          std::to_string(last));
     }
@@ -268,6 +269,8 @@ void run_growth(std::uint64_t seeds, std::size_t shifts) {
 TEST_CASE("two teams for two weeks") { run_growth(testing::seed_count(100), 2); }
 
 TEST_CASE("two teams for a month", "[long]") { run_growth(testing::seed_count(5), 4); }
+
+TEST_CASE("two teams for a year", "[long]") { run_growth(1, 46); }
 
 }  // namespace
 }  // namespace troupe::test::growth
