@@ -229,7 +229,10 @@ private:
   }
 
   void check_return(const shared_site::status& start, const std::set<std::string>& start_paths) {
-    const auto end = site_.read_status();
+    auto end = site_.read_status();
+    // Each user keeps its newest 1,000 expired tokens, for the rules that they have defined.
+    constexpr std::size_t expired_token_bytes = 53;
+    end.sizes.at("tree size_bytes") -= 2 * shifts_ * expired_token_bytes;
     for (const auto& finding : end.findings)
       problems_.insert("the finding " + finding + " outlasts its cause");
     for (const auto& path : site_.all_paths())
