@@ -81,8 +81,8 @@ components:
     # A log write that takes longer than this is logged as a warning. (duration, from 1ms to 1h)
     slow_sync: 1s
     # While disk syncs take less than this time, the serving thread polls for the result of a
-    # small batch, for at most this time, instead of going to sleep. This applies only if all
-    # active clients write, or only one is active. 0s disables it. (duration, from 0s to 10ms)
+    # sync, for at most this time, instead of going to sleep. This applies only while one client
+    # writes alone. 0s disables it. (duration, from 0s to 10ms)
     reactor_sync: 1ms
     # Bypass the page cache (O_DIRECT) for log writes where the file system allows it. Every batch
     # is synced either way. (true or false)
@@ -130,8 +130,9 @@ components:
     # to 24h)
     reap_interval: 1m
     # Maximum number of containers and TTL znodes that are deleted per minute, but at least one
-    # per reap_interval. (number of nodes, from 1 to 100000000)
-    reap_max_per_minute: 10000
+    # per reap_interval. Without it, each round deletes all that are due. (number of nodes, from 1
+    # to 100000000)
+    # reap_max_per_minute: 10000
     # Delete a container znode that never had a child once its data has not changed for this long;
     # 0s means never. (duration, from 0s to 8760h; members must agree)
     container_never_used: 0s
@@ -215,11 +216,14 @@ components:
     # addresses (IPv4 only, if its entry is an IPv4 address). (host:port)
     # listen: "0.0.0.0:2888"
     # The secret with which members authenticate each other. Without a secret or mutual TLS, any
-    # host that reaches the port can pose as a member. (text)
+    # host that reaches the port can pose as a member. (text; reloadable)
     # secret: ${TROUPE_SECRET}
     # A file whose content, without trailing line breaks, is the secret. A relative path starts at
-    # node.data_dir. (text)
+    # node.data_dir. (text; reloadable)
     # secret_file: /etc/troupe/secret
+    # A file with a second valid secret, for a rotation. Two members link if they have a secret in
+    # common. (text; reloadable)
+    # next_secret_file: /etc/troupe/next-secret
     # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
@@ -292,8 +296,8 @@ components:
 #  # This type is an alternative to another type that provides this role.
 #  broadcast:
 #    type: broadcast.zab
-#    # Timeout for a leader to synchronise a quorum, and for each step in synchronising a follower
-#    # or observer. (duration, from 10ms to 1h)
+#    # How long the synchronisation of a quorum may make no progress. Each stored or loaded chunk
+#    # restarts this time. (duration, from 10ms to 1h)
 #    init_limit: 10s
 #    # How long a leader and a follower or observer wait for each other's messages before they
 #    # disconnect. A leader without a quorum for this long steps down. (duration, from 10ms to 1h;
@@ -343,9 +347,9 @@ components:
 #    # How long the leader may be silent until the copy is verified. Use ZooKeeper's tickTime times
 #    # initLimit. (duration, from 10ms to 24h)
 #    init_limit: 20s
-#    # The server stops serving when the leader has answered no sync for this long, or for a third
-#    # of a client's session timeout. Use ZooKeeper's tickTime times syncLimit. (duration, from
-#    # 10ms to 24h)
+#    # The server stops serving when the leader has answered no sync for this long. It disconnects
+#    # each client after a third of its session timeout. Use ZooKeeper's tickTime times syncLimit.
+#    # (duration, from 10ms to 24h)
 #    sync_limit: 10s
 #    # The pause before the leader is asked for a further snapshot. It doubles with each one, up to
 #    # 64 times. (duration, from 10ms to 1h)
@@ -640,8 +644,8 @@ components:
     # of the limit, which clients share fairly. (number of connections, from 1 to 10000;
     # reloadable)
     max_connections: 1024
-    # A client that takes longer to send a request's headers or body, or to read a response or a
-    # chunk of a stream, is disconnected. (duration, from 10ms to 1h)
+    # A client that takes longer to send a request's headers, or to transfer the next 32KiB of a
+    # body or a response, is disconnected. (duration, from 10ms to 1h)
     request_timeout: 5s
     # Maximum idle time between two requests. (duration, from 10ms to 24h)
     idle_timeout: 30s
@@ -748,6 +752,9 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # Maximum number of keys in this mount, including deleted ones. (number, from 1 to 1000000;
     # members must agree)
     max_keys: 10000
@@ -758,6 +765,9 @@ components:
     max_revisions: 100
     # Maximum number of subscribers of one key. (number, from 1 to 5000; members must agree)
     max_subscribers: 1000
+    # How long the empty parent znode of a purged key stays after its last use. 0s keeps it for
+    # ever. (duration, from 0s to 8760h; members must agree)
+    keep_idle: 10m
 
   # Service instances, health checks and load balancing.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -789,6 +799,9 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # Maximum number of services in this mount. (number, from 1 to 1000; members must agree)
     max_services: 1000
     # Maximum number of instances of one service. (number, from 1 to 10000; members must agree)
@@ -813,6 +826,9 @@ components:
     # than half of the service's healthy instances are ejected. (duration, from 100ms to 1h;
     # members must agree)
     eject_time: 30s
+    # How long a service without instances stays after its last use. 0s keeps it for ever.
+    # (duration, from 0s to 8760h; members must agree)
+    keep_idle: 24h
 
   # Group membership with views and fenced partitions.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -844,6 +860,9 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # Maximum number of groups in this mount. (number, from 1 to 10000; members must agree)
     max_groups: 1000
     # Maximum number of members of one group. (number, from 1 to 500; members must agree)
@@ -852,6 +871,9 @@ components:
     max_partitions: 1024
     # Number of recent views that each group keeps. (number, from 1 to 1000; members must agree)
     max_views: 100
+    # How long a group without members, watchers and settings stays after its last use. 0s keeps
+    # it for ever. (duration, from 0s to 8760h; members must agree)
+    keep_idle: 24h
 
   # Locks, semaphores and elections that native and ZooKeeper clients share.
   # Gives recipe; needs coordinator, broadcast, recipe_host.
@@ -899,6 +921,9 @@ components:
     # A file with the key that signs fencing tokens, so that an external store can verify them.
     # Use the same key on all members. (text; reloadable)
     # token_key_file: /etc/troupe/lock.key
+    # How long a free semaphore that `acquire_permits` has created stays after its last use. 0s
+    # keeps it for ever. (duration, from 0s to 8760h; members must agree)
+    keep_idle: 10m
 
   # Work queues with priorities, delays, groups and dead letters.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -930,6 +955,9 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # The znode format of the queues: that of kazoo's LockingQueue, or of Curator's
     # DistributedQueue. (one of kazoo or curator; members must agree)
     format: kazoo
@@ -951,6 +979,9 @@ components:
     # How long a put's dedup_id is remembered, so that a repeated put adds nothing. (duration,
     # from 1s to 168h; members must agree)
     dedup_window: 5m
+    # How long an empty queue that `put` has created stays after its last use. 0s keeps it for
+    # ever. (duration, from 0s to 8760h; members must agree)
+    keep_idle: 24h
 
   # Starts jobs, and assigns their tasks to workers.
   # Gives recipe; needs coordinator, broadcast, recipe_host.
@@ -988,8 +1019,8 @@ components:
     # one finishes. Runs move earlier if their job has over 4,000, or if space is short.
     # (duration, from 0s to 720h; members must agree)
     keep_runs: 1h
-    # Maximum total size of all task logs. The job with the most output loses its oldest first. 0
-    # stores no logs. (size, from 0B to 1GiB; members must agree)
+    # Maximum total size of all task logs. The team with the most output loses the oldest of its
+    # largest job first. 0 stores no logs. (size, from 0B to 1GiB; members must agree)
     max_log_bytes: 32MiB
     # An assigned task that has not started after this time may move to a less loaded worker. 0
     # turns rebalancing off. (duration, from 0s to 24h)
@@ -1039,12 +1070,18 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # Maximum number of objects of each kind, such as counters. ZooKeeper clients are not limited.
     # (number, from 1 to 1000000; members must agree)
     max_objects: 10000
     # Maximum number of parties that a call may specify for a double barrier. (number, from 1 to
     # 1000; members must agree)
     max_parties: 500
+    # How long a double barrier without members stays after its last use. 0s keeps it for ever.
+    # (duration, from 0s to 8760h; members must agree)
+    keep_idle: 24h
 
   # Ordered logs of messages with consumer groups.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -1076,6 +1113,9 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # Maximum number of topics in this mount. (number, from 1 to 1000000; members must agree)
     max_topics: 10000
     # Maximum number of consumer groups of one topic. (number, from 1 to 500; members must agree)
@@ -1125,6 +1165,9 @@ components:
     # much can be stored. Has no effect once all members are upgraded and run without
     # allow_downgrade. (size, from 1KiB to 1GiB)
     remembered_bytes: 8MiB
+    # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
+    # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
+    # max_data_version: 1
     # The mount of the queues that rules put events into. (text; members must agree)
     queues: /troupe/queues
     # The mount of the topics that rules publish to. (text; members must agree)

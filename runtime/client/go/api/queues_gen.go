@@ -265,8 +265,8 @@ type QueuesPeekResult struct {
 
 type QueuesMessage struct {
 	// The consumer should hold no other message while handling this one, and `take` returns it by
-	// itself. Either a timeout or the end of a session has ended the previous delivery, so the message
-	// may crash the consumer, or this is its last retry.
+	// itself. Either timeouts or ends of sessions have returned the message at least twice, so it may
+	// crash the consumer, or this is its last retry.
 	Alone bool   `json:"alone"`
 	Data  []byte `json:"data"`
 	// How often `take` has returned the message, including this time.

@@ -443,8 +443,10 @@ type TasksDescribeJobResult struct {
 type TasksJobFacts struct {
 	ActiveRuns int64 `json:"active_runs"`
 	// The newest finished run has failed.
-	Failing bool   `json:"failing"`
-	Job     string `json:"job"`
+	Failing bool `json:"failing"`
+	// They may have run before a restore.
+	HeldFireTimes int64  `json:"held_fire_times"`
+	Job           string `json:"job"`
 	// The set of files that `troupe tasks apply` took the job from.
 	JobSet string `json:"job_set"`
 	// The end of the newest successful run.
@@ -856,6 +858,7 @@ const (
 	TasksControlParamsActionPauseAll     TasksControlParamsAction = "pause_all"
 	TasksControlParamsActionResumeAll    TasksControlParamsAction = "resume_all"
 	TasksControlParamsActionStopBackfill TasksControlParamsAction = "stop_backfill"
+	TasksControlParamsActionDismissHeld  TasksControlParamsAction = "dismiss_held"
 )
 
 type TasksListRunsParamsState string

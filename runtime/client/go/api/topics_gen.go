@@ -78,7 +78,9 @@ func (c Topics) Publish(ctx context.Context, p TopicsPublishParams) (TopicsPubli
 // begins with the oldest message. Pass each answer's `generation` with its `next_offset`: if the
 // topic has been deleted since, the offset is ignored, and the answer begins with the oldest
 // message of the new generation. The generation of a missing topic is zero, and zero matches every
-// topic.
+// topic. Also pass each answer's `epoch`, unless it is zero. If a restore has since lost messages
+// before `offset`, `lost` counts them, and the answer begins with the first message after the
+// restore.
 func (c Topics) Read(ctx context.Context, p TopicsReadParams) (TopicsReadResult, error) {
 	return Send[TopicsReadResult](ctx, c.Caller, c.route("read", false), p)
 }
@@ -180,7 +182,9 @@ type TopicsListResult struct {
 }
 
 type TopicsStats struct {
-	Bytes       int64 `json:"bytes"`
+	Bytes int64 `json:"bytes"`
+	// Grows with each restore. Zero below feature level 5.
+	Epoch       int64 `json:"epoch"`
 	FirstOffset int64 `json:"first_offset"`
 	// Differs from that of every earlier topic with this name.
 	Generation uint64           `json:"generation"`
@@ -191,7 +195,7 @@ type TopicsStats struct {
 }
 
 // TopicsRetention: The oldest messages are deleted as soon as one limit is exceeded. Zero: the
-// mount's limit.
+// default.
 type TopicsRetention struct {
 	MaxAgeMs    int64 `json:"max_age_ms"`
 	MaxBytes    int64 `json:"max_bytes"`
@@ -220,6 +224,7 @@ type TopicsPublishResult struct {
 }
 
 type TopicsReadParams struct {
+	Epoch      *int64  `json:"epoch,omitempty"`
 	Generation *uint64 `json:"generation,omitempty"`
 	// Default: 100.
 	Max *int64 `json:"max,omitempty"`
@@ -231,7 +236,9 @@ type TopicsReadParams struct {
 }
 
 type TopicsReadResult struct {
+	Epoch      int64           `json:"epoch"`
 	Generation uint64          `json:"generation"`
+	Lost       int64           `json:"lost"`
 	Messages   []TopicsMessage `json:"messages"`
 	// The messages at the requested offset that the retention has already deleted.
 	Missed int64 `json:"missed"`
@@ -258,7 +265,9 @@ type TopicsStatsParams struct {
 }
 
 type TopicsStatsResult struct {
-	Bytes       int64 `json:"bytes"`
+	Bytes int64 `json:"bytes"`
+	// Grows with each restore. Zero below feature level 5.
+	Epoch       int64 `json:"epoch"`
 	FirstOffset int64 `json:"first_offset"`
 	// Differs from that of every earlier topic with this name.
 	Generation uint64           `json:"generation"`

@@ -275,7 +275,7 @@ TaskRule = Literal["all_success", "all_done", "one_success", "none_failed"]
 ControlParamsAction = Literal[
     "pause_job", "resume_job", "cancel_run", "rerun", "pause_task", "resume_task", "cancel_task",
     "skip_task", "mark_success", "set_priority", "delete_job", "delete_run", "pause_all",
-    "resume_all", "stop_backfill"]
+    "resume_all", "stop_backfill", "dismiss_held"]
 ListRunsParamsState = Literal["active", "succeeded", "failed", "cancelled"]
 ReportState = Literal["running", "succeeded", "failed", "cancelled"]
 ReportResultReplies = Literal["accepted", "cancel", "stale", "duplicate", "invalid"]
@@ -520,6 +520,7 @@ class DescribeJobResult:
 class JobFacts:
     """
     failing: The newest finished run has failed.
+    held_fire_times: They may have run before a restore.
     job_set: The set of files that `troupe tasks apply` took the job from.
     last_success_ms: The end of the newest successful run.
     next_ms: The next fire time.
@@ -529,6 +530,7 @@ class JobFacts:
     """
     active_runs: int
     failing: bool = False
+    held_fire_times: int = 0
     job: str
     job_set: str = ""
     last_success_ms: int = 0

@@ -107,21 +107,23 @@ class Topics(_api.Calls[_api.CallerT]):
             "wait_ms": wait_ms})
 
     @_api.method
-    def read(self, *, generation: int | None = None, max: int | None = None,
-             offset: int | None = None, topic: str,
+    def read(self, *, epoch: int | None = None, generation: int | None = None,
+             max: int | None = None, offset: int | None = None, topic: str,
              wait_ms: int | None = None) -> _api.Request[ReadResult]:
         """Returns messages without a group, or none when the wait is over. Without `offset`, it
         begins with the oldest message. Pass each answer's `generation` with its `next_offset`: if
         the topic has been deleted since, the offset is ignored, and the answer begins with the
         oldest message of the new generation. The generation of a missing topic is zero, and zero
-        matches every topic.
+        matches every topic. Also pass each answer's `epoch`, unless it is zero. If a restore has
+        since lost messages before `offset`, `lost` counts them, and the answer begins with the
+        first message after the restore.
 
         max: Default: 100.
         offset: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "read", ReadResult, {
-            "generation": generation, "max": max, "offset": offset, "topic": topic,
+            "epoch": epoch, "generation": generation, "max": max, "offset": offset, "topic": topic,
             "wait_ms": wait_ms})
 
     @_api.method
@@ -182,9 +184,11 @@ class ListResult:
 @dataclass(frozen=True, kw_only=True)
 class Stats:
     """
+    epoch: Grows with each restore. Zero below feature level 5.
     generation: Differs from that of every earlier topic with this name.
     """
     bytes_: int
+    epoch: int = 0
     first_offset: int
     generation: int
     messages: int
@@ -196,7 +200,7 @@ class Stats:
 
 @dataclass(frozen=True, kw_only=True)
 class Retention:
-    """The oldest messages are deleted as soon as one limit is exceeded. Zero: the mount's limit."""
+    """The oldest messages are deleted as soon as one limit is exceeded. Zero: the default."""
     max_age_ms: int
     max_bytes: int
     max_messages: int
@@ -223,7 +227,9 @@ class ReadResult:
     missed: The messages at the requested offset that the retention has already deleted.
     next_offset: The offset after these messages: read from there next, or commit it.
     """
+    epoch: int = 0
     generation: int
+    lost: int = 0
     messages: list[Message]
     missed: int
     next_offset: int
@@ -237,9 +243,11 @@ class SeekResult:
 @dataclass(frozen=True, kw_only=True)
 class StatsResult:
     """
+    epoch: Grows with each restore. Zero below feature level 5.
     generation: Differs from that of every earlier topic with this name.
     """
     bytes_: int
+    epoch: int = 0
     first_offset: int
     generation: int
     groups: list[Group]

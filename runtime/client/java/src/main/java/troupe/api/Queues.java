@@ -285,8 +285,8 @@ public final class Queues {
 
   /**
    * @param alone The consumer should hold no other message while handling this one, and `take`
-   *   returns it by itself. Either a timeout or the end of a session has ended the previous
-   *   delivery, so the message may crash the consumer, or this is its last retry.
+   *   returns it by itself. Either timeouts or ends of sessions have returned the message at least
+   *   twice, so it may crash the consumer, or this is its last retry.
    * @param deliveries How often `take` has returned the message, including this time.
    * @param putAtMs Milliseconds since the Unix epoch.
    * @param reason Why the last delivery has failed.

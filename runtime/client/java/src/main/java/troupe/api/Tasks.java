@@ -666,6 +666,7 @@ public final class Tasks {
 
   /**
    * @param failing The newest finished run has failed.
+   * @param heldFireTimes They may have run before a restore.
    * @param jobSet The set of files that `troupe tasks apply` took the job from.
    * @param lastSuccessMs The end of the newest successful run.
    * @param nextMs The next fire time.
@@ -673,14 +674,21 @@ public final class Tasks {
    * @param revision The revision of the current definition.
    * @param runs The job's runs, newest first.
    */
-  public record JobFacts(long activeRuns, boolean failing, String job, String jobSet,
-      long lastSuccessMs, long nextMs, boolean paused, boolean quarantined, long revision,
-      List<RunFacts> runs, String schedule, long tasks, String timezone) {
+  public record JobFacts(long activeRuns, boolean failing, long heldFireTimes, String job,
+      String jobSet, long lastSuccessMs, long nextMs, boolean paused, boolean quarantined,
+      long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
     /** Leaves the components of later releases empty. */
     public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
         long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, false, job, "", 0L, nextMs, paused, quarantined, revision, runs, schedule,
-          tasks, timezone);
+      this(activeRuns, false, 0L, job, "", 0L, nextMs, paused, quarantined, revision, runs,
+          schedule, tasks, timezone);
+    }
+    /** Leaves the components of later releases empty. */
+    public JobFacts(long activeRuns, boolean failing, String job, String jobSet, long lastSuccessMs,
+        long nextMs, boolean paused, boolean quarantined, long revision, List<RunFacts> runs,
+        String schedule, long tasks, String timezone) {
+      this(activeRuns, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused, quarantined,
+          revision, runs, schedule, tasks, timezone);
     }
   }
 
@@ -1066,7 +1074,7 @@ public final class Tasks {
 
   public enum ControlParamsAction { PAUSE_JOB, RESUME_JOB, CANCEL_RUN, RERUN, PAUSE_TASK,
     RESUME_TASK, CANCEL_TASK, SKIP_TASK, MARK_SUCCESS, SET_PRIORITY, DELETE_JOB, DELETE_RUN,
-    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, UNRECOGNIZED }
+    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, UNRECOGNIZED }
 
   public enum ListRunsParamsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
