@@ -32,16 +32,15 @@ state_monitor::state_monitor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior state_monitor::make_behavior() {
   schedule_poll();
-  return handlers<actor>(
-      [this](health_query& message) { query(std::move(message.reply)); },
-      [this](const role::broadcast::serving_changed& state) {
-        publisher_->set_role(announced_role(state));
-        poll_health();
-      },
-      [this](role::findings::report& report) {
-        if (const auto entry = queries_.extract(report.own.token))
-          entry.mapped()(health_in(std::move(report)));
-      });
+  return handlers<actor>([this](health_query& message) { query(std::move(message.reply)); },
+                         [this](const role::broadcast::serving_changed& state) {
+                           publisher_->set_role(announced_role(state));
+                           poll_health();
+                         },
+                         [this](role::findings::report& report) {
+                           if (const auto entry = queries_.extract(report.own.token))
+                             entry.mapped()(health_in(std::move(report)));
+                         });
 }
 
 void state_monitor::on_exit() {
