@@ -183,7 +183,7 @@ private:
   std::uint64_t puts_ = 0;
   std::map<std::string, entry> messages_;  ///< By their data, which sorts in the order of the puts.
   std::map<std::string, int> losses_;
-  texts receipts_;                     ///< All that takes have returned.
+  texts receipts_;  ///< All that takes have returned.
 };
 
 }  // namespace
