@@ -39,9 +39,9 @@ def idle_workers(folder: pathlib.Path, _timing: Timing, _kinds: list[str], count
         select.select([], [], [], duration_s / 2)  # A new client polls more often.
         before = [processor_seconds(server.pid) for server in (polled, empty)]
         select.select([], [], [], duration_s)  # The period of the measurement.
-        return [figure(name, 1000 * (processor_seconds(server.pid) - start) / duration_s, "ms/s")
-                for name, server, start in zip(("with idle workers", "without clients"),
-                                               (polled, empty), before)]
+        after = [processor_seconds(server.pid) for server in (polled, empty)]
+    return [figure(name, 1000 * (end - start) / duration_s, "ms/s")
+            for name, start, end in zip(("with idle workers", "without clients"), before, after)]
 
 
 IDLE_WORKERS = {"idle-workers": idle_workers}
