@@ -5,6 +5,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -164,9 +165,11 @@ class OneServer(Commands):
             print(line, file=shell.stdin)
             return shell.stdout.readline().strip()
 
+        left_data = re.compile(r'"unmounted:\d+": ?"/counters"')
+
         def is_shown():
             pages = ("/v1/recipes", "/v1/openapi.json", "/status", "/metrics")
-            shown = {"/counters" in self.http.get(page)[2] for page in pages}
+            shown = {"/counters" in left_data.sub("", self.http.get(page)[2]) for page in pages}
             shown.add("counters" in self.troupe("call").stdout)
             self.assertEqual(len(shown), 1)
             return shown.pop()
@@ -193,6 +196,7 @@ class OneServer(Commands):
         self.edit(COUNTERS.replace("/counters", "/moved"), "")
         self.assertEqual(self.reload(), {"counters": "removed"})
         self.assertEqual((is_shown(), count()), (False, 404))
+        self.assertRegex(self.http.get("/status")[2], left_data)
         self.edit("components:\n", "components:\n" + COUNTERS)
         self.reload()
         self.assertEqual(in_shell("counter add n 1"), "3")
