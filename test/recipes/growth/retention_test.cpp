@@ -163,7 +163,7 @@ TEST_CASE_METHOD(quiet_log, "the reaper deletes all containers, or the oldest up
       all.items.emplace_back(create_op{path + "/claim", {}, open});
       all.items.emplace_back(delete_op{path + "/claim"});
     }
-    REQUIRE(client.write(std::move(all))->at(0).error == error_code::ok);
+    REQUIRE(client.write(all)->at(0).error == error_code::ok);
   };
   client.create("/orders");
   use_containers("/zone", 1);
