@@ -13,3 +13,4 @@ components:
   relative:   { type: recipe.barrier, mount: barrier }
   unsure:     { type: recipe.barrier, mount: /unsure, max_mount_bytes: much, inherit_acl: sometimes }
   limits:     { type: recipe.barrier, mount: /limits, remembered_bytes: much, max_members: 0 }
+  ageing: { type: recipe.barrier, mount: /ageing, max_data_version: new }

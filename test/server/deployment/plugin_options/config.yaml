@@ -26,3 +26,4 @@ components:
     max_revisions: 1
     max_subscribers: 5001
     max_revision: 5
+  ageing: { type: recipe.config, mount: /ageing, max_data_version: new, keep_idle: 9000h }

@@ -32,3 +32,4 @@ components:
     type: recipe.discovery
     mount: /addresses
     check_ranges: [ 127.0.0.0/8, 127.0.0.1, localhost/8, "::1/129" ]
+  ageing: { type: recipe.discovery, mount: /ageing, max_data_version: new, keep_idle: 9000h }

@@ -30,3 +30,4 @@ components:
     mount: /shapes
     max_views: all
     max_member: 5
+  ageing: { type: recipe.group, mount: /ageing, max_data_version: new, keep_idle: 9000h }

@@ -53,3 +53,4 @@ components:
       - /data=/guarded//data
   same:       { type: recipe.lock, mount: /guarded }
   below:      { type: recipe.lock, mount: /guarded/locks, max_mount_bytes: much, inherit_acl: sometimes }
+  ageing: { type: recipe.lock, mount: /ageing, keep_idle: 9000h }

@@ -34,3 +34,4 @@ components:
     visibility: 30
     max_message_bytes: 256KB
     max_delivery: 5
+  ageing: { type: recipe.queue, mount: /ageing, max_data_version: new, keep_idle: 9000h }

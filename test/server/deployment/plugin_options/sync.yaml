@@ -28,3 +28,4 @@ components:
     mount: /shapes
     max_objects: many
     max_party: 5
+  ageing: { type: recipe.sync, mount: /ageing, max_data_version: new, keep_idle: 9000h }

@@ -34,3 +34,4 @@ components:
     max_age: 7
     max_bytes: 64MB
     max_group: 5
+  ageing: { type: recipe.topic, mount: /ageing, max_data_version: new }

@@ -57,3 +57,4 @@ components:
     mount: /routes
     proxy: socks5://gateway:1080
     findings_to: ops
+  ageing: { type: recipe.trigger, mount: /ageing, max_data_version: new }
