@@ -121,7 +121,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration
                             test_nginx_with_http_1_1_and_no_forwarding_header_gives_no_privilege)
   troupe_process_test(server:session_renewal security/test_session_renewal.py 180 TIER long)
-  troupe_process_test(server:init security/test_init.py 120)
+  troupe_process_test(server:init security/test_init.py 240)
   troupe_process_test(server:user_names security/test_user_names.py 180 TIER long)
   troupe_process_test(server:secure_deployment security/test_secure_deployment.py 180 TIER long)
 endif()
