@@ -167,7 +167,7 @@ interface Session {
   # `name` is a component's name or a mount. Only for administrators.
   resumeRecipe @11 (name :Text) -> (refused :Error, json :Data);
   # Returns every member's report and their differences, as `GET /v1/members/reports` does
-  # (docs/operate/member-reports.md).
+  # (docs/operate/health.md).
   memberReports @12 () -> (refused :Error, json :Data);
   # Returns a page of the sessions with ids above `after`, as `GET /v1/sessions` does, without the
   # watches. Only administrators get the users.

@@ -1,4 +1,4 @@
-/// `troupe doctor` (docs/operate/doctor.md).
+/// `troupe doctor` (docs/operate/health.md).
 #pragma once
 
 #include <troupe/commands/plugin.hpp>

@@ -1,4 +1,4 @@
-/// `troupe recipe list` and `troupe recipe resume` (docs/operate/doctor.md).
+/// `troupe recipe list` and `troupe recipe resume` (docs/operate/recipes.md).
 #pragma once
 
 #include <troupe/commands/plugin.hpp>

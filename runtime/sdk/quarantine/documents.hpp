@@ -22,7 +22,7 @@ namespace troupe::sdk::quarantine {
                                             wall_time now);
 
 /// Returns the status values `quarantine:N`, which carry a recipe's restrictions into its member's
-/// report (docs/operate/member-reports.md).
+/// report (docs/operate/health.md).
 [[nodiscard]] std::vector<std::pair<std::string, std::string>>
 restriction_facts(const fault_history& history, const recipe_profile& recipe, wall_time now);
 

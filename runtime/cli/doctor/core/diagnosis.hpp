@@ -1,4 +1,4 @@
-/// Turns the state of an ensemble into findings (docs/operate/doctor.md).
+/// Turns the state of an ensemble into findings (docs/operate/health.md).
 #pragma once
 
 #include <cstdint>

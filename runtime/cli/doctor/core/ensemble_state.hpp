@@ -42,7 +42,7 @@ struct difference {
   std::string advice;
 };
 
-/// A restriction that at least one member enforces (docs/operate/member-reports.md).
+/// A restriction that at least one member enforces (docs/operate/health.md).
 struct quarantine {
   std::string mount = {};
   std::string plugin = {};

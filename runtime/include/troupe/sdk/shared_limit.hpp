@@ -1,4 +1,4 @@
-/// A limit on a mount's objects that one user cannot exhaust (docs/operate/growth.md).
+/// A limit on a mount's objects that one user cannot exhaust (docs/operate/quotas.md).
 #pragma once
 
 #include <cstdint>
