@@ -311,7 +311,7 @@ def test_neighbours(folder):
 def test_page(folder):
     """Saved results become the tables and the chart of the performance page."""
     def compared(name):
-        medians = {kind: {"per_second": rate, "p99_us": 1000, "resident_mb": 1}
+        medians = {kind: {"per_second": rate, "p99_us": 1000, "resident_mb": 1, "cpu_us": 9}
                    for kind, rate in zip(page.SERVERS, (500, 100, 1000))}
         result = {"workload": name, "rounds": 3, "duration_s": 2, "medians": medians, "share": 0.5,
                   "ratios": {"per_second": 5}, "machine": {"processors": 2, "processor": "P"}}

@@ -30,12 +30,14 @@ def row(result: Result) -> list[str]:
             *(amount(server["per_second"]) for server in (troupe, zookeeper, bare)),
             f"{result['share']:.0%}",
             f"{result['ratios']['per_second']:.1f}",
-            f"{troupe['p99_us'] / 1000:.2f} / {zookeeper['p99_us'] / 1000:.2f}"]
+            f"{troupe['p99_us'] / 1000:.2f} / {zookeeper['p99_us'] / 1000:.2f}",
+            f"{amount(troupe['cpu_us'])} / {amount(zookeeper['cpu_us'])}"]
 
 
 def comparison(results: dict[str, Result]) -> str:
     table = grid(("workload", "Troupe per s", "ZooKeeper per s", "bare server per s", "share",
-                  "× ZooKeeper", "p99 in ms, Troupe / ZooKeeper"),
+                  "× ZooKeeper", "p99 in ms, Troupe / ZooKeeper",
+                  "processor µs per request, Troupe / ZooKeeper"),
                  [row(results[name]) for name in COMPARED], True)
     run = results[COMPARED[0]]
     machine = run["machine"]

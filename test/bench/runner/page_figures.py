@@ -53,6 +53,10 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
          "with one slot each: {tasks done with one slot, median}/s"),
         ("task-instructions", "instructions per task of a one-slot worker",
          "{task of a one-slot worker}", ""),
+        ("task-crowd", "processor time per task beside 1,000 idle workers and unmatched jobs",
+         "{task in a large crowd} µs", "beside 10: {task in a small crowd} µs"),
+        ("idle-workers", "processor time for 50 idle Python workers", "{with idle workers} ms/s",
+         "without clients: {without clients} ms/s"),
         ("scheduler", "from a run's start to its task's start, on three members",
          "{from a run's start to its task's, median} ms",
          "slowest: {from a run's start to its task's, maximum} ms"),
@@ -71,6 +75,8 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         ("encryption", "writes with compression", "{compressed beside plain} × plain", ""),
         ("memory-million", "memory with a million znodes", "{resident with the znodes} MB",
          "ZooKeeper, with uncollected garbage: {ZooKeeper} MB"),
+        ("distant-join", "joining a million znodes, through a proxy that adds 80 ms",
+         "{join at 80 ms} s", "without the delay: {join on loopback} s"),
         ("import", "importing a million znodes",
          "{import of a million znodes} s, {peak memory} MB", ""),
         ("backup", "a backup of a million znodes", "{write-1, one backup|write-64, one backup} s",
@@ -94,6 +100,19 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
     "batch costs": (("put, take and ack", "instructions", "log bytes"), [
         ("queue-instructions", "per message, in batches of 100", "{message in batches of 100}",
          "{log of a message in batches of 100}")]),
+    "trial": (("measurement", "result"), [
+        ("follow", "attaching to a million znodes",
+         "{attaching to a million znodes} s, {as a multiple of their import} times their import"),
+        ("follow", "lag after ZooKeeper's highest write rate",
+         "{lag after ZooKeeper's highest write rate} ms"),
+        ("follow", "pipelined reads through ZooKeeper's own observer",
+         "{ZooKeeper's read rate, as a share of the trial's} times the trial's rate"),
+        ("follow", "ZooKeeper's writes beside its own observer",
+         "{write rate with ZooKeeper's observer, as a share of that with the trial} times the rate "
+         "beside the trial")]),
+    "quotas": (("request", "write", "create", "HTTP queue put"), [
+        ("quota-instructions", "added by a hard quota on a pattern, beside 101 other quotas",
+         *(f"{{{load}, added by a quota}} %" for load in ("write", "create", "HTTP queue put")))]),
     "requests": (("pipelined ZooKeeper request", "read", "write"), [
         ("instructions", "instructions", "{pipelined read}", "{pipelined write}"),
         *(("access-instructions", f"added by access control, {label}",
@@ -107,7 +126,7 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         for label, path in (("Cap'n Proto's RPC system", "RPC system"),
                             ("`direct_calls`", "direct_calls"),
                             ("`plain_calls`", "plain_calls"))]),
-    "embedded calls": (("call", "embedded", "native port", "embedded, 64 in flight",
+    "embedded calls": (("client and server", "embedded", "native port", "embedded, 64 in flight",
                         "native port, 64 in flight"), [
         ("embedded", label, *(f"{{{call}, {count} in flight, {route}}}"
                               for count in (1, 64) for route in ("embedded", "native port")))
