@@ -16,9 +16,6 @@ sections:
       meaning: >-
         `--supersede`, `leave_ensemble` or `min_epoch` has [restored](../operate/backup.md#restore) the data directory
         from itself. Writes after `lost_from` are lost, and the old files are in `kept`.
-    restore_skipped:
-      meaning: That restore has failed. The epoch still rises, but recipes and streams do not learn of lost writes.
-      action: Stop the server, follow `reason`, and run `troupe backup restore --from-data-dir`.
   Clients and sessions:
     accept_failed:
       meaning: The system cannot accept a connection. On the HTTP port, this is a warning.

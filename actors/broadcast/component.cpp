@@ -129,7 +129,7 @@ sdk::component_type local_type() {
       // ZooKeeper clients compare zxids as signed numbers, so epochs must stay below 2^31.
       sdk::option_spec::integer(
           "min_epoch",
-          "The server starts in this epoch or a later one. If that skips epochs, `troupe run` "
+          "The server starts in this epoch or a later one. If that skips epochs, the start "
           "restores the data directory from itself, as `troupe backup restore` does.")
           .by_default(1)
           .between(1, 2'000'000'000),

@@ -191,16 +191,13 @@ bool local_actor::may_run_alone(const storage::recovery::end& end) {
   }
   if (judged.action == history_action::warn)
     log::warning("leaving_ensemble", {{"path", found.path}, {"do", judged.reason}});
-  // `troupe run` has restored such a directory before this start, but an embedded server has not.
-  const bool is_restored =
-      origin.kind == origin_kind::restored || origin.kind == origin_kind::recovered;
-  if (found.has_history && (found.is_member || (supersede_ != 0 && !is_restored) ||
-                            min_epoch_ - 1 > stored.accepted)) {
+  // With the built-in storage and tree, a restore has preceded this start and left nothing to do.
+  if (found.has_history &&
+      (found.is_member || origin.supersedes != supersede_ || min_epoch_ - 1 > stored.accepted)) {
     log::error("recovered_without_restore",
                {{"reason", "if this data lacks writes, finished runs and their fences can repeat, "
                            "and mirrors keep the lost writes"},
-                {"do", "stop the server, and run `troupe backup restore --from-data-dir " +
-                           found.path + " --config FILE`"}});
+                {"do", "restart the clients, and check which jobs have run twice"}});
   }
   if (!found.is_member && origin.supersedes == supersede_) return true;
   // The other members may have begun epochs that this directory has not seen.

@@ -14,9 +14,9 @@ sections:
       action: Finish the [downgrade](../operate/upgrade.md#downgrade), or restart without the option.
     recovered_without_restore:
       meaning: >-
-        `supersede`, `leave_ensemble` or `min_epoch` has only raised the epoch, as in an embedded server. Recipes and
-        streams do not learn of lost writes, so runs and fences can repeat.
-      action: Stop the server, and [restore its directory](../operate/backup.md#from-a-survivor-or-a-copy).
+        `supersede`, `leave_ensemble` or `min_epoch` has only raised the epoch, because a restore cannot read the data of
+        a plugin's storage or tree. Recipes and streams do not learn of lost writes, so runs and fences can repeat.
+      action: Restart the clients, and check which jobs have run twice.
     leaving_ensemble:
       meaning: A member's directory runs alone because `--supersede` or `leave_ensemble` is set.
       action: Finish [the recovery](../operate/ensembles.md#recover-from-the-loss-of-a-majority).

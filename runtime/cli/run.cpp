@@ -27,7 +27,6 @@
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/base/exit_deadline.hpp"
-#include "runtime/cli/backup/restore_at_start.hpp"
 #include "runtime/cli/block_cache.hpp"
 #include "runtime/cli/migration.hpp"
 #include "runtime/cli/port_conflict.hpp"
@@ -39,6 +38,7 @@
 #include "runtime/embed/host.hpp"
 #include "runtime/observe/error_output.hpp"
 #include "runtime/observe/process_facts.hpp"
+#include "runtime/offline/restore_at_start.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 #include <troupe/commands/exit_codes.hpp>
 
@@ -222,13 +222,14 @@ int run_deployment(const compose::plan& plan, compose::plan_source read_again,
     return exit_port_conflict;
   }
   // Before signals are captured, so that SIGTERM ends a long import. The next start repeats it.
-  if (const auto bad = import_from_zookeeper(plan)) {
+  auto bad = import_from_zookeeper(plan);
+  if (!bad) bad = offline::restore_at_start(plan);
+  if (bad) {
     compose::outcome refused;
     refused.reason = bad->message;
     report(plan, refused);
     return exit_failure;
   }
-  backup::restore_at_start(plan);
   embed::report_plugin_crashes();
   std::set_terminate(report_uncaught_exception);
   // Before any thread exists, so that all inherit the mask and only the reactor takes the signals.

@@ -16,6 +16,7 @@
 #include "runtime/embed/operation/callbacks.hpp"
 #include "runtime/internal/c_locale.hpp"
 #include "runtime/observe/process_facts.hpp"
+#include "runtime/offline/restore_at_start.hpp"
 
 namespace troupe::embed {
 
@@ -157,6 +158,7 @@ void engine::work() {
 outcome engine::run() {
   try {
     const internal::server_thread_locale locale;
+    if (const auto bad = offline::restore_at_start(plan_)) return {false, false, bad->message};
     std::optional<host> here;
     {
       const keep_sigpipe as_it_is;

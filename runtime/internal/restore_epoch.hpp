@@ -20,11 +20,16 @@ constexpr std::uint32_t clock_epoch(wall_time now) noexcept {
   return minutes < 0 || minutes > max_restore_epoch ? 0 : static_cast<std::uint32_t>(minutes);
 }
 
+/// An epoch above all that a history in `epoch` can have reached unseen.
+constexpr std::uint32_t epoch_after_gap(std::uint32_t epoch) noexcept {
+  return std::min(epoch, max_restore_epoch - restore_epoch_gap) + restore_epoch_gap;
+}
+
 /// The clock orders restores that know nothing of each other. The result exceeds `highest_known`
 /// if that is below `max_restore_epoch`.
 constexpr std::uint32_t restore_epoch(std::uint32_t highest_known, wall_time now) noexcept {
   if (clock_epoch(now) > highest_known) return clock_epoch(now);
-  return std::min(highest_known, max_restore_epoch - restore_epoch_gap) + restore_epoch_gap;
+  return epoch_after_gap(highest_known);
 }
 
 }  // namespace troupe::internal

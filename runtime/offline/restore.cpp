@@ -165,30 +165,4 @@ result<restore_report> restore(const restore_options& options) {
   return restore_into(options, target.get());
 }
 
-std::optional<history_verdict> recovery_at_start(const restore_options& options,
-                                                 bool leave_ensemble) {
-  const bool leaves = leave_ensemble || options.supersedes != 0;
-  if (!leaves && options.min_epoch <= 1) return {};
-  const auto disk = options.machine.directory(options.directory);
-  if (history_swap swap{*disk, options.now}; swap.was_interrupted()) {
-    // After a failure, storage refuses the directory.
-    if (const auto lock = disk->lock(); !lock || swap.settle()) return {};
-  }
-  const auto stored = storage::read_epochs(*disk);
-  if (!stored || !*stored || server_in(*disk) != options.server || has_file(*disk, superseded_file))
-    return {};
-  const auto& epochs = **stored;
-  if (epochs.current == 0 || (!epochs.shared && options.min_epoch <= epochs.accepted + 1))
-    return {};
-  auto verdict = judge_history(evidence::single_server{.path = options.directory,
-                                                       .has_history = true,
-                                                       .quarantined = epochs.incomplete,
-                                                       .is_member = epochs.shared,
-                                                       .ensemble = ensemble_in(*disk),
-                                                       .leave_ensemble = leave_ensemble,
-                                                       .supersede = options.supersedes});
-  if (!verdict.allows()) return {};
-  return verdict;
-}
-
 }  // namespace troupe::offline

@@ -6,7 +6,6 @@
 #include <string>
 
 #include <troupe/base/feature_level.hpp>
-#include <troupe/base/history_verdict.hpp>
 #include <troupe/base/restore_info.hpp>
 
 #include "runtime/offline/backup_file.hpp"
@@ -46,10 +45,5 @@ struct restore_report {
 /// The restore counts as the first transaction of its epoch. Every position in the old history
 /// therefore lies before the new snapshot, and a stream that resumes there gets an overrun.
 result<restore_report> restore(const restore_options& options);
-
-/// Whether these options of a single server ask to go on with old data: that of a member, or a
-/// copy whose epoch must rise. Returns the verdict of the start if so, and if the start is allowed.
-std::optional<history_verdict> recovery_at_start(const restore_options& options,
-                                                 bool leave_ensemble);
 
 }  // namespace troupe::offline

@@ -1,20 +1,18 @@
 // `troupe backup restore`.
-#include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <memory>
 #include <ostream>
 
+#include <troupe/base/history_origin.hpp>
 #include <troupe/commands/times.hpp>
-#include <troupe/sdk/log.hpp>
 
 #include "runtime/cli/backup/commands.hpp"
-#include "runtime/cli/backup/restore_at_start.hpp"
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/supersede_option.hpp"
 #include "runtime/internal/restore_epoch.hpp"
 #include "runtime/offline/restore.hpp"
+#include "runtime/offline/restore_at_start.hpp"
 
 namespace troupe::cli::backup {
 namespace {
@@ -26,33 +24,13 @@ struct restore_request {
   std::string supersede;
 };
 
-/// Takes the directory, the id and the format from the deployment, as its server will.
-void adopt_deployment(const compose::plan& deployment, offline::restore_options& options) {
-  const auto* const storage = deployment.find_type("storage.wal");
-  if (storage == nullptr) {
-    throw_failure({deployment.source + " has no component of the type storage.wal, so its server "
-                                       "would not read a restored directory; add one"});
-  }
-  options.directory = std::filesystem::absolute(deployment.data_dir).lexically_normal().string();
-  options.server = server_id{deployment.node_id};
-  options.compress = storage->options.text("compression") == "zstd";
-  options.directory_key_file = storage->options.has("encryption_key_file")
-                                   ? storage->options.text("encryption_key_file")
-                                   : "";
-  if (options.key_file.empty()) options.key_file = *options.directory_key_file;
-}
-
-std::uint32_t next_min_epoch(const restore_info& record) {
-  return std::min(record.epoch + internal::restore_epoch_gap, internal::max_restore_epoch);
-}
-
 std::string further_restore_text(const restore_info& record) {
   constexpr std::int64_t first_elections = 10;
   const std::chrono::minutes lead{first_elections + record.epoch -
                                   internal::clock_epoch(record.time)};
   return "Until " + utc_text((record.time + lead).ms) +
          ", a further restore of older data into an empty directory needs --min-epoch " +
-         std::to_string(next_min_epoch(record)) + ".\n";
+         std::to_string(internal::epoch_after_gap(record.epoch)) + ".\n";
 }
 
 std::string consequences_text(const offline::restore_report& report, bool keeps_sessions) {
@@ -88,7 +66,7 @@ void print_restore(const offline::restore_report& report, const offline::restore
   const auto text = summary_text(summary);
   summary["lost_from"] = utc_text(report.record.source_time.ms);
   summary["lost_until"] = utc_text(report.record.time.ms);
-  summary["next_min_epoch"] = next_min_epoch(report.record);
+  summary["next_min_epoch"] = internal::epoch_after_gap(report.record.epoch);
   if (!report.kept.empty()) summary["kept"] = report.kept;
   at.show.record(json_line(summary), text);
   at.err << consequences_text(report, !options.from_directory.empty());
@@ -102,7 +80,7 @@ int run_restore(restore_request request, const runners& run, standalone_workplac
       request.deployment.settings.push_back("node.id=" + std::to_string(request.id));
     const auto deployment = run.load(request.deployment);
     if (!deployment) return exit_usage;
-    adopt_deployment(*deployment, options);
+    if (const auto bad = offline::adopt_deployment(*deployment, options)) throw_failure(*bad);
   }
   options.supersedes = parse_ensemble_id(request.supersede).value_or(0);
   options.now = wall_time{wall_clock_ms()};
@@ -124,29 +102,6 @@ void check_restore_request(const restore_request& request) {
 }
 
 }  // namespace
-
-void restore_at_start(const compose::plan& deployment) {
-  const auto* const local = deployment.find_type("broadcast.local");
-  if (local == nullptr || deployment.find_type("storage.wal") == nullptr) return;
-  offline::restore_options options;
-  adopt_deployment(deployment, options);
-  options.from_directory = options.directory;
-  options.min_epoch = static_cast<std::uint32_t>(local->options.integer("min_epoch"));
-  if (local->options.has("supersede"))
-    options.supersedes = parse_ensemble_id(local->options.text("supersede")).value_or(0);
-  options.now = wall_time{wall_clock_ms()};
-  const auto verdict =
-      offline::recovery_at_start(options, local->options.boolean("leave_ensemble"));
-  if (!verdict) return;
-  const auto report = offline::restore(options);
-  if (!report) return sdk::log::warning("restore_skipped", {{"reason", report.error().message}});
-  if (verdict->action == history_action::warn)
-    sdk::log::warning("leaving_ensemble", {{"path", options.directory}, {"do", verdict->reason}});
-  sdk::log::info("restore_finished", {{"epoch", report->record.epoch},
-                                      {"lost_from", utc_text(report->record.source_time.ms)},
-                                      {"next_min_epoch", next_min_epoch(report->record)},
-                                      {"kept", report->kept}});
-}
 
 void declare_restore(command_spec& parent, const runners& run) {
   const auto request = std::make_shared<restore_request>();
