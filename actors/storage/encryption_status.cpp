@@ -17,8 +17,9 @@ void encryption_status::update(const sdk::disk& disk, const key_ring& keys,
         {{"path", disk.full_path(directory)},
          {"files", count},
          {"reason", "these files are unencrypted, use an older key or cannot be read"},
-         {"do", "if the directory is named replaced, damaged-N or diverged-N, delete it when you "
-                "no longer need it; otherwise check the disk and restart the server"}});
+         {"do", "if the directory is named replaced, before-restore-TIME, damaged-N or "
+                "diverged-N, delete it when you no longer need it; otherwise check the disk and "
+                "restart the server"}});
   }
 }
 

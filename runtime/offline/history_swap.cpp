@@ -8,6 +8,7 @@
 #include <troupe/base/history_origin.hpp>
 
 #include "actors/storage/core/file_names.hpp"
+#include "actors/storage/files/replaced_data.hpp"
 #include "runtime/internal/c_locale.hpp"
 
 namespace troupe::offline {
@@ -159,7 +160,8 @@ sdk::io_status history_swap::move_back() {
 sdk::io_result<std::string> history_swap::name_old_history() {
   const auto names = disk_.list("");
   if (!names) return names.error();
-  const auto stem = internal::format_utc("before-restore-%Y%m%dT%H%M%SZ", now_.ms / 1000);
+  const auto stem =
+      storage::before_restore_prefix + internal::format_utc("%Y%m%dT%H%M%SZ", now_.ms / 1000);
   auto name = stem;
   for (int number = 2; is_listed(*names, name); ++number)
     name = stem + "-" + std::to_string(number);

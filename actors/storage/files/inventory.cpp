@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/storage/core/file_names.hpp"
+#include "actors/storage/files/replaced_data.hpp"
 
 namespace troupe::storage {
 namespace {
@@ -82,7 +83,7 @@ outdated_files find_outdated_files(sdk::disk& disk, const file_format& format) {
     if (name == log_directory || name == snapshot_directory) {
       files = files_below(disk, {name});
     } else if (name == "replaced" || name.starts_with("diverged-") ||
-               name.starts_with("damaged-")) {
+               name.starts_with("damaged-") || name.starts_with(before_restore_prefix)) {
       files = files_below(disk, {name + "/" + log_directory, name + "/" + snapshot_directory});
     }
     if (const auto count = count_outdated(files, format) + files.unreadable; count > 0)

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <filesystem>
+#include <utility>
 
 #include <troupe/sdk/log.hpp>
 
@@ -39,6 +41,18 @@ std::string power_of_two_size(std::uint64_t bytes) {
   constexpr std::array units{"B", "KiB", "MiB", "GiB", "TiB"};
   const auto unit = static_cast<std::size_t>(std::countr_zero(bytes)) / 10;
   return std::to_string(bytes >> (10 * unit)) + units.at(unit);
+}
+
+void report_replaced_data(const sdk::disk& disk, const replaced_data& found,
+                          status_fields& fields) {
+  if (found.empty()) return;
+  std::uint64_t total = 0;
+  for (const auto& [path, bytes] : found)
+    total += bytes;
+  const std::filesystem::path first = disk.full_path(found.begin()->first);
+  fields.emplace_back("replaced_bytes", std::to_string(total));
+  fields.emplace_back("replaced_directories", std::to_string(found.size()));
+  fields.emplace_back("replaced_path", first.lexically_normal().string());
 }
 
 }  // namespace
@@ -113,9 +127,16 @@ void disk_monitor::publish() {
   if (context_.stopping) return;
   refresh_encryption();
   if (std::exchange(measuring_free_space_, true)) return;
+  // Only a stopped server gains replaced data, so one search that finds none is enough.
+  const bool searches = !free_space_ || !replaced_.empty();
   context_.jobs.run(
-      lane::files, [&disk = context_.ports.disk] { return disk.free_bytes(); },
-      [this](std::uint64_t free) {
+      lane::files,
+      [&disk = context_.ports.disk, searches] {
+        return std::pair{disk.free_bytes(), searches ? find_replaced_data(disk) : replaced_data{}};
+      },
+      [this](const std::pair<std::uint64_t, replaced_data>& measured) {
+        const auto free = measured.first;
+        replaced_ = measured.second;
         measuring_free_space_ = false;
         free_space_ = {free, context_.ports.clock.now()};
         context_.metrics.free_bytes.set(free);
@@ -138,6 +159,7 @@ void disk_monitor::report_usage(status_fields& fields) const {
       text += " and provide " + power_of_two_size(2 * needed) + " of free disk space";
     fields.emplace_back("warning", std::move(text));
   }
+  report_replaced_data(context_.ports.disk, replaced_, fields);
   if (!free_space_) return;
   const auto age = context_.ports.clock.now() - free_space_->measured_at;
   fields.emplace_back("free_bytes", std::to_string(free_space_->bytes));

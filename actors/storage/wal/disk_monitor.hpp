@@ -4,6 +4,7 @@
 #include <troupe/roles/component.hpp>
 
 #include "actors/storage/encryption_status.hpp"
+#include "actors/storage/files/replaced_data.hpp"
 #include "actors/storage/wal/context.hpp"
 
 namespace troupe::storage {
@@ -46,6 +47,7 @@ private:
   file_format format_;
   disk_usage usage_;
   std::optional<free_space> free_space_;  ///< Empty until the first measurement has ended.
+  replaced_data replaced_;
   encryption_status encryption_;
   bool inventory_running_ = false;
   bool measuring_free_space_ = false;

@@ -50,7 +50,9 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
   if (report.required_level < feature_level::v0_5)
     text += "The data is below feature level 5. Run release 0.5.0 or later on all members, because "
             "an older leader issues lower task fences and holds no fire times.\n";
-  if (!report.kept.empty()) text += "The replaced data is in " + harmless(report.kept) + ".\n";
+  if (!report.kept.empty())
+    text += "The replaced data is in " + harmless(report.kept) +
+            ". Delete it when you no longer need it; until then, `troupe doctor` reports it.\n";
   return text + further_restore_text(record) +
          "Next, start this server, and any other members with empty data directories. Then save a "
          "new backup.\n";

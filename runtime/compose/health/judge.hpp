@@ -39,6 +39,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"disk_stalled", "disk"},
     {"disk_low", "disk"},
     {"disk_slow", "disk"},
+    {"replaced_data", "disk"},
     {"memory_low", "memory"},
     {"files_low", "files"},
     {"clock_skew", "clock"},
