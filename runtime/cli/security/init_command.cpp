@@ -31,7 +31,7 @@ struct site_request {
 };
 
 /// Loads all of the backup, so that a wrong file or key shows before any host is touched.
-std::string verified_ensemble(const site_request& request) {
+offline::backup_info verified_site_backup(const site_request& request) {
   const auto key = std::filesystem::path{request.directory} / "disk.key";
   const auto info =
       offline::verify_backup(request.backup, std::filesystem::exists(key) ? key.string() : "");
@@ -39,23 +39,22 @@ std::string verified_ensemble(const site_request& request) {
     throw std::invalid_argument("--restore: " + harmless(info.error().message) +
                                 ". Nothing was changed; name a valid backup, and check that " +
                                 key.string() + " has its key");
-  const auto id = info->source.stamp.ensemble;
-  return id == 0 || id == trial_ensemble ? "" : ensemble_id_text(id);
+  return *info;
 }
 
 std::optional<site_restore> requested_restore(const site_request& request) {
-  site_restore restore;
-  if (request.run_missed) restore.options += " --run-missed";
-  if (request.min_epoch != 0)
-    restore.options += " --min-epoch " + std::to_string(request.min_epoch);
+  site_restore restore{.run_missed = request.run_missed, .min_epoch = request.min_epoch};
   if (request.survivor) {
     const auto hosts = parse_member_hosts("--survivor", *request.survivor);
     if (hosts.size() != 1)
       throw std::invalid_argument("--survivor takes one host; name the one with the newest data");
     restore.survivor = hosts.front();
   } else if (!request.backup.empty()) {
-    restore.ensemble = verified_ensemble(request);
-  } else if (restore.options.empty()) {
+    const auto info = verified_site_backup(request);
+    const auto id = info.source.stamp.ensemble;
+    if (id != 0 && id != trial_ensemble) restore.ensemble = ensemble_id_text(id);
+    restore.source_epoch = info.last.epoch();
+  } else if (!restore.run_missed && restore.min_epoch == 0) {
     return std::nullopt;
   } else {
     throw std::invalid_argument(
@@ -146,7 +145,7 @@ void add_restore_options(command_spec& command, site_request& request) {
                    "For a planned move: start the fire times that a restore would hold");
   command
       .add_option("--min-epoch", request.min_epoch,
-                  "The minimum epoch of the restored data, if an earlier restore has asked for one")
+                  "The minimum epoch of the restored data, after a restore without this site")
       ->between(1, 2'000'000'000);
 }
 

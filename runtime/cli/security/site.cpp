@@ -11,11 +11,13 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/times.hpp>
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/config/yaml_reader.hpp>
 
 #include "runtime/cli/security/authority.hpp"
 #include "runtime/cli/security/init_security.hpp"
+#include "runtime/internal/restore_epoch.hpp"
 
 namespace troupe::cli::security {
 namespace {
@@ -61,6 +63,7 @@ public:
     if (!change_.aliases.empty()) layout.aliases = change_.aliases;
     if (!change_.members.empty()) change_members(change_.members);
     assign_roles();
+    if (change_.restore) choose_restore_options(*change_.restore);
 
     authority_.key = shared_file("ca-key.pem", true, [&] {
       if (read("ca.pem")) throw missing("ca-key.pem");
@@ -114,6 +117,7 @@ private:
       earlier.has_next_secret = record.value("rotating", false);
       applied_options_ = record.value("options", std::string{});
       was_restoring_ = record.value("restoring", false);
+      next_min_epoch_ = record.value("next_min_epoch", 0U);
     } catch (const nlohmann::json::exception&) {
       earlier.members.clear();  // Reported below.
     }
@@ -134,6 +138,7 @@ private:
                                 {"observers", layout.observers},
                                 {"rotating", layout.has_next_secret},
                                 {"options", applied_options_},
+                                {"next_min_epoch", next_min_epoch_},
                                 {"restoring", change_.restore.has_value()}};
     add(site_record, record.dump() + '\n');
   }
@@ -188,6 +193,15 @@ private:
     if (layout.observers.contains(id))
       throw std::invalid_argument("--survivor: " + survivor +
                                   " must vote; give --observers without it");
+  }
+
+  /// A new host cannot see the previous restore, which may be too recent for the clock to outrank.
+  void choose_restore_options(const site_restore& order) {
+    const auto min_epoch = std::max(order.min_epoch, next_min_epoch_);
+    if (order.run_missed) plan_.restore_options += " --run-missed";
+    if (min_epoch != 0) plan_.restore_options += " --min-epoch " + std::to_string(min_epoch);
+    const auto expected = internal::restore_epoch(order.source_epoch, wall_time{wall_clock_ms()});
+    next_min_epoch_ = internal::epoch_after_gap(std::max(min_epoch, expected));
   }
 
   /// Returns a file of the whole site. Only a new site may lack it.
@@ -303,7 +317,7 @@ private:
         if (host == plan_.founder) source = restore->survivor.empty() ? "backup" : "survivor";
         script.replace(script.find(no_restore), no_restore.size(),
                        "restore_id='" + restore_id + "' source='" + source + "' ensemble='" +
-                           restore->ensemble + "' options='" + restore->options + "'");
+                           restore->ensemble + "' options='" + plan_.restore_options + "'");
       }
       add(host + "/install.sh", script);
       add(host + "/troupe.service", member_unit);
@@ -321,6 +335,8 @@ private:
   int last_id_ = 0;
   std::string applied_options_;  ///< The shared file's fingerprint when members last got it.
   bool was_restoring_ = false;   ///< The previous call prepared a restore.
+  /// Exceeds the epochs of all restores that this site has prepared; 0 before the first.
+  std::uint32_t next_min_epoch_ = 0;
   key_pair authority_;
 };
 

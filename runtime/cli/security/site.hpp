@@ -2,6 +2,7 @@
 /// shared options, one directory for each member, and the administrator's login.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -27,7 +28,9 @@ inline constexpr const char* site_backup = "restore.backup";
 struct site_restore {
   std::string survivor = {};  ///< The host whose data is the source; empty for a backup.
   std::string ensemble = {};  ///< The id of the backup's ensemble, if it has one.
-  std::string options = {};   ///< For `troupe backup restore`, each after a space.
+  bool run_missed = false;
+  std::uint32_t min_epoch = 0;     ///< The operator's choice, or 0.
+  std::uint32_t source_epoch = 0;  ///< That of the backup; 0 for a survivor.
 };
 
 /// A field without a value stands for that of the previous call.
@@ -43,6 +46,8 @@ struct site_plan {
   site_layout earlier;  ///< Empty for a new site.
   site_layout layout;
   std::string founder;  ///< The host that restores; empty without a restore.
+  /// For `troupe backup restore`, each after a space.
+  std::string restore_options;
   std::string expires;  ///< The day on which the new certificates expire.
   /// In the order of writing, in which a later call can complete an interrupted one.
   std::vector<new_file> files;

@@ -92,7 +92,7 @@ private:
     command("troupe backup restore " +
             (order.survivor.empty() ? file(founder, site_backup) + " --replace"
                                     : "--from-data-dir " + file(founder, "data")) +
-            " --config " + file(founder, "troupe.yaml") + order.options);
+            " --config " + file(founder, "troupe.yaml") + plan_.restore_options);
     for (const auto& [id, host] : members_)
       if (host != founder && std::filesystem::exists(directory_ / host / "data"))
         command("mv -T --backup=numbered " + file(host, "data") + ' ' + file(host, "data.old"));

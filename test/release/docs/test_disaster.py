@@ -126,12 +126,12 @@ class Disaster(Story, unittest.TestCase):
         self.hosts = Hosts(self, MEMBERS)
 
     def tell(self):
-        """The backup follows the recovery, because an older one would need minutes to pass."""
+        """Two restores follow each other within a minute, and the second has the older data."""
         self.found()
         self.work("first")
-        self.lose_two()
         self.hosts.run("troupe backup rotate backups; cp backups/* latest.backup")
         backup_time = time.time()
+        self.lose_two()
         self.work("lost")
         self.lose_all()
         self.work("last")

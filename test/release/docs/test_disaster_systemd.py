@@ -19,7 +19,6 @@ from support.case import main
 from support.servers import wait_until
 from test_disaster import MEMBERS, Story, section
 
-FIRST_EPOCH = datetime(2026, 1, 1, tzinfo=timezone.utc).timestamp()
 BACKUPS = "/var/lib/troupe-backup/"
 
 
@@ -83,7 +82,6 @@ class DisasterUnderSystemd(Story, unittest.TestCase):
         self.assertEqual(set(self.mirror.snapshot()), {"/flags", "/flags/first", "/flags/again"})
 
     def tell(self):
-        """The backup precedes the recovery, so only the clock lets the last epoch outrank it."""
         self.found()
         self.rotate_and_upgrade()
         self.work("first")
@@ -92,8 +90,6 @@ class DisasterUnderSystemd(Story, unittest.TestCase):
         self.lose_two()
         self.work("lost")
         self.boot_a_lost_member()
-        wait_until(lambda: (time.time() - FIRST_EPOCH) // 60 > self.tokens[-1] >> 32,
-                   "one minute for each election", 600)
         self.lose_all()
         self.work("last")
         self.check_outcome(backup_time)
