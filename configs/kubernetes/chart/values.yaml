@@ -62,6 +62,8 @@ backup:
 # Stops the ensemble and restores `latest`, a file in backup.claim, or the data of a surviving voter
 # such as NAME-1. The ensemble starts when the value is empty again.
 restore: ""
+# With restore, for a planned move: starts the missed fire times instead of holding them.
+runMissed: false
 
 # Needs the Prometheus Operator.
 serviceMonitor:

@@ -103,6 +103,7 @@ class LifeCycle(unittest.TestCase):
         self.assertIn("the ensemble is stopped", self.upgrade("--wait", restore=source))
         self.upgrade("--wait", restore="")
         self.wait_for_rollout()
+        self.assertRegex(self.troupe("troupe-0", "get", "/zookeeper/restores"), "run_missed=0$")
 
     def install(self):
         self.cluster.kubectl("create", "secret", "generic", "keys", "--from-literal=secret=peers",
@@ -243,9 +244,11 @@ class LifeCycle(unittest.TestCase):
     def install_five_voters(self, source):
         self.cluster.helm(
             "install", "five", "--wait", secret="keys", voters=5, backup__claim="backups",
-            restore=source,
+            restore=source, runMissed=True,
             config__components__log__encryption_key_file="/etc/troupe-secret/disk.key")
-        self.cluster.helm("upgrade", "five", "--reuse-values", "--wait", restore="")
+        self.cluster.helm("upgrade", "five", "--reuse-values", "--wait", restore="",
+                          runMissed=False)
+        self.assertRegex(self.troupe("five-0", "get", "/zookeeper/restores"), "run_missed=1$")
 
     def move_to_five_voters(self):
         *kept, file = self.back_up("last")

@@ -98,6 +98,7 @@ class Objects(unittest.TestCase):
                 ({"restore": "../file", "backup__claim": "backups"}, "restore"),
                 ({"backup__keep": 0}, "keep"), ({"secret": ""}, "set the value secret"),
                 ({"restore": "latest"}, "restore needs backup.claim"),
+                ({"runMissed": True}, "runMissed applies to one restore"),
                 ({"config__node__data_dir": "/tmp"}, "remove node from config"),
                 ({"config__components__peers__observers": [3]}, "sets peers.observers itself")):
             with self.subTest(values):

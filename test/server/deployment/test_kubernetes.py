@@ -75,8 +75,10 @@ class Manifest(unittest.TestCase):
         version = subprocess.check_output([servers.troupe_program(), "--version"], text=True)
         self.assertEqual({chart["version"], chart["appVersion"]}, {version.split()[1]})
         schema = json.loads((FOLDER / "chart/values.schema.json").read_text())
-        self.assertEqual(list(yaml.safe_load((FOLDER / "chart/values.yaml").read_text())),
-                         schema["required"])
+        values = yaml.safe_load((FOLDER / "chart/values.yaml").read_text())
+        self.assertLessEqual(values.keys(), schema["properties"].keys())
+        # An upgrade with --reuse-values lacks the values that a later chart has added.
+        self.assertEqual([name for name in values if name != "runMissed"], schema["required"])
 
     def test_the_restore_pod_sees_the_files_of_the_first_member(self):
         pod = yaml.safe_load((FOLDER / "restore.yaml").read_text())["spec"]

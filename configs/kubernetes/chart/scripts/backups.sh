@@ -1,6 +1,6 @@
 #!/bin/sh
 # usage: backups.sh save KEEP | verify SOURCE | send SOURCE | keep-salvaged (on the backup volume)
-#        backups.sh verify-voter | salvage | restore (on a voter's volume)
+#        backups.sh verify-voter | salvage | restore [--run-missed] (on a voter's volume)
 #        backups.sh await-stop DOMAIN POD...
 # The jobs that save and restore; see templates/restore.yaml. None changes a voter's data directory.
 # SOURCE is `latest` or a file's name. KEY_FILE is the members' encryption_key_file, if any.
@@ -120,7 +120,7 @@ restore() {
   download "$TMPDIR/backup"
   epoch=$(troupe get "/$TRANSFER")
   prepared=/var/lib/troupe/restore-$TRANSFER
-  backup restore "$TMPDIR/backup" --data-dir "$prepared" --id 1 --min-epoch "$epoch" || {
+  backup restore "$TMPDIR/backup" --data-dir "$prepared" --id 1 --min-epoch "$epoch" "$@" || {
     rm -rf "$prepared" # It may have filled the volume of a running voter.
     fail "cannot restore on the volume of $RELEASE-0; its data is unchanged"
   }
@@ -160,7 +160,7 @@ case $1 in
     upload "$TMPDIR/backup"
     ;;
   keep-salvaged) keep_salvaged ;;
-  restore) restore ;;
+  restore) shift && restore "$@" ;;
   await-stop) shift && await_stop "$@" ;;
   *) fail "there is no job $1" ;;
 esac

@@ -12,6 +12,10 @@
 {{- if and .Values.restore (not .Values.backup.claim) }}
   {{- fail "restore needs backup.claim, the name of the PersistentVolumeClaim with the backups" }}
 {{- end }}
+{{/* With --reuse-values it would stay set, and a later restore would repeat finished runs. */}}
+{{- if and .Values.runMissed (not .Values.restore) }}
+  {{- fail "runMissed applies to one restore; clear both with --set restore=,runMissed=false" }}
+{{- end }}
 
 {{- $owned := dict
   "peers" (list "type" "members" "observers" "weights" "groups" "listen" "secret" "secret_file" "tls")

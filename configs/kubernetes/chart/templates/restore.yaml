@@ -76,7 +76,8 @@ No pod mounts two claims, because the volumes can be in different zones or on di
 {{- end }}
 {{- include "troupe.relay" (dict "root" . "hook" $hook "weight" 3) }}
 {{- include "troupe.hookJob" (merge (dict "name" "restore" "weight" 6 "voter" $first
-  "affinity" (get $affinities $first) "args" (list "restore")) $job) }}
+  "affinity" (get $affinities $first)
+  "args" (empty .Values.runMissed | ternary (list "restore") (list "restore" "--run-missed"))) $job) }}
 
 {{- $members := keys $claims | sortAlpha }}
 {{- range until (int .Values.observers) }}
