@@ -397,6 +397,14 @@ groups:
           summary: "The regular backups of {{ $labels.job }} have stopped."
           description: Read `journalctl -u troupe-backup` on the machine that saves them.
 
+      - alert: TroupeReplacedDataKept
+        expr: troupe_health_finding{finding="replaced_data"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The volume of {{ $labels.instance }} still holds data from before a restore."
+          description: GET /health names the directory. Delete it when you no longer need it.
+
       - alert: TroupeLogLinesDropped
         expr: troupe_health_finding{finding="log_stalled"} == 1
         labels: { severity: warning }

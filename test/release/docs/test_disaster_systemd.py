@@ -11,7 +11,6 @@ import pathlib
 import sys
 import time
 import unittest
-from datetime import datetime, timezone
 
 from hosts import SystemdHosts
 from support import network

@@ -3,9 +3,8 @@
 
 import shutil
 import signal
-import subprocess
 
-from support import servers, wire
+from support import wire
 from support.accidents import AccidentCase
 from support.case import main
 
@@ -56,18 +55,6 @@ class Restore(AccidentCase):
         self.assertRegex(self.refusal(server), "min_epoch asks for has failed: .*restore-moving")
         (server.data_dir / "restore-moving").unlink()
         self.assertEqual(self.created(server.start().address), list(range(3)))
-
-    def test_a_recovery_finishes_an_interrupted_installation(self):
-        server = self.single().start()
-        self.create(server.address, range(3))
-        server.stop()
-        subprocess.run([servers.PROGRAM, "backup", "restore", "--from-data-dir", server.data_dir,
-                        "--data-dir", server.data_dir], check=True, capture_output=True, timeout=60)
-        snapshot, = server.data_dir.glob("snapshots/*.snapshot")
-        snapshot.rename(snapshot.with_suffix(".received"))
-        server.set_option("broadcast.supersede", "5f0c2a9e4b7d1c36")
-        self.assertEqual(self.created(server.start().address), list(range(3)))
-        self.assertIn("restore_finished", server.log_tail(1000))
 
     def test_a_restored_ensemble_inherits_the_raised_epoch(self):
         ensemble = self.ensemble()

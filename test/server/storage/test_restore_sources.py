@@ -10,6 +10,8 @@ from support.case import main
 from support.python_package import troupe
 from support.servers import wait_until
 
+BACKUP = servers.ROOT / "test/frozen/release-0.4.0/state.backup"
+
 
 def minutes_since_2026():
     return int(time.time() - 1_767_225_600) // 60
@@ -94,8 +96,34 @@ class Sources(BackupCase):
         self.assertEqual((holder.client_id[0], holder.exists("/holder").ephemeralOwner),
                          (session, session))
 
+    def test_supersede_finishes_an_interrupted_installation_and_restores(self):
+        self.troupe("backup", "restore", BACKUP, "--data-dir", "data")
+        (snapshot,) = self.home.glob("data/snapshots/*.snapshot")
+        snapshot.rename(snapshot.with_suffix(".received"))
+        self.serve({"broadcast.supersede": "5f0c2a9e4b7d1c36"}, data_dir=self.home / "data")
+        self.assertEqual(self.troupe("get", "/zookeeper/restores").stdout.count("epoch="), 2)
+
+    def test_replaced_data_is_reported_until_it_is_deleted(self):
+        restore = ("backup", "restore", BACKUP, "--replace", "--data-dir")
+        of_the_chart = self.home / "data-before-20270101T000000Z"
+        self.troupe(*restore, of_the_chart)
+        self.troupe(*restore, "data")
+        kept = self.home / self.json(*restore, "data")["kept"]
+        (self.home / "key").write_text("5a" * 32)
+        (self.home / "key").chmod(0o600)
+        server = self.serve({"log.encryption_key_file": str(self.home / "key")},
+                            data_dir=self.home / "data")
+        self.assertIn(f"encryption_incomplete path={kept} ", server.log_tail(1000))
+
+        def doctor():
+            return self.troupe("doctor", code=None).stdout
+        for directory, text in ((of_the_chart, f"{of_the_chart} and 1 more"), (kept, str(kept))):
+            wait_until(lambda: text in doctor(), f"a finding with {text}", poll_s=0.2)
+            shutil.rmtree(directory)
+        wait_until(lambda: "before a restore" not in doctor(), "the finding's end", poll_s=0.2)
+
     def test_a_bad_source_changes_nothing(self):
-        shutil.copy(servers.ROOT / "test/frozen/release-0.4.0/state.backup", self.home / "b")
+        shutil.copy(BACKUP, self.home / "b")
         restore = ("backup", "restore", "--data-dir", "data")
         self.assertRegex(self.troupe(*restore, "b").stderr,
                          r"(?s)between 20\S+ and 20\S+ is lost.*are held.*--min-epoch \d+")
