@@ -7,36 +7,20 @@
 
 #include "decisions/workers/batch_feed.hpp"
 #include "desk.hpp"
+#include "forwarding_tree.hpp"
 #include "leader/leader_loop.hpp"
 
 namespace scheduler_tests {
 
 /// Gives a tree an access policy.
-class policed_tree final : public troupe::decision_tree {
+class policed_tree final : public forwarding_tree {
 public:
   policed_tree(troupe::decision_tree& tree, const troupe::access_policy& rules)
-      : tree_(tree), policy_(rules) {}
+      : forwarding_tree(tree), policy_(rules) {}
 
   const troupe::access_policy& policy() const override { return policy_; }
-  std::optional<node_facts> node(std::string_view path) override { return tree_.node(path); }
-  std::vector<std::string> children(std::string_view path) override { return tree_.children(path); }
-  bool is_open(troupe::session_id session) override { return tree_.is_open(session); }
-  bool allows(std::string_view, std::int32_t, const troupe::identities&) override { return true; }
-  troupe::zxid next_zxid() const override { return tree_.next_zxid(); }
-  troupe::wall_time now() const override { return tree_.now(); }
-  created create(troupe::create_op op, troupe::session_id owner) override {
-    return tree_.create(std::move(op), owner);
-  }
-  troupe::error_code remove(std::string_view path, std::int32_t version) override {
-    return tree_.remove(path, version);
-  }
-  troupe::error_code set_data(std::string_view path, troupe::blob data,
-                              std::int32_t version) override {
-    return tree_.set_data(path, std::move(data), version);
-  }
 
 private:
-  troupe::decision_tree& tree_;
   const troupe::access_policy& policy_;
 };
 

@@ -7,6 +7,7 @@
 #include "decisions/runs/repair.hpp"
 #include "decisions/tasks/logs.hpp"
 #include "fed_desk.hpp"
+#include "forwarding_tree.hpp"
 
 namespace scheduler {
 namespace {
@@ -14,40 +15,13 @@ namespace {
 constexpr duration retention_minute = 60'000, retention_hour = 3'600'000;
 
 /// A tree in memory that has no room while the znode `obstacle` exists.
-class crowded_tree final : public troupe::decision_tree {
+class crowded_tree final : public scheduler_tests::forwarding_tree {
 public:
   crowded_tree(troupe::testing::memory_tree& tree, std::string obstacle)
-      : tree_(tree), obstacle_(std::move(obstacle)) {}
+      : forwarding_tree(tree), tree_(tree), obstacle_(std::move(obstacle)) {}
 
   bool has_room(std::string_view, std::size_t) override {
     return !tree_.contents().nodes.contains(obstacle_);
-  }
-  std::optional<node_facts> node(std::string_view path) override { return tree_.node(path); }
-  std::vector<std::string> children(std::string_view path) override { return tree_.children(path); }
-  std::vector<std::string> sample_children(std::string_view path) override {
-    return tree_.sample_children(path);
-  }
-  std::vector<std::string> children_after(std::string_view path, std::string_view after,
-                                          std::size_t limit) override {
-    return tree_.children_after(path, after, limit);
-  }
-  bool is_open(troupe::session_id session) override { return tree_.is_open(session); }
-  bool allows(std::string_view, std::int32_t, const troupe::identities&) override { return true; }
-  [[nodiscard]] troupe::zxid next_zxid() const override { return tree_.next_zxid(); }
-  [[nodiscard]] troupe::wall_time now() const override { return tree_.now(); }
-  [[nodiscard]] troupe::milliseconds clock_offset(troupe::zxid at) const override {
-    return tree_.clock_offset(at);
-  }
-  troupe::level_status levels() override { return tree_.levels(); }
-  created create(troupe::create_op op, troupe::session_id owner) override {
-    return tree_.create(std::move(op), owner);
-  }
-  troupe::error_code remove(std::string_view path, std::int32_t version) override {
-    return tree_.remove(path, version);
-  }
-  troupe::error_code set_data(std::string_view path, troupe::blob data,
-                              std::int32_t version) override {
-    return tree_.set_data(path, std::move(data), version);
   }
 
 private:
