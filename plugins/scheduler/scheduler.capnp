@@ -494,7 +494,7 @@ struct TriggerRecord {
   backfillUser @22 :Text;
   stoppingUntil @23 :Int64;     # Workers may still run a deleted run's tasks; elapsed time.
   fenceEpoch @24 :UInt32;       # The upper 32 bits of `fence`.
-  lostUntil @25 :Int64;         # Only in the znode `triggers`: the end of a restore's lost interval.
+  lostUntil @25 :Int64;         # The end of the newest lost interval; for a job, as of its backfill.
   held @26 :List(Int64);        # Fire times of a lost interval that wait for an operator.
 }
 

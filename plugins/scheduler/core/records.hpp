@@ -62,7 +62,9 @@ struct trigger_record {
   bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
   backfill_options backfill = {};
   instant stopping_until = 0;  ///< Workers may still run a deleted run's tasks; elapsed time.
-  instant lost_until = 0;  ///< Only in the parent znode: the end of a restore's lost interval.
+  /// In the parent znode: the end of the newest lost interval. In a job's znode: the parent's
+  /// value when the job's newest backfill began.
+  instant lost_until = 0;
   std::vector<instant> held = {};  ///< Fire times that may have run in a lost interval; ascending.
   bool operator==(const trigger_record&) const = default;
 };

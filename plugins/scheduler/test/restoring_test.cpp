@@ -65,6 +65,20 @@ TEST_CASE("a restore holds a fire time that was queued") {
   CHECK((trigger.active.empty() && trigger.queued.empty()));
 }
 
+TEST_CASE("a restore holds the rest of a backfill, and a new backfill starts it") {
+  restored_mount mount;
+  const auto last = mount.fire_job().next - one_day;
+  const auto request = [&](book& with) { backfill(with, "pay", last - one_day, last, 1); };
+  mount.decide(request);
+  mount.restore();
+  const auto trigger = mount.fire_job();
+  CHECK(trigger.held == std::vector{last - one_day, last});
+  REQUIRE((trigger.active.empty() && trigger.backfill_from == 0));
+  mount.decide(request);
+  const auto resumed = mount.fire_job();
+  CHECK((resumed.active.size() == 1 && resumed.held == std::vector{last}));
+}
+
 TEST_CASE("a restore under a clock that was ahead holds nothing after the correction") {
   restored_mount mount;
   mount.pass(30 * one_day);

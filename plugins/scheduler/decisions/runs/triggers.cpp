@@ -125,6 +125,8 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
   if (trigger.backfill_from == 0) return;
   const auto when = schedule_of(with, definition);
   const auto request = backfill_request(trigger);
+  // Such a backfill went on in the lost interval, so its remaining fire times may have run.
+  const bool predates_restore = trigger.lost_until != with.mount_trigger().lost_until;
   while (may_look_back(with) && !would_hold(with, job, request)) {
     const auto due = when ? next_after(*when, trigger.backfill_from - 1) : std::nullopt;
     if (!due || *due > trigger.backfill_until) return end_backfill(trigger);
@@ -133,6 +135,10 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
       if (*due <= watermark && !trigger.backfill.force) {
         note_evicted(with, job, *due, std::min(watermark, trigger.backfill_until));
         trigger.backfill_from = watermark + 1;
+        continue;
+      }
+      if (predates_restore && hold_if_lost(with, job, *due)) {
+        trigger.backfill_from = *due + 1;
         continue;
       }
       const run_offer offer{request, run_of(*due), *due, {}, trigger.backfill.user};
@@ -342,6 +348,7 @@ void backfill(book& with, const std::string& job, instant from, instant until,
   trigger.backfill_until = std::min(until, with.now());  // what is not due yet comes by itself
   trigger.backfill_active = at_a_time;
   trigger.backfill = options;
+  trigger.lost_until = with.mount_trigger().lost_until;
   arm_trigger(with, job);
 }
 

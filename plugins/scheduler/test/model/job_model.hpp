@@ -78,6 +78,7 @@ public:
 
   void begin_backfill(std::deque<std::string> names, std::size_t at_a_time, bool now) {
     backfill = std::move(names);
+    lost_before_backfill_ = lost_until;
     backfill.emplace_back();  // The backfill ends when it finds no further fire time.
     backfill_limit_ = std::min<std::size_t>(at_a_time, rules_.most_active);
     backfill_takes_turns_ = is_exclusive() && !now && at_a_time == 1;
@@ -238,6 +239,10 @@ private:
   void continue_backfill() {
     for (; is_backfill_due(); backfill.pop_front()) {
       if (backfill.front().empty() || runs.contains(backfill.front())) continue;
+      if (lost_before_backfill_ != lost_until) {
+        held.insert(backfill.front());
+        continue;
+      }
       if (quota_full) return;
       create(backfill.front(), origin::backfill);
       held.erase(backfill.front());
@@ -250,6 +255,7 @@ private:
   std::multimap<instant, std::string> line_;  ///< Waiting runs and queued fire times, by arrival.
   std::vector<std::string> active_;
   std::size_t backfill_limit_ = 0;
+  instant lost_before_backfill_ = 0;
   bool backfill_takes_turns_ = false;
   bool catching_up_ = false;
 };
