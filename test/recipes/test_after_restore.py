@@ -114,6 +114,18 @@ class AfterRestore(CommandCase):
             self.assertGreater(fence(), lost_fence)
             self.assertGreater(token(), lost_token)
 
+    def test_an_owner_whose_release_was_lost_gets_a_new_token(self):
+        def acquire():
+            return self.call("locks", "acquire", locks=[{"path": path}])["locks"][0]["token"]
+
+        self.api, path = self.api.session(40_000), "/troupe/locks/a"
+        first = acquire()
+        self.copy_directory()
+        self.call("locks", "release", path=path, token=first)
+        lost = acquire()
+        self.restore("--from-data-dir copy")
+        self.assertGreater(int(acquire()), int(lost))
+
     def test_readers_of_a_topic_skip_no_new_message(self):
         self.api = self.api.session(40_000)
         topic = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}")).topic("news")

@@ -1,8 +1,10 @@
 #include "core/acquire.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/folders.hpp"
@@ -29,6 +31,8 @@ struct plan {
   std::optional<claims> stood;   ///< the line of an election with priorities
   std::int32_t place = 0;        ///< of its write claim
   bool free = true;              ///< what is to be made would hold at once
+  std::string replaces = {};     ///< The party's claim from before a restore, which must go.
+  bool renews_waiters = false;   ///< The request has waited since before a restore.
 };
 
 refusal cannot_change(const wanted_lock& want, claim_kind has) {
@@ -121,6 +125,55 @@ answer_or_refusal<plan> plan_for(troupe::decision_tree& tree, const mount_rules&
   return next;
 }
 
+/// A restore may have lost the release of the party's claim, and later grants with higher tokens.
+/// A new request therefore replaces the claim. A holder keeps its place, because it may still be
+/// at work.
+std::optional<refusal> plan_replacement(troupe::decision_tree& tree, dialect how, plan& next) {
+  const auto& path = next.now.path;
+  if (next.now.held) {
+    next.passed = claims::among_others(tree, how, path);
+    next.place = parse_claim(how, next.now.name)->sequence;
+    next.stood.reset();
+    if (auto wrong = cannot_pass(tree, path, *next.passed)) {
+      wrong->why = "the caller holds " + path + " with the token " +
+                   std::to_string(next.now.token.value) +
+                   " from before a restore, and needs a new token, but " + wrong->why;
+      return wrong;
+    }
+  }
+  next.make = true;
+  next.free = std::exchange(next.now.held, false);
+  next.replaces = std::exchange(next.now.name, {});
+  return std::nullopt;
+}
+
+/// Changes the plans that would grant a token from before the newest restore.
+/// @param used the id of the claim that earlier attempts of the request have used, for each lock.
+std::optional<refusal> plan_new_tokens(troupe::decision_tree& tree, dialect how,
+                                       const std::vector<std::string>& used,
+                                       std::vector<plan>& plans) {
+  const auto listed = tree.node(troupe::restores_path);
+  const auto restores = troupe::decode_restores(listed ? listed->data.view() : "");
+  for (std::size_t i = 0; i < plans.size() && !restores.empty(); ++i) {
+    auto& next = plans[i];
+    // A stale claim gets a new token before its turn, and so does a candidate with a priority.
+    if (next.make || next.now.stale || (!next.now.held && is_ranked(tree, next.now.path))) continue;
+    const auto created = tree.node(below(next.now.path, next.now.name))->stat.czxid;
+    if (created.value > restores.back().token_floor()) continue;
+    if (parse_claim(how, next.now.name)->id == used[i])
+      next.renews_waiters = !next.now.held;
+    else if (auto wrong = plan_replacement(tree, how, next))
+      return wrong;
+  }
+  return std::nullopt;
+}
+
+/// A lost transfer may have overtaken the waiters. Returns whether they have become stale.
+bool outdate_waiters(troupe::decision_tree& tree, dialect how, const std::string& path) {
+  const auto queue = claims::among_others(tree, how, path);
+  return !cannot_pass(tree, path, queue) && raise_floor(tree, path, queue);
+}
+
 /// Names the first lock that is not free, and its holder. At least one plan must be blocked.
 refusal busy(const mount_rules& rules, const std::vector<plan>& plans) {
   const auto blocked = std::find_if(plans.begin(), plans.end(), [](const plan& one) {
@@ -142,8 +195,13 @@ void carry_out(troupe::decision_tree& tree, const mount_rules& rules, const acqu
                const wanted_lock& want, plan& next) {
   tree.respect_quotas();
   const auto other_claims = ensure_path(tree, want.path, troupe::node_kind::container);
-  TROUPE_CHECK(!next.free || want.kind == claim_kind::read || other_claims == 0,
-               "an exclusive lock is granted beside another claim");
+  if (next.replaces.empty()) {
+    TROUPE_CHECK(!next.free || want.kind == claim_kind::read || other_claims == 0,
+                 "an exclusive lock is granted beside another claim");
+  } else {
+    remove(tree, below(want.path, next.replaces));
+    record_release(tree, ask.who.session, parse_claim(rules.how, next.replaces)->id, want.path);
+  }
   auto prefix = claim_prefix(rules.how, want.kind, claim_id(ask.who, ask.request));
   if (next.passed) prefix += troupe::sequence_suffix(next.place);
   const auto made = next.stood ? stand(tree, rules.how, want.path, *next.stood,
@@ -336,6 +394,11 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
   auto ids = present_ids(rules, plans);
   const auto shared = shared_claims(tree, ask.who.session, id);
   if (has_released_claim(tree, ask, id, ids, shared)) return remaining_claims(ask, id, ids, plans);
+  if (!ask.takes_back && !std::ranges::all_of(plans, &plan::make)) {
+    const auto used = shared.size() == ids.size() ? shared : std::vector(ids.size(), id);
+    if (auto wrong = plan_new_tokens(tree, rules.how, used, plans)) return *std::move(wrong);
+    ids = present_ids(rules, plans);
+  }
   std::vector<taken> all;
   const bool lacks_claim = std::ranges::any_of(plans, &plan::make);
   if (ask.takes_back ? lacks_claim : !free && !ask.wait) {
@@ -351,6 +414,8 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (plans[i].make) carry_out(tree, rules, ask, ask.locks[i], plans[i]);
     if (!plans[i].make) note_sharing(tree, ask, ids[i] != id, plans[i].now);
+    if (plans[i].renews_waiters)
+      plans[i].now.stale = outdate_waiters(tree, rules.how, ask.locks[i].path);
     if (!plans[i].now.held && !ask.takes_back)
       preempt(tree, rules.how, ask.locks[i].path, ask.locks[i].as);
     all.push_back(std::move(plans[i].now));

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <troupe/base/restore_info.hpp>
+
 #include "core/guard.hpp"
 #include "core/token_floor.hpp"
 #include "support/world.hpp"
@@ -28,6 +30,19 @@ struct floor_world : world {
       if (!state.more) return state.holders;
     }
   }
+  /// Returns a token above all those that the restore has lost.
+  troupe::zxid restore() {
+    const troupe::restore_info info{.epoch = 7};
+    auto state = tree.contents();
+    state.last_zxid = info.token_floor();
+    tree.restore(state);
+    tree.run([&](auto& t) {
+      ensure_path(t, troupe::restores_path, troupe::node_kind::persistent);
+      set_content(t, std::string{troupe::restores_path}, troupe::append_restore("", info));
+      return true;
+    });
+    return {info.token_floor()};
+  }
   std::string content() { return std::string{tree.node("/locks/a")->data.view()}; }
 };
 
@@ -41,6 +56,53 @@ TEST_CASE("the record of a token is written as it always was", "[tokens]") {
         "troupe token floor 0x5 behind ", "troupe token floor 0x5 behind 12 ",
         "troupe token floor 5 behind 12", "troupe token floor 0x5 behind 99999999999"})
     CHECK_FALSE(parse_floor(text));
+}
+
+TEST_CASE("after a restore, only a holder's own request keeps its token", "[tokens]") {
+  floor_world w{GENERATE(dialect::curator, dialect::kazoo, dialect::native)};
+  const auto one = w.tree.open(), two = w.tree.open();
+  auto request = w.ask(one, "/locks/a", claim_kind::leader);
+  request.locks[0].as.priority = GENERATE(0, 5);
+  const auto old = w.take(request);
+  w.take(w.ask(two, "/locks/a", claim_kind::leader));
+  const auto lost = w.restore();
+  CHECK(w.take(request).token == old.token);
+  request.request = ++w.requests;
+  const auto renewed = w.take(request);
+  CHECK((renewed.held && renewed.token > lost));
+  CHECK(w.turns().at(0).token == renewed.token);
+  CHECK(w.tree.children("/locks/a").size() == 2);
+  request.request = ++w.requests;
+  CHECK(w.take(request).token == renewed.token);
+  REQUIRE(w.release(one, renewed));
+  if (request.locks[0].as.priority == 0) CHECK(w.turns().at(0).token > renewed.token);
+}
+
+TEST_CASE("after a restore, a waiter gets a token above the lost ones", "[tokens]") {
+  floor_world w;
+  const auto one = w.tree.open(), two = w.tree.open();
+  const auto first = w.mutex(one);
+  auto request = w.ask(two, "/locks/a", claim_kind::mutex);
+  w.take(request);
+  const auto lost = w.restore();
+  request.request += GENERATE(0U, 1U);
+  CHECK_FALSE(w.take(request).held);
+  CHECK(w.turns().at(0).token == first.token);
+  REQUIRE(w.release(one, first));
+  CHECK(w.turns().at(0).token > lost);
+}
+
+TEST_CASE("after a restore, a new token does not overtake a ZooKeeper client", "[tokens]") {
+  floor_world w;
+  const auto one = w.tree.open(), two = w.tree.open();
+  const auto first = w.mutex(one);
+  w.tree.run([&](auto& t) {
+    return make_claim(t, std::string{"/locks/a/"} + stranger + "-lock-", true, two, "");
+  });
+  w.restore();
+  CHECK(kind_of(w.acquire(w.ask(one, "/locks/a", claim_kind::mutex))) ==
+        refusal_kind::foreign_waits);
+  CHECK(w.turns().at(0).token == first.token);
 }
 
 TEST_CASE("those who waited when a lock was handed on get newer tokens", "[tokens]") {
