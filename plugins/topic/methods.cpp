@@ -39,13 +39,8 @@ void check_offset(const topic_store& topic, std::int64_t offset) {
   sdk::txn::refuse(error_code::bad_arguments,
                    "the offset " + std::to_string(offset) + " is outside the topic " +
                        topic.name() + ", whose next offset is " + std::to_string(topic.next()) +
-                       (topic.epoch() > 1 ? "; a restore may have lost later messages" : "") +
+                       (topic.is_restored() ? "; a restore may have lost later messages" : "") +
                        "; use an offset from 0 to that one");
-}
-
-/// A reader returns the epoch in its next call, which a leader of release 0.4.0 would refuse.
-std::uint32_t epoch_for_reader(sdk::txn& txn, const topic_store& topic) {
-  return txn.has_level(troupe::feature_level::v0_5) ? topic.epoch() : 0;
 }
 
 // ---------------------------------------------------------------- messages
@@ -133,18 +128,21 @@ bool write_page(topic_store& topic, std::int64_t offset, std::uint32_t max,
 void read_messages(sdk::txn& txn, const settings& options, Topics::ReadParams::Reader params,
                    Topics::ReadResults::Builder results) {
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
-  const bool is_stale =
-      params.getGeneration() != 0 && params.getGeneration() != topic.generation_number();
-  const bool starts_over = is_stale || params.getOffset() == -1;
-  const auto lost = starts_over || params.getEpoch() == 0
-                        ? 0
-                        : topic.lost_before(params.getOffset(), params.getEpoch());
-  const auto offset = starts_over ? topic.first() : params.getOffset() - lost;
-  results.setGeneration(topic.generation_number());
-  results.setEpoch(epoch_for_reader(txn, topic));
-  results.setLost(lost);
-  if (!write_page(topic, offset, params.getMax(), results.initPage()) && lost == 0)
-    txn.wait_for(topic.header());
+  const auto known = params.getGeneration();
+  auto offset = params.getOffset();
+  if (offset == -1) {
+    offset = topic.first();
+  } else if (known == 0) {
+    results.setReused(topic.reused_before(offset));
+  } else if (known != topic.reported_generation()) {
+    const auto shared = topic.shared_with(known);
+    offset = shared ? std::min(offset, *shared) : topic.first();
+    results.setRestored(shared.has_value());
+    results.setLost(shared ? params.getOffset() - offset : 0);
+  }
+  results.setGeneration(topic.reported_generation());
+  // A loss alone does not end the wait, because a command of release 0.4.0 exits at an empty page.
+  if (!write_page(topic, offset, params.getMax(), results.initPage())) txn.wait_for(topic.header());
 }
 
 // ---------------------------------------------------------------- groups
@@ -273,14 +271,13 @@ void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupPar
 
 // ---------------------------------------------------------------- administration
 
-void write_stats(sdk::txn& txn, const topic_store& topic, api::Stats::Builder stats) {
+void write_stats(const topic_store& topic, api::Stats::Builder stats) {
   stats.setTopic(topic.name());
   stats.setFirstOffset(topic.first());
   stats.setNextOffset(topic.next());
   stats.setMessages(topic.next() - topic.first());
   stats.setBytes(topic.bytes());
-  stats.setGeneration(topic.generation_number());
-  stats.setEpoch(epoch_for_reader(txn, topic));
+  stats.setGeneration(topic.reported_generation());
   auto limits = stats.initRetention();
   limits.setMaxMessages(topic.limits().max_messages);
   limits.setMaxBytes(topic.limits().max_bytes);
@@ -291,7 +288,7 @@ void stats(sdk::txn& txn, const settings& options, Topics::StatsParams::Reader p
            Topics::StatsResults::Builder results) {
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_read});
   topic.require_exists();
-  write_stats(txn, topic, results.initStats());
+  write_stats(topic, results.initStats());
   const auto cursors = topic.cursors();
   auto groups = results.initGroups(static_cast<unsigned>(cursors.size()));
   unsigned count = 0;
@@ -332,7 +329,7 @@ void list(sdk::txn& txn, const settings& options, Topics::ListParams::Reader par
   results.setNext(next);
   auto all = results.initTopics(static_cast<unsigned>(names.size()));
   for (unsigned i = 0; i < all.size(); ++i)
-    write_stats(txn, topic_store{txn, options, names[i]}, all[i]);
+    write_stats(topic_store{txn, options, names[i]}, all[i]);
 }
 
 void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader params,

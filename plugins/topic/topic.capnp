@@ -53,9 +53,7 @@ struct Stats {
   bytes @4 :Int64;
   retention @5 :Retention;
   generation @6 :UInt64;
-  # Differs from that of every earlier topic with this name.
-  epoch @7 :UInt32 $Recipe.addedIn(5);
-  # Grows with each restore. Zero below feature level 5.
+  # Differs from that of every earlier topic with this name, and changes with each restore.
 }
 
 enum Start {
@@ -73,15 +71,16 @@ interface Topics {
   # A duplicate gets the offset of the first message.
 
   read @1 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired, offset :Int64 = -1,
-           max :UInt32 = 100, generation :UInt64, epoch :UInt32 $Recipe.addedIn(5))
-       -> (page :Page $Recipe.jsonInline, generation :UInt64, epoch :UInt32 $Recipe.addedIn(5),
-           lost :Int64 $Recipe.addedIn(5)) $Recipe.sessionless;
+           max :UInt32 = 100, generation :UInt64)
+       -> (page :Page $Recipe.jsonInline, generation :UInt64, restored :Bool $Recipe.addedIn(5),
+           lost :Int64 $Recipe.addedIn(5), reused :Int64 $Recipe.addedIn(5)) $Recipe.sessionless;
   # Returns messages without a group, or none when the wait is over. Without `offset`, it begins
   # with the oldest message. Pass each answer's `generation` with its `next_offset`: if the topic
   # has been deleted since, the offset is ignored, and the answer begins with the oldest message of
   # the new generation. The generation of a missing topic is zero, and zero matches every topic.
-  # Also pass each answer's `epoch`, unless it is zero. If a restore has since lost messages before
-  # `offset`, `lost` counts them, and the answer begins with the first message after the restore.
+  # If only a restore has changed the generation, `restored` is true, and the answer begins `lost`
+  # messages before `offset`, so that it skips no new message. Without a generation, `reused` counts
+  # the messages before `offset` that were published after a restore.
 
   join @2 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired,
            group :Text $Recipe.jsonRequired, consumer :Text, from :Start, takeover :Bool)

@@ -108,14 +108,36 @@ retention topic_store::limits_with(const retention& defaults) const noexcept {
           limit(&retention::max_age_ms)};
 }
 
-std::uint32_t topic_store::epoch() const noexcept {
-  return restores_.empty() ? 1 : restores_.back().epoch;
+/// No transaction has a restore's epoch. The lower half identifies the restored messages, so it is
+/// equal for two restores of one source. Readers store the result, so the formula must not change.
+troupe::zxid topic_store::generation_after(std::size_t restore) const {
+  constexpr std::uint64_t multiplier = 0x9e37'79b9'7f4a'7c15;
+  const auto& point = restores_[restore];
+  const std::uint64_t previous_epoch = restore == 0 ? 0 : restores_[restore - 1].epoch;
+  std::uint64_t hash = 0;
+  for (const auto part : {generation_, previous_epoch, static_cast<std::uint64_t>(point.next)})
+    hash = (hash + part) * multiplier;
+  return troupe::zxid::of(point.epoch, static_cast<std::uint32_t>(hash >> 32U));
 }
 
-std::int64_t topic_store::lost_before(std::int64_t offset, std::uint32_t known_epoch) const {
-  const auto point = std::ranges::find_if(
-      restores_, [&](const restore_point& next) { return next.epoch > known_epoch; });
-  return point == restores_.end() || offset <= point->next ? 0 : offset - point->next;
+std::uint64_t topic_store::reported_generation() const {
+  return is_restored() ? generation_after(restores_.size() - 1).value : generation_;
+}
+
+std::optional<std::int64_t> topic_store::shared_with(std::uint64_t earlier) const {
+  auto before = generation_;
+  for (std::size_t i = 0; i < restores_.size(); ++i) {
+    const auto after = generation_after(i);
+    const bool has_same_source =
+        earlier != after.value && troupe::zxid{earlier}.counter() == after.counter();
+    if (earlier == before || has_same_source) return restores_[i].next;
+    before = after.value;
+  }
+  return std::nullopt;
+}
+
+std::int64_t topic_store::reused_before(std::int64_t offset) const {
+  return is_restored() && offset > restores_.front().next ? offset - restores_.front().next : 0;
 }
 
 void topic_store::note_restore(std::uint32_t new_epoch) {

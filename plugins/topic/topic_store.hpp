@@ -52,18 +52,20 @@ public:
   [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   /// Tells this topic from an earlier one with the same name.
   [[nodiscard]] std::string generation() const { return std::to_string(generation_); }
-  /// Zero if the topic is missing.
-  [[nodiscard]] std::uint64_t generation_number() const noexcept { return generation_; }
+  /// The generation that readers get, which each restore changes. Zero if the topic is missing.
+  [[nodiscard]] std::uint64_t reported_generation() const;
   [[nodiscard]] std::int64_t first() const noexcept { return first_; }
   [[nodiscard]] std::int64_t next() const noexcept { return next_; }
   [[nodiscard]] std::int64_t bytes() const noexcept { return bytes_; }
   /// The topic's own limits, or else its defaults, but at most the mount's.
   [[nodiscard]] retention limits() const noexcept { return limits_with(defaults_); }
 
-  /// The epoch of the topic's newest restore, or 1.
-  [[nodiscard]] std::uint32_t epoch() const noexcept;
-  /// Returns how many of the offsets below `offset` the restores after `known_epoch` have lost.
-  [[nodiscard]] std::int64_t lost_before(std::int64_t offset, std::uint32_t known_epoch) const;
+  [[nodiscard]] bool is_restored() const noexcept { return !restores_.empty(); }
+  /// Returns the offset up to which an earlier reported generation had the same messages. Returns
+  /// nothing for that of another topic, or of a lost restore from another source.
+  [[nodiscard]] std::optional<std::int64_t> shared_with(std::uint64_t earlier) const;
+  /// Returns how many of the offsets below `offset` were assigned after a restore.
+  [[nodiscard]] std::int64_t reused_before(std::int64_t offset) const;
   /// Notes the first offset that a restore reuses, and fences the consumers, because their next
   /// commit could skip new messages.
   void note_restore(std::uint32_t new_epoch);
@@ -109,6 +111,7 @@ private:
     std::int64_t next = 0;
   };
 
+  [[nodiscard]] troupe::zxid generation_after(std::size_t restore) const;
   void store_header();
   /// Returns false, and changes nothing, if the record is not valid.
   [[nodiscard]] bool load(const troupe::blob& record);

@@ -140,12 +140,19 @@ class AfterRestore(CommandCase):
         before = topic.read()
         self.restore("--from-data-dir copy")
         self.assertEqual(topic.publish_many(["a", "b", "c"]), [1, 2, 3])
+        stored = self.call("topics", "read", topic="news", offset=before.next_offset,
+                           generation=str(before.generation))
+        self.assertEqual([message["data"] for message in stored["messages"]], ["a", "b", "c"])
         page = topic.read(before.next_offset)
-        self.assertEqual((page.lost, len(page.messages), page.generation),
-                         (2, 3, before.generation))
+        self.assertEqual((page.lost, len(page.messages), page.restored), (2, 3, True))
         self.assertEqual(topic.read(page.next_offset).lost, 0)
         wait_until(lambda: output().endswith("a\nb\nc\n"), "the new messages")
         self.assertIn("a restore has lost 2 ", output())
+        self.assertNotIn("deleted", output())
+        self.assertIn("lower --from by 2 ",
+                      self.troupe("topic", "consume", "news", "--from=3", "-n1").stderr)
+        with self.assertLogs("troupe", "WARNING"):
+            self.assertEqual(topic.read(3).reused, 2)
         self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1],
                          "fenced")
 

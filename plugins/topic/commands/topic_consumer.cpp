@@ -134,20 +134,13 @@ private:
     params["wait_ms"] = options_.wait_ms();
     const auto page = life_.wait(has_group() ? "fetch" : "read", params);
     if (!page) return std::nullopt;
-    if (position_.contains("generation") && has_other_generation(*page))
-      client_.at.err << "troupe: the topic was deleted; continuing with the first message of a new "
-                        "topic with its name\n";
-    const auto lost = page->value("lost", std::int64_t{0});
-    if (lost != 0)
-      client_.at.err
-          << "troupe: a restore has lost " << lost << " of the messages before this "
-          << "reader's position; continuing with the new messages that reuse their offsets\n";
+    report_changed_history(*page);
     if (page->at("missed") != 0)
       client_.at.err << "troupe: the topic's retention limits have deleted " << page->at("missed")
                      << " unread " << (page->at("missed") == 1 ? "message" : "messages")
                      << "; consume faster, or raise these limits in the deployment file and with "
                         "`troupe topic configure`\n";
-    else if (page->at("messages").empty() && lost == 0)
+    else if (page->at("messages").empty())
       return cli::exit_ok;
     if (has_group() && options_.command.empty()) return print_and_commit(*page);
     for (const auto& message : page->at("messages"))
@@ -157,6 +150,20 @@ private:
     else
       advance(*page);
     return std::nullopt;
+  }
+
+  void report_changed_history(const json_value& page) {
+    auto& err = client_.at.err;
+    if (position_.contains("generation") && has_other_generation(page) &&
+        !page.value("restored", false))
+      err << "troupe: the topic was deleted, or replaced by a restore; continuing with the first "
+             "message of a new topic with its name\n";
+    if (const auto lost = page.value("lost", std::int64_t{0}); lost != 0)
+      err << "troupe: a restore has lost " << lost << " of the messages before this "
+          << "reader's position; continuing with the new messages that reuse their offsets\n";
+    if (const auto reused = page.value("reused", std::int64_t{0}); reused != 0)
+      err << "troupe: the topic was restored; if the offset " << options_.from
+          << " is from before that, lower --from by " << reused << " to skip no new message\n";
   }
 
   /// Commits only the messages that the reader of stdout has taken.
@@ -241,7 +248,6 @@ private:
   /// Moves a reader without a group behind a page, or behind the messages that `stats` has counted.
   void advance(const json_value& results) {
     position_["offset"] = results.at("next_offset");
-    if (results.value("epoch", 0) != 0) position_["epoch"] = results.at("epoch");
     if (has_other_generation(results)) position_["generation"] = results.at("generation");
   }
 

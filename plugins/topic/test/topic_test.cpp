@@ -215,6 +215,42 @@ TEST_CASE("retention counts elapsed time", "[simulation][clock]") {
   CHECK(joined_data(test.on_topic(&methods::readRequest)) == "b");
 }
 
+TEST_CASE("a reader's generation leads it through several restores", "[simulation]") {
+  world test;
+  auto& ensemble = test.ensemble();
+  std::int64_t offset = 0;
+  std::uint64_t generation = 0;
+  const auto read_on = [&] {
+    const auto page = test.call(&methods::readRequest, {}, [&](auto params) {
+      params.setTopic("t");
+      params.setOffset(offset);
+      params.setGeneration(generation);
+    });
+    offset = page->getPage().getNextOffset();
+    generation = page->getGeneration();
+    return std::to_string(page->getLost()) + joined_data(page);
+  };
+  const auto restore_and_publish = [&](const auto& source, const char* data) {
+    ensemble.restore(source);
+    REQUIRE(ensemble.start());
+    test.publish(data);
+  };
+  test.publish("a");
+  const auto older = ensemble.backup();
+  test.publish("b");
+  const auto newer = ensemble.backup();
+  CHECK(read_on() == "0ab");
+  restore_and_publish(older, "c");
+  CHECK(read_on() == "1c");
+  CHECK(read_on() == "0");
+  restore_and_publish(older, "d");
+  CHECK(read_on() == "1d");
+  restore_and_publish(ensemble.backup(), "e");
+  CHECK(read_on() == "0e");
+  restore_and_publish(newer, "f");
+  CHECK(read_on() == "0abf");
+}
+
 TEST_CASE("a frozen topic keeps its offset at a restore", "[simulation]") {
   std::ifstream file{std::filesystem::path{__FILE__}.parent_path() / "frozen/restored-1.bin"};
   const std::string frozen{std::istreambuf_iterator<char>{file}, {}};
@@ -226,9 +262,9 @@ TEST_CASE("a frozen topic keeps its offset at a restore", "[simulation]") {
   const auto page = test.call(&methods::readRequest, {}, [](auto params) {
     params.setTopic("t");
     params.setOffset(7);
-    params.setEpoch(1);
+    params.setGeneration(9);
   });
-  CHECK(page->getEpoch() == 525'800);
+  CHECK(page->getGeneration() == troupe::zxid::of(525'800, 0x3d43b12d).value);
   CHECK(page->getLost() == 4);
   CHECK(page->getPage().getMissed() == 2);
 }

@@ -45,12 +45,13 @@ class Page:
     messages: list[Record]
     next_offset: int  #: Where the next read continues.
     missed: int  #: The messages at the requested offset that the retention has deleted.
-    #: Differs from that of every earlier topic with this name. Zero if the topic is missing, or if
-    #: the server is of release 0.2.0.
+    #: Changes when the topic is created again or restored. Zero if the topic is missing, or if the
+    #: server is of release 0.2.0.
     generation: int = dataclasses.field(default=0, compare=False)
-    #: Grows with each restore. Zero below feature level 5.
-    epoch: int = dataclasses.field(default=0, compare=False)
-    lost: int = 0  #: The messages before the requested offset that a restore has lost.
+    restored: bool = False  #: Only a restore has changed the generation.
+    lost: int = 0  #: The messages before the requested offset that this restore has lost.
+    #: For a read without a generation: the messages before its offset that followed a restore.
+    reused: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,7 +78,8 @@ class TopicStats:
 def _page_from(fields: Json) -> Page:
     return Page([Record(message["offset"], bytes_in(message, "data"), message["time_ms"])
                  for message in fields["messages"]], fields["next_offset"], fields["missed"],
-                int(fields.get("generation", 0)), fields.get("epoch", 0), fields.get("lost", 0))
+                int(fields.get("generation", 0)), fields.get("restored", False),
+                fields.get("lost", 0), fields.get("reused", 0))
 
 
 class Consumer:
@@ -207,7 +209,8 @@ class Topic:
         self._sessions = sessions
         self._call = Calls(sessions.shared, component, topic=name)
         self._component = component
-        self._last_read = (0, 0, 0)  # The last page's next offset, generation and epoch.
+        self._last_read = (0, 0)  # The last page's next offset and generation.
+        self._has_warned_of_reuse = False
 
     def publish(self, data: bytes | str, *, dedup_id: str = "") -> int:
         """Appends a message and returns its offset. A duplicate gets that of the first message."""
@@ -219,34 +222,38 @@ class Topic:
         return list(self._call("publish", messages=batch(items, dedup_ids))["offsets"])
 
     def read(self, offset: int | None = None, *, count: int = 100, wait: float | None = 0,
-             generation: int | None = None, epoch: int | None = None) -> Page:
+             generation: int | None = None) -> Page:
         """Reads without a group, from `offset` or the oldest message. `wait=None` sets no limit.
 
-        If `generation` is not the topic's, the topic was deleted, and the page begins with the
-        oldest message. If a restore after `epoch` has lost messages before `offset`, the page
-        begins with the first new message. A read that continues this object's last page has that
-        page's generation and epoch.
+        If the topic was deleted since `generation`, the page begins with the oldest message. If a
+        restore has since lost messages before `offset`, it begins with the first new message.
+        A read that continues this object's last page has that page's generation.
         """
-        last_offset, last_generation, last_epoch = self._last_read
-        if epoch is None:
-            epoch = last_epoch if offset == last_offset else 0
+        last_offset, last_generation = self._last_read
         if generation is None:
             generation = last_generation if offset == last_offset else 0
         for wait_ms in polls(wait):
-            page = self._read_page(generation, offset=offset, max=count, wait_ms=wait_ms,
-                                   epoch=epoch or None)
-            if generation and page.generation not in (0, generation):
-                log.warning("the topic %s was deleted and created again, so the read starts at its "
-                            "oldest message", self.name)
-            if page.lost:
-                log.warning("a restore has lost %d messages of the topic %s before offset %s, so "
-                            "their offsets repeat", page.lost, self.name, offset)
+            page = self._read_page(generation, offset=offset, max=count, wait_ms=wait_ms)
+            self._warn_of_changed_history(page, offset, generation)
             if page.messages or page.missed or page.lost:
                 break
             if offset is not None:
-                offset, generation, epoch = page.next_offset, page.generation, page.epoch
-        self._last_read = (page.next_offset, page.generation, page.epoch)
+                offset, generation = page.next_offset, page.generation
+        self._last_read = (page.next_offset, page.generation)
         return page
+
+    def _warn_of_changed_history(self, page: Page, offset: int | None, generation: int) -> None:
+        if generation and page.generation not in (0, generation) and not page.restored:
+            log.warning("the topic %s was deleted and created again, or replaced by a restore, so "
+                        "the read starts at its oldest message", self.name)
+        if page.lost:
+            log.warning("a restore has lost %d messages of the topic %s before offset %s, so "
+                        "their offsets repeat", page.lost, self.name, offset)
+        if page.reused and not self._has_warned_of_reuse:
+            self._has_warned_of_reuse = True
+            log.warning("the topic %s was restored; if the offset %s is from before that, the read "
+                        "skips up to %d new messages. Store and pass each page's generation",
+                        self.name, offset, page.reused)
 
     def _read_page(self, generation: int, **parameters: object) -> Page:
         try:

@@ -20,6 +20,7 @@ struct subscribe {
   std::optional<std::int64_t> offset = {};  ///< Of the first message. Default: the oldest one.
   std::uint32_t max_unhandled = 100;        ///< Bounds the deliveries in the subscriber's mailbox.
   std::string mount = {};
+  std::uint64_t generation = 0;  ///< Of the delivery from which `offset` was taken.
 };
 
 struct delivery {
@@ -31,6 +32,7 @@ struct delivery {
   std::int64_t missed = 0;
   /// The delivered messages that a restore has lost. Their offsets repeat from this one on.
   std::int64_t lost = 0;
+  std::uint64_t generation = 0;  ///< Store it with the offset, to subscribe from there again.
 };
 
 }  // namespace troupe::topics
@@ -47,7 +49,9 @@ public:
               .offset = request.offset,
               .max = request.max_unhandled,
               .wait = wait_forever,
-              .mount = request.mount} {}
+              .mount = request.mount} {
+    next_.generation = request.generation;
+  }
 
   call_result<encoded_call> next_call() override { return request_traits<read>::encode(next_); }
 
@@ -57,13 +61,12 @@ public:
     next_.offset = page->next_offset;
     next_.generation = page->generation;
     missed_ += page->missed;
-    next_.epoch = page->epoch;
     lost_ += page->lost;
     step next;
     for (auto& received : page->messages) {
       next.messages.push_back(caf::make_message(
           delivery{next_.topic, received.offset, std::move(received.data), received.time,
-                   std::exchange(missed_, 0), std::exchange(lost_, 0)}));
+                   std::exchange(missed_, 0), std::exchange(lost_, 0), page->generation}));
     }
     return next;
   }
