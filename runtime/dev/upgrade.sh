@@ -44,6 +44,7 @@ command_upgrade_test() {
     "${with_harness[@]}" "$root/test/release/compat/test_feature_level.py" WithPreviousRelease
     "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" -k new_worker
     "${with_harness[@]}" "$root/test/release/compat/test_queue_upgrade.py"
+    "${with_harness[@]}" "$root/test/recipes/test_after_restore.py" -k released_reader
   fi
   if [[ $release == 0.4.0 ]]; then
     "${with_harness[@]}" "$root/test/recipes/test_alerts.py" Upgrade

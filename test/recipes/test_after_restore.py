@@ -11,6 +11,7 @@ from support.case import main
 from support.commands import CommandCase
 from support.ports import free_port
 from support.python_package import troupe
+from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.servers import troupe_program, wait_until
 
 HTTP_PORT = free_port()
@@ -44,12 +45,12 @@ class AfterRestore(CommandCase):
         self.troupe("backup", "restore", *words.split(), "--data-dir", str(self.server.data_dir))
         self.start()
 
-    def background(self, *words):
+    def background(self, *words, program=None):
         """Returns a function that reads the command's output so far."""
         with open(self.home / "output", "w", encoding="utf-8") as output:
             process = self.enterContext(subprocess.Popen(
-                [troupe_program(), *words], env=self.environment, cwd=self.home, stdout=output,
-                stderr=output))
+                [program or troupe_program(), *words], env=self.environment, cwd=self.home,
+                stdout=output, stderr=output))
         self.addCleanup(process.kill)
         return (self.home / "output").read_text
 
@@ -155,6 +156,22 @@ class AfterRestore(CommandCase):
             self.assertEqual(topic.read(3).reused, 2)
         self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1],
                          "fenced")
+
+    @upgrades_from("0.3.0", "0.4.0")
+    def test_a_released_reader_neither_skips_nor_repeats(self):
+        def publish(*texts):
+            self.call("topics", "publish", topic="old", messages=[{"data": text} for text in texts])
+            wait_until(lambda: output().endswith(texts[-1] + "\n"), "the reader")
+
+        output = self.background("topic", "consume", "old", program=PREVIOUS_PROGRAM)
+        publish("kept")
+        self.back_up()
+        publish("lost-1", "lost-2")
+        self.restore()
+        publish("new-1", "new-2", "new-3")
+        publish("new-4")
+        self.assertEqual([line for line in output().splitlines() if not line.startswith("troupe")],
+                         ["kept", "lost-1", "lost-2", "new-1", "new-2", "new-3", "new-4"])
 
     def test_consumers_with_surviving_sessions_join_again(self):
         client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}"))

@@ -5,6 +5,7 @@ import contextlib
 import functools
 import itertools
 import pathlib
+import shutil
 import signal
 import tempfile
 import unittest
@@ -80,6 +81,17 @@ class Cluster:
     def restart_all(self):
         for member in self.ensemble.running:
             self.ensemble.end(member)
+        self.ensemble.start_all()
+
+    def restore(self, *options):
+        """Restores the leader from its own directory, and empties the other members."""
+        leader = self.ensemble.wait()
+        for number, member in self.ensemble.members.items():
+            self.ensemble.end(number, signal.SIGTERM)
+            if number != leader:
+                shutil.rmtree(member.data_dir)
+        source = self.ensemble.members[leader].data_dir
+        run_troupe("backup", "restore", "--from-data-dir", source, "--data-dir", source, *options)
         self.ensemble.start_all()
 
     def repair(self):

@@ -158,6 +158,23 @@ class Workers(ScenarioCase):
         client.start_run()
         self.assertEqual(worker.next("task")["secrets"], {"TOKEN": "new"})
 
+    def test_work_with_a_64_bit_fence(self):
+        """A double cannot hold the fence either. The server ignores reports with a wrong one."""
+        def scenario(client):
+            client.connect_securely().result()
+            worker, run = client.work(), client.start_run()
+            worker.next("task")
+            worker.log("output")
+            worker.finish("paid")
+            self.assertEqual(client.outcome(run), (1, "paid"))
+            self.assertEqual(client.task_log(run, 1), "output")
+            summary = self.cluster.call("tasks", "describe_run", job=client.name, run=run)
+            fence = int(summary["tasks"][0]["attempts"][0]["fence"])
+            self.assertNotEqual(fence, int(float(fence)))
+
+        self.cluster.restore("--min-epoch", "100000000")
+        self.play(scenario)
+
     def test_task_runs_once_across_a_restart(self):
         def kill_all():
             for member in self.cluster.ensemble.running:

@@ -1,6 +1,7 @@
 /// The restore hook, on three simulated servers.
 #include <catch2/catch.hpp>
 
+#include <array>
 #include <fstream>
 #include <iterator>
 #include <string>
@@ -8,6 +9,7 @@
 #include <troupe/testing/recipe_fixture.hpp>
 
 #include "schemas/mailbox.capnp.h"
+#include "test/simulation/accidents/status_probe.hpp"
 
 namespace troupe::testing {
 namespace {
@@ -118,6 +120,34 @@ TEST_CASE("a failing restore hook holds back calls and messages, and misses no r
   CHECK(std::string{world.finish(waiting)->getText().cStr()} ==
         std::string(journal_steps, 'r') + std::string(journal_steps, 'R') + "c");
   CHECK(world.send() == error_code::ok);
+}
+
+TEST_CASE("a failing restore hook has a finding until it succeeds") {
+  std::array<test::accidents::status_probe, 3> probes;
+  const auto add_types = [&](sdk::catalog& types) {
+    add_journal_type(types);
+    auto type = probes.front().type();
+    type.factory = [&](sdk::component_context& context) {
+      return probes.at(context.deployment.server.value - 1).type().factory(context);
+    };
+    types.add(std::move(type));
+  };
+  recipe_fixture world{1, add_types, "/journal", "type: recipe.journal",
+                       "  probe: { type: test.status }\n"};
+  auto& ensemble = world.ensemble();
+  const auto has_finding = [&] {
+    world.run_for(milliseconds{5000});
+    auto& probe = probes.at(ensemble.leader().value() - 1);
+    const auto page = probe.report(ensemble.world(), true).value().metrics;
+    const auto label = page.find(R"(finding="restore_hook_failed")");
+    return label != std::string::npos && std::stod(page.substr(page.find("} ", label) + 1)) > 0;
+  };
+  REQUIRE(ensemble.client(1).create("/obstacle") == error_code::ok);
+  ensemble.restore(ensemble.backup());
+  REQUIRE(ensemble.start());
+  CHECK(has_finding());
+  REQUIRE(ensemble.client(1).remove("/obstacle") == error_code::ok);
+  CHECK_FALSE(has_finding());
 }
 
 }  // namespace
