@@ -9,6 +9,7 @@
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "health_checker.hpp"
@@ -271,7 +272,8 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
     if (id.size() <= sdk::znode::max_name_bytes && decode_instance(id, found.data.view()).valid)
       sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
   }
-  if (!sdk::remove_leaf(txn, service))
+  const bool has_expired = sdk::forget_expired(txn, service);
+  if (!sdk::remove_leaf(txn, service) && !has_expired)
     sdk::txn::refuse(error_code::no_node,
                      "there is no service " + service.name() + "; list the services");
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include <troupe/sdk/idle_objects.hpp>
+
 namespace groups {
 namespace {
 
@@ -25,7 +27,8 @@ group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Read
 }
 
 void require_exists(sdk::txn& txn, const group_store& group) {
-  if (!group.exists() && !group.is_corrupt() && !txn.find(group.root()))
+  if (!group.exists() && !group.is_corrupt() && !txn.find(group.root()) &&
+      !sdk::has_expired(txn, group.root()))
     sdk::txn::refuse(error_code::no_node,
                      "there is no group " + group.name() + "; list the groups, or join this one");
 }
@@ -287,7 +290,8 @@ void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader 
   txn.require(group.root(), troupe::permission_delete);
   txn.require_at_parent(group.root(), troupe::permission_delete);
   require_exists(txn, group);
-  if (!group.erase()) txn.run_again();
+  if (!group.erase()) return txn.run_again();
+  sdk::forget_expired(txn, group.root());
 }
 
 }  // namespace

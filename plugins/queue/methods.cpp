@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/message_names.hpp"
@@ -240,7 +241,8 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
             "; first acknowledge any in-flight messages, then purge with and without the option "
             "`dead`");
   }
-  if (!queue.erase()) txn.run_again();
+  if (!queue.erase()) return txn.run_again();
+  sdk::forget_expired(txn, queue.root());
 }
 
 }  // namespace

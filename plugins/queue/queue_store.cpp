@@ -7,6 +7,7 @@
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 
 #include "core/curator_frame.hpp"
 #include "core/message_names.hpp"
@@ -94,7 +95,7 @@ void queue_store::require_one_format() {
 }
 
 void queue_store::require_exists() {
-  if (txn_.find(root_) || size() != 0) return;
+  if (txn_.find(root_) || size() != 0 || sdk::has_expired(txn_, root_)) return;
   sdk::txn::refuse(troupe::error_code::no_node, "there is no queue " + name_ + "; check the name");
 }
 

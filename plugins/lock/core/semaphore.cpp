@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/expired_names.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
@@ -76,10 +77,43 @@ void keep_semaphore(troupe::decision_tree& tree, const std::string& path) {
     set_content(tree, path, node->data.view());
 }
 
+using expired_size = std::optional<troupe::expired_names::match>;
+
+/// Returns the size that the semaphore had before it expired, if the call depends on that.
+expired_size recall_size(troupe::decision_tree& tree, const mount_rules& rules,
+                         const permits_ask& ask) {
+  if (ask.permits != 0 || permits_of(tree, ask.path) != 0) return std::nullopt;
+  const auto record = tree.node(expired_sizes_path(rules));
+  if (!record) return std::nullopt;
+  auto size = troupe::expired_names{record->data.view()}.find(ask.path);
+  if (!size || size->is_exact) return size;
+  // The lower bound says nothing about a semaphore that ZooKeeper clients have created.
+  if (const auto node = tree.node(ask.path); node && !is_implicit(*node)) return std::nullopt;
+  size->number = std::max(size->number, ask.count);
+  return size;
+}
+
+/// A semaphore stays once a call has relied on its size. A lower bound is not stored, so that the
+/// next call with a size can set the true one.
+std::optional<refusal> store_size(troupe::decision_tree& tree, const mount_rules& rules,
+                                  const permits_ask& ask, const expired_size& recalled) {
+  if (recalled && !recalled->is_exact) {
+    ensure_path(tree, ask.path, troupe::node_kind::persistent);
+    mark_implicit(tree, rules, ask.path);
+  } else if (permits_of(tree, ask.path) == 0) {
+    if (auto wrong = cannot_set(tree, rules, ask.path, ask.rights)) return wrong;
+    set_permits(tree, ask.path, recalled ? recalled->number : ask.permits);
+    if (!recalled) mark_implicit(tree, rules, ask.path);
+  } else if (ask.permits == 0) {
+    keep_semaphore(tree, ask.path);
+  }
+  return std::nullopt;
+}
+
 /// The permits that count for this call.
-answer_or_refusal<std::int32_t> agreed_permits(troupe::decision_tree& tree,
-                                               const permits_ask& ask) {
-  const auto has = permits_of(tree, ask.path);
+answer_or_refusal<std::int32_t> agreed_permits(troupe::decision_tree& tree, const permits_ask& ask,
+                                               const expired_size& recalled) {
+  const auto has = recalled ? recalled->number : permits_of(tree, ask.path);
   if (has == 0 && ask.permits == 0)
     return refusal{refusal_kind::wrong_permits,
                    ask.path + " has no number of permits yet: pass permits in the call"};
@@ -154,6 +188,8 @@ bool is_implicit(const troupe::tree_view::node_facts& node) {
          node.stat.version == (node.data.view().empty() ? 1 : 2) && node.stat.aversion == 0;
 }
 
+std::string expired_sizes_path(const mount_rules& rules) { return below(rules.path, ".expired"); }
+
 std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path) {
   const auto node = tree.node(path);
   if (!node) return 0;
@@ -199,7 +235,8 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
     if (auto wrong = cannot_take(sites, ask.path, where)) return *std::move(wrong);
   if (!all) return all.error();
   if (!line) return line.error();
-  const auto permits = agreed_permits(tree, ask);
+  const auto recalled = recall_size(tree, rules, ask);
+  const auto permits = agreed_permits(tree, ask, recalled);
   if (!permits) return permits.error();
   const bool first = own != nullptr ? own->holds : line.value().all().empty();
   const auto room = static_cast<std::int64_t>(permits.value()) -
@@ -211,13 +248,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
                        " are free, or other calls wait for them; retry, or let the call wait"};
   if (!free && own == nullptr)
     if (auto wrong = sites.cannot_use(line_path)) return *std::move(wrong);
-  if (permits_of(tree, ask.path) == 0) {
-    if (auto wrong = cannot_set(tree, rules, ask.path, ask.rights)) return *std::move(wrong);
-    set_permits(tree, ask.path, ask.permits);
-    mark_implicit(tree, rules, ask.path);
-  } else if (ask.permits == 0) {
-    keep_semaphore(tree, ask.path);  // The caller relies on the stored number.
-  }
+  if (auto wrong = store_size(tree, rules, ask, recalled)) return *std::move(wrong);
   // A call that already waits is no new work, unless its one znode would become many.
   constexpr std::int32_t max_permits_above_quota = 8;
   if (own == nullptr || (free && ask.count > max_permits_above_quota)) tree.respect_quotas();

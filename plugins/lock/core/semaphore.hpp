@@ -79,4 +79,8 @@ std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& ru
 /// once more than necessary. Any later write removes the mark.
 bool is_implicit(const troupe::tree_view::node_facts& node);
 
+/// The znode with the `expired_names` of the mount's semaphores, whose numbers are their sizes. It
+/// is not below a closed `.sdk`, so that clients can still delete the whole mount.
+std::string expired_sizes_path(const mount_rules& rules);
+
 }  // namespace locks

@@ -46,6 +46,23 @@ TEST_CASE("as many as there are permits", "[semaphore]") {
   }
 }
 
+TEST_CASE("the lower bound of expired sizes applies until a call passes a size", "[semaphore]") {
+  for (const auto how : {dialect::curator, dialect::kazoo, dialect::native}) {
+    semaphore_world w{how};
+    w.tree.put("/locks");
+    w.tree.put(expired_sizes_path(w.rules), "* 2\n");
+    const auto session = w.tree.open();
+    const auto large = w.take(w.wish(session, 3, false, 0)).value();
+    REQUIRE(w.give(session, large.token).value());
+    CHECK(w.take(w.wish(session, 1, false, 0)).value().held);
+    CHECK(w.take(w.wish(session, 1, false, 0)).value().held);
+    CHECK(kind_of(w.take(w.wish(session, 1, false, 0))) == refusal_kind::busy);
+    CHECK(w.take(w.wish(session, 1, false, 4)).value().held);
+    CHECK(w.take(w.wish(session, 1, false, 0)).value().held);
+    CHECK(w.tree.node("/locks/s")->kind == troupe::node_kind::persistent);
+  }
+}
+
 TEST_CASE("permits that nobody waits for need not be durable at once", "[semaphore]") {
   semaphore_world w;
   const auto one = w.tree.open(), two = w.tree.open();

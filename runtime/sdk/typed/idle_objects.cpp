@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 
+#include <troupe/base/expired_names.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk {
@@ -12,6 +13,13 @@ namespace {
 bool may_expire(txn& in, const znode& object, idle_clock& idle) {
   return in.find(object).value().kind == node_kind::persistent && idle.is_idle(in, object) &&
          !has_own_acl(in, object) && !has_own_quota(in, object);
+}
+
+znode expired_znode(txn& in) { return in.private_root(false) / "expired"; }
+
+blob stored_expired_names(txn& in) {
+  const auto found = in.find(expired_znode(in));
+  return found ? found->data : blob{};
 }
 
 }  // namespace
@@ -68,15 +76,42 @@ void expire_idle_objects(recipe& owner, milliseconds period,
     if (after.empty() && !idle->begin_pass(in)) return {};
     const auto objects = parent ? parent(in) : in.mount();
     const auto names = in.children(objects, page, after);
+    std::string next = names.size() < page ? "" : names.back();
+    std::vector<znode> removed;
     for (const auto& name : names) {
       if (name.size() > znode::max_name_bytes || name == ".sdk") continue;
       const znode object{objects.path() + "/" + name};
-      if (may_expire(in, object, *idle)) expire(in, object, *idle);
-      if (in.writes() > max_writes) return name;
+      if (!may_expire(in, object, *idle)) continue;
+      expire(in, object, *idle);
+      if (!in.find(object)) removed.push_back(object);
+      if (in.writes() > max_writes) {
+        next = name;
+        break;
+      }
     }
-    return names.size() < page ? "" : names.back();
+    record_expired(in, removed);
+    return next;
   };
   owner.patrol(idle->pause(), step);
+}
+
+bool has_expired(txn& in, const znode& object) {
+  return expired_names{stored_expired_names(in).view()}.find(object.path()).has_value();
+}
+
+bool forget_expired(txn& in, const znode& object) {
+  expired_names names{stored_expired_names(in).view()};
+  const bool is_known = names.find(object.path()).has_value();
+  if (names.remove(object.path())) in.put(expired_znode(in), names.encode());
+  return is_known;
+}
+
+void record_expired(txn& in, const std::vector<znode>& objects) {
+  if (objects.empty()) return;
+  expired_names names{stored_expired_names(in).view()};
+  for (const auto& object : objects)
+    names.add(object.path());
+  in.put(expired_znode(in), names.encode());
 }
 
 }  // namespace troupe::sdk

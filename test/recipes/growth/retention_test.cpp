@@ -1,8 +1,11 @@
 /// What stays and what goes, and the shares of the limits (docs/operate/growth.md).
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <chrono>
+#include <utility>
 
+#include <troupe/base/expired_names.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/recipe_contract.hpp>
 
@@ -51,7 +54,7 @@ struct two_teams : quiet_log {
   std::string children(const std::string& component) {
     std::string text;
     for (const auto& name : admin.children("/troupe/" + component))
-      if (name != ".sdk") text += (text.empty() ? "" : " ") + name;
+      if (!name.starts_with('.')) text += (text.empty() ? "" : " ") + name;
     return text;
   }
 
@@ -81,6 +84,70 @@ TEST_CASE_METHOD(two_teams, "only implicit semaphores and parents of keys expire
   site.ensemble().run_for(12s);
   CHECK(children("locks") == "a a-acl a-held a-kazoo a-made a-relied a-resized");
   CHECK(children("config") == "a a-acl a-data a-used");
+}
+
+TEST_CASE_METHOD(two_teams, "calls on expired objects still succeed") {
+  const std::string take = R"(locks acquire_permits {"path": "/troupe/locks/${name}", "count": 1)";
+  run(take + R"(, "permits": 2})", {"a-old"});
+  for (const auto* step :
+       {R"(queues put {"queue": "${name}", "data": "x"})", R"(queues purge {"queue": "${name}"})",
+        R"(groups join {"group": "${name}", "member": "m"})",
+        R"(sync enter {"name": "${name}", "parties": 1})",
+        R"(services register {"service": "${name}", "address": "h", "port": 1})"})
+    run(step, {"a-old"});
+  first.client().close();
+  site.ensemble().run_for(8s);
+  for (const auto* parent : {"locks", "queues", "groups", "sync/double-barriers", "services"})
+    REQUIRE(children(parent).empty());
+  site.replace_leader();
+  first.client().open();
+
+  run(take + "}", {"a-old", "a-old"});
+  CHECK(admin.get("/troupe/locks/a-old") == "2");
+  CHECK(first.run(take + "}", "a-typo").error != error_code::ok);
+  const auto paths = site.all_paths();
+  for (const auto* step :
+       {R"(queues stats {"queue": "${name}"})", R"(queues peek {"queue": "${name}"})",
+        R"(queues purge {"queue": "${name}"})", R"(queues redrive {"queue": "${name}"})",
+        R"(groups describe {"group": "${name}"})"}) {
+    run(step, {"a-old"});
+    CHECK(first.run(step, "a-typo").error == error_code::no_node);
+  }
+  CHECK(site.all_paths() == paths);
+  for (const auto* step :
+       {R"(queues delete {"queue": "${name}"})", R"(groups delete {"group": "${name}"})",
+        R"(sync delete_double_barrier {"name": "${name}"})",
+        R"(services delete {"service": "${name}"})"}) {
+    run(step, {"a-old"});
+    CHECK(first.run(step, "a-old").error == error_code::no_node);
+  }
+}
+
+TEST_CASE("the record of expired names is bounded, and never misses or overstates") {
+  constexpr int count = expired_names::capacity * 5 / 4;
+  const auto number_of = [](int index) { return index % 3 == 0 ? 2 : 5; };
+  expired_names written;
+  written.add("fixed", 9);
+  for (int i = 0; i < count; ++i)
+    written.add(std::to_string(i), i < count / 2 ? number_of(i) : 2);
+  const auto text = written.encode();
+  CHECK(std::cmp_less_equal(std::ranges::count(text, '\n'), expired_names::capacity));
+  const expired_names names{text};
+  CHECK(names.find("fixed").value().number == 9);
+  for (int i = 0; i < count / 2; i += 17)
+    CHECK(names.find(std::to_string(i)).value().number == number_of(i));
+
+  for (int i = count; written.find("1").value().is_exact; ++i)
+    written.add(std::to_string(i), 5);
+  CHECK(written.find("1").value().number == 2);
+  CHECK(written.find("fixed").value().number == 9);
+}
+
+TEST_CASE("expired names of release 0.5.0 stay readable") {
+  const std::string frozen = "* 2\nf63dc4c8601ec8c 7\n";
+  CHECK(expired_names{frozen}.find("a").value().number == 7);
+  CHECK(expired_names{frozen}.find("b").value().number == 2);
+  CHECK(expired_names{frozen + "\n*\n* 0\n* 99999999999\nshort 1\n* 1x"}.encode() == frozen);
 }
 
 TEST_CASE_METHOD(two_teams, "a queue stays while it has messages, traffic or kazoo clients") {

@@ -150,9 +150,14 @@ shared_site::status shared_site::read_status() {
   for (const auto& quota : quotas.at("quotas"))
     if (quota.at("name") == "careless")
       found.sizes["tree nodes"] -= quota.at("nodes").get<std::uint64_t>();
-  for (const auto& [component, loaded] : schemas_)
+  for (const auto& [component, loaded] : schemas_) {
+    // These records level off only after thousands of names, so their bound has its own test.
+    const auto* const record = component == "locks" ? "/.expired" : "/.sdk/expired";
+    found.sizes["tree size_bytes"] -=
+        admin().get("/troupe/" + component + record).value_or("").size();
     found.sizes[component + " timers"] =
         admin().children("/troupe/" + component + "/.sdk/timers").size();
+  }
   return found;
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -45,5 +46,13 @@ private:
 void expire_idle_objects(recipe& owner, milliseconds period,
                          std::function<void(txn&, const znode& object, idle_clock&)> expire,
                          std::function<znode(txn&)> parent = {});
+
+/// Whether a missing object may have expired. A call should then treat it as empty, and succeed.
+/// After thousands of expiries in a mount, this is true of every name.
+[[nodiscard]] bool has_expired(txn& in, const znode& object);
+/// Call it when a client deletes the object. Returns what `has_expired` was.
+bool forget_expired(txn& in, const znode& object);
+/// For objects that the recipe has removed outside `expire_idle_objects`.
+void record_expired(txn& in, const std::vector<znode>& objects);
 
 }  // namespace troupe::sdk

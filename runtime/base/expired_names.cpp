@@ -1,0 +1,78 @@
+#include <troupe/base/expired_names.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+
+#include <troupe/base/check.hpp>
+#include <troupe/base/text_hash.hpp>
+
+namespace troupe {
+namespace {
+
+/// Short enough for a string without an allocation.
+constexpr std::size_t expired_hash_digits = 15;
+
+std::string expired_hash(std::string_view name) {
+  const auto digits = text_hash(name);
+  return digits.substr(digits.size() - expired_hash_digits);
+}
+
+}  // namespace
+
+expired_names::expired_names(std::string_view stored) {
+  while (!stored.empty() && entries_.size() < capacity) {
+    const auto line = stored.substr(0, stored.find('\n'));
+    stored.remove_prefix(std::min(line.size() + 1, stored.size()));
+    const auto key = line.substr(0, line.find(' '));
+    const auto digits = line.substr(std::min(key.size() + 1, line.size()));
+    std::int32_t number = 0;
+    if (std::from_chars(digits.begin(), digits.end(), number).ptr != digits.end() || number < 1)
+      continue;
+    if (key == "*") lower_bound_ = number;
+    if (key.size() == expired_hash_digits) entries_.push_back({std::string{key}, number});
+  }
+}
+
+std::string expired_names::encode() const {
+  auto text = lower_bound_ ? "* " + std::to_string(*lower_bound_) + "\n" : std::string{};
+  for (const auto& [hash, number] : entries_)
+    text.append(hash).append(" ").append(std::to_string(number)).append("\n");
+  return text;
+}
+
+void expired_names::add(std::string_view name, std::int32_t number) {
+  TROUPE_CHECK(number > 0, "the number of an expired name must be positive");
+  remove(name);
+  if (entries_.size() == capacity) make_room();
+  if (lower_bound_ != number) entries_.push_back({expired_hash(name), number});
+}
+
+bool expired_names::remove(std::string_view name) {
+  const auto hash = expired_hash(name);
+  return std::erase_if(entries_, [&](const entry& known) { return known.hash == hash; }) > 0;
+}
+
+std::optional<expired_names::match> expired_names::find(std::string_view name) const {
+  const auto known = std::ranges::find(entries_, expired_hash(name), &entry::hash);
+  if (known != entries_.end()) return match{known->number, true};
+  if (lower_bound_) return match{*lower_bound_, false};
+  return std::nullopt;
+}
+
+void expired_names::make_room() {
+  std::map<std::int32_t, std::size_t> counts;
+  for (const auto& known : entries_)
+    ++counts[known.number];
+  const auto common =
+      *std::ranges::max_element(counts, {}, [](const auto& count) { return count.second; });
+  lower_bound_ = std::min(lower_bound_.value_or(common.first), common.first);
+  // Entries that equal the bound add nothing. Of others, the newer half stays exact.
+  const auto dropped = lower_bound_ == common.first ? common.second : (common.second + 1) / 2;
+  std::size_t seen = 0;
+  std::erase_if(entries_, [&](const entry& known) {
+    return known.number == common.first && seen++ < dropped;
+  });
+}
+
+}  // namespace troupe

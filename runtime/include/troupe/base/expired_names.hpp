@@ -1,0 +1,47 @@
+/// What a mount remembers of its expired objects, so that calls on them keep succeeding.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe {
+
+/// Maps any number of names to numbers, in bounded space. A full record replaces old entries of its
+/// most common number by one lower bound. So a series of generated names displaces only its like,
+/// and `find` never misses an added name or overstates its number.
+class expired_names {
+public:
+  static constexpr std::size_t capacity = 4096;
+
+  struct match {
+    std::int32_t number = 0;
+    bool is_exact = false;  ///< Otherwise it is the lower bound, which matches every name.
+  };
+
+  /// Skips invalid lines (docs/internals/formats.md).
+  explicit expired_names(std::string_view stored = {});
+  [[nodiscard]] std::string encode() const;
+
+  /// `number` must be positive.
+  void add(std::string_view name, std::int32_t number = 1);
+  /// Returns false if the name has no exact entry.
+  bool remove(std::string_view name);
+  [[nodiscard]] std::optional<match> find(std::string_view name) const;
+
+private:
+  struct entry {
+    std::string hash;
+    std::int32_t number = 0;
+  };
+
+  void make_room();
+
+  std::vector<entry> entries_;  ///< Oldest first.
+  std::optional<std::int32_t> lower_bound_;
+};
+
+}  // namespace troupe
