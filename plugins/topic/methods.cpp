@@ -221,7 +221,9 @@ void commit(sdk::txn& txn, const settings& options, Topics::CommitParams::Reader
   auto topic = open_for_group(txn, options, params.getTopic());
   const auto cursor = require_active(txn, topic, view_of(params.getGroup()), params.getToken());
   check_offset(topic, params.getOffset());
-  if (params.getOffset() > cursor) topic.set_cursor(view_of(params.getGroup()), params.getOffset());
+  if (params.getOffset() <= cursor) return;
+  topic.set_cursor(view_of(params.getGroup()), params.getOffset());
+  topic.trim_consumed();
 }
 
 void leave(sdk::txn& txn, const settings& options, Topics::LeaveParams::Reader params,
@@ -255,6 +257,7 @@ void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader par
   results.setOffset(seek_target(topic, view_of(params.getTo()), params.getTimeMs()));
   topic.set_cursor(view_of(params.getGroup()), results.getOffset());
   fence(txn, topic, view_of(params.getGroup()));
+  topic.trim_consumed();
 }
 
 void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupParams::Reader params,
@@ -267,6 +270,7 @@ void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupPar
                                               "; `troupe topic show` lists its groups");
   if (!txn.remove_some(topic.groups() / group)) return txn.run_again();
   fence(txn, topic, group);
+  topic.trim_consumed();
 }
 
 // ---------------------------------------------------------------- administration

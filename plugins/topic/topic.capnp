@@ -143,7 +143,8 @@ struct StoredTopic {
   timer @5 :Text;
   timerAtMs @6 :Int64;
   defaults @7 :Retention;
-  # Stands in for the zeros of `retention`. Set if the topic was created under a hard quota.
+  # Stands in for the zeros of `retention`, for the messages that all groups have committed. Set if
+  # the topic was created under a hard quota.
   restores @8 :List(Restore);
 
   struct Restore {

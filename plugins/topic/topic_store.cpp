@@ -201,24 +201,41 @@ bool topic_store::erase() {
 std::int64_t topic_store::append(std::string_view data) {
   sdk::txn::check_limit("max_message_bytes", data.size(), options_.max_message_bytes, root_);
   sdk::txn::check_limit("the retention's max_bytes", data.size(),
-                        static_cast<std::uint64_t>(limits_with({}).max_bytes), root_);
+                        static_cast<std::uint64_t>(limits().max_bytes), root_);
   txn_.require_room();
   txn_.create(message_node(next_), data);
   txn_.count(options_.published);
   bytes_ += static_cast<std::int64_t>(data.size());
-  ++appended_;
   return next_++;
 }
 
+bool topic_store::exceeds(const retention& allowed) const noexcept {
+  return next_ - first_ > allowed.max_messages || bytes_ > allowed.max_bytes;
+}
+
+std::int64_t topic_store::disposable_end() {
+  if (consumed_limits() == limits() || !exceeds(consumed_limits())) return first_;
+  const auto all = cursors();
+  if (all.empty() || all.size() != txn_.child_count(groups())) return first_;
+  auto end = next_;
+  for (const auto& [group, offset] : all)
+    end = std::min(end, offset);
+  return end;
+}
+
+void topic_store::trim_consumed() {
+  if (first_ < disposable_end()) save();
+}
+
 std::optional<troupe::wall_time> topic_store::trim() {
+  const auto disposable = disposable_end();
   const auto now = txn_.elapsed();
   for (int trimmed = 0; first_ < next_; ++trimmed) {
     if (trimmed == max_trimmed) return now;
-    // A default must not delete a message before any consumer could read it.
-    const auto allowed = next_ - first_ > appended_ ? limits() : limits_with({});
+    const auto allowed = first_ < disposable ? consumed_limits() : limits();
     const auto oldest = message(first_).stat;
     const auto expiry = txn_.elapsed_at(oldest.czxid, {oldest.ctime_ms}).ms + allowed.max_age_ms;
-    if (next_ - first_ <= allowed.max_messages && bytes_ <= allowed.max_bytes && expiry > now.ms)
+    if (!exceeds(allowed) && expiry > now.ms)
       return troupe::wall_time{std::max(expiry, now.ms + trim_period_ms)};
     txn_.remove_some(message_node(first_++));
     txn_.count(options_.trimmed);

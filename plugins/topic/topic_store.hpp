@@ -25,6 +25,7 @@ inline constexpr const char* erase_batch = "erase";
 
 struct retention {
   std::int64_t max_messages = 0, max_bytes = 0, max_age_ms = 0;
+  bool operator==(const retention&) const = default;
 };
 
 /// The options and counters of one mount, which all its handlers share.
@@ -57,8 +58,10 @@ public:
   [[nodiscard]] std::int64_t first() const noexcept { return first_; }
   [[nodiscard]] std::int64_t next() const noexcept { return next_; }
   [[nodiscard]] std::int64_t bytes() const noexcept { return bytes_; }
-  /// The topic's own limits, or else its defaults, but at most the mount's.
-  [[nodiscard]] retention limits() const noexcept { return limits_with(defaults_); }
+  /// The topic's own limits, but at most the mount's.
+  [[nodiscard]] retention limits() const noexcept { return limits_with({}); }
+  /// The same with the topic's defaults, for the messages that all its groups have committed.
+  [[nodiscard]] retention consumed_limits() const noexcept { return limits_with(defaults_); }
 
   [[nodiscard]] bool is_restored() const noexcept { return !restores_.empty(); }
   /// Returns the offset up to which an earlier reported generation had the same messages. Returns
@@ -86,6 +89,8 @@ public:
   std::int64_t append(std::string_view data);
   /// Applies the retention, and stores the header.
   void save();
+  /// Call it after a cursor has moved forward or gone.
+  void trim_consumed();
 
   /// `offset` must be that of a message.
   [[nodiscard]] troupe::tree_view::node_facts message(std::int64_t offset);
@@ -120,6 +125,10 @@ private:
   [[nodiscard]] retention limits_with(const retention& defaults) const noexcept;
   [[nodiscard]] sdk::znode contents() const;
   [[nodiscard]] sdk::znode message_node(std::int64_t offset) const;
+  [[nodiscard]] bool exceeds(const retention& allowed) const noexcept;
+  /// Returns the offset below which the defaults may delete messages. Readers without a group leave
+  /// no trace, so nothing counts as consumed in a topic without groups.
+  [[nodiscard]] std::int64_t disposable_end();
   /// Returns when the next message must be deleted, if there is one.
   std::optional<troupe::wall_time> trim();
 
@@ -131,8 +140,7 @@ private:
   std::uint64_t generation_ = 0;  ///< The zxid of the topic's creation.
   std::int64_t first_ = 0, next_ = 0, bytes_ = 0;
   retention own_;
-  retention defaults_;         ///< They fit the quota that the topic had at its creation.
-  std::int64_t appended_ = 0;  ///< Messages of this transaction.
+  retention defaults_;  ///< They fit the quota that the topic had at its creation.
   std::string timer_;
   std::int64_t timer_at_ms_ = 0;
   std::vector<restore_point> restores_;  ///< Oldest first.

@@ -282,7 +282,7 @@ TEST_CASE("a topic's defaults of release 0.5.0 stay readable") {
   const auto limits = tree.run([&](troupe::decision_tree& view) {
     troupe::sdk::txn in{view, "/topics"};
     in.put(in.private_data() / "topics" / "t", std::string(record.begin(), record.end()));
-    return topics::topic_store{in, options, "t"}.limits();
+    return topics::topic_store{in, options, "t"}.consumed_limits();
   });
   CHECK((limits.max_messages == 64 && limits.max_bytes == 16384 && limits.max_age_ms == 1000));
 }

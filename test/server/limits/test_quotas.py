@@ -327,19 +327,32 @@ class Teams(QuotaCase):
     def apply(self, text):
         return self.access.troupe("auth", "apply", "-", stdin=text).stderr
 
-    def retention(self, topic):
-        limits = self.call("topics", "stats", topic=topic)["retention"]
-        return limits["max_messages"], limits["max_bytes"]
+    def consume(self, topic, group):
+        token = self.call("topics", "join", topic=topic, group=group)["token"]
+        end = self.call("topics", "stats", topic=topic)["next_offset"]
+        self.call("topics", "commit", topic=topic, group=group, token=token, offset=end)
 
-    def test_a_new_topic_leaves_room_for_its_team(self):
+    def test_a_consumed_topic_leaves_room_for_its_team(self):
         for _ in range(30):
             self.call("topics", "publish", topic="shop-large", data=DATA)
             self.call("topics", "publish", topic="shop-small", messages=[{"data": "x"}] * 20)
+            for topic in ("shop-large", "shop-small"):
+                self.consume(topic, "g")
         self.api.acquire("/troupe/locks/shop-l").ok()
-        self.call("topics", "configure", topic="shop-large", max_age_ms=60_000)
-        self.assertEqual(self.retention("shop-large"), (64, 16 << 10))
-        self.call("topics", "publish", topic="shop-large", data="x" * 20_000)
-        self.assertEqual(self.call("topics", "stats", topic="shop-large")["bytes"], 20_000)
+        self.assertEqual(self.call("topics", "stats", topic="shop-small")["messages"], 64)
+
+    def test_a_quota_deletes_no_unread_message(self):
+        def kept():
+            return self.call("topics", "stats", topic="shop-log")["messages"]
+
+        for _ in range(5):
+            self.call("topics", "publish", topic="shop-log", data="x" * 8000)
+        self.assertEqual(kept(), 5)
+        self.call("topics", "seek", topic="shop-log", group="slow", to="1")
+        self.consume("shop-log", "fast")
+        self.assertEqual(kept(), 4)
+        self.call("topics", "delete_group", topic="shop-log", group="slow")
+        self.assertEqual(kept(), 2)
 
     def test_a_refusal_names_the_largest_object_to_its_readers(self):
         self.call("topics", "configure", topic="shop-log", max_bytes=1 << 20)
