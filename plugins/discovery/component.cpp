@@ -130,6 +130,7 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
   const auto service = existing_child(txn.mount(), name);
   const auto found = txn.find(service);
   if (!found || found->stat.cversion == 0) return std::nullopt;  // It has never had an instance.
+  if (is_retired(*found)) return std::nullopt;
   if (found->stat.num_children == 0)
     return sdk::object_trouble{.note = "no instances", .grace = 1min};
   const auto* view = shared.cache->peek(service);
@@ -150,7 +151,7 @@ void bound_services(sdk::recipe& recipe, const shared_settings& options) {
   });
   sdk::expire_idle_objects(recipe, recipe.options().milliseconds("keep_idle"),
                            [](sdk::txn& txn, const sdk::znode& service, sdk::idle_clock&) {
-                             if (is_retired(txn.find(service).value())) txn.remove(service);
+                             if (is_vacant(txn.find(service).value())) expire_service(txn, service);
                            });
 }
 

@@ -126,7 +126,7 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   if (found && params.getToken() != 0 && params.getToken() != found->token) return;
   service.remember_drain(id, false);
   if (!found) return;
-  service.remove(id);
+  service.deregister(id);
   results.setRemoved(true);
 }
 

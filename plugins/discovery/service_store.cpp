@@ -15,6 +15,7 @@ constexpr std::size_t max_readmissions_at_once = 2;
 constexpr std::int64_t expiry_retry_ms = 5000;
 /// A drain outlasts its instance by this time at least, and by twice this time at most.
 constexpr std::int64_t drain_memory_ms = 600'000;
+constexpr std::string_view retired_data = R"({"unavailable":[],"retired":true})";
 
 struct ejection_census {
   std::size_t healthy = 0;  ///< Available or ejected.
@@ -31,19 +32,22 @@ ejection_census census_of(const service_view& view) {
   return counted;
 }
 
-/// Removes the caller's service that has been retired for the longest time, if there is one.
+/// Removes the caller's service that has been vacant for the longest time, if there is one.
 bool evict_service(sdk::txn& txn) {
   if (!txn.has_level(troupe::feature_level::v0_5)) return false;
   std::optional<std::pair<troupe::zxid, sdk::znode>> oldest;
   for (const auto& name : txn.children(txn.mount(), max_listed_services)) {
     const auto service = existing_child(txn.mount(), name);
     const auto found = txn.find(service).value();
-    if (is_retired(found) && (!oldest || found.stat.pzxid < oldest->first) &&
+    if (is_vacant(found) && (!oldest || found.stat.pzxid < oldest->first) &&
         txn.allows(service, troupe::permission_delete, txn.caller()) &&
         !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service))
       oldest.emplace(found.stat.pzxid, service);
   }
-  return oldest && txn.remove(oldest->second);
+  if (!oldest) return false;
+  expire_service(txn, oldest->second);
+  sdk::record_expired(txn, {oldest->second});
+  return true;
 }
 
 }  // namespace
@@ -52,9 +56,27 @@ sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options) {
   return {"max_services", options.max_services, txn.mount(), txn.mount()};
 }
 
-bool is_retired(const troupe::tree_view::node_facts& service) {
+bool is_vacant(const troupe::tree_view::node_facts& service) {
   return service.stat.num_children == 0 && service.stat.cversion != 0 &&
-         service.data.view() == encode_unavailable({});
+         (service.data.view() == encode_unavailable({}) || service.data.view() == retired_data);
+}
+
+void expire_service(sdk::txn& txn, const sdk::znode& service) {
+  if (!is_retired(txn.find(service).value())) {
+    txn.after_commit([name = service.name()] {
+      sdk::log::warning("service_expired",
+                        {{"service", name},
+                         {"reason", "its last instance was lost, and none has returned"},
+                         {"do", "start an instance if the service is still needed; the finding "
+                                "discovery_service_down no longer covers it"}});
+    });
+  }
+  txn.remove(service);
+}
+
+bool is_retired(const troupe::tree_view::node_facts& service) {
+  // A ZooKeeper client's instance comes and goes without a write of the service's data.
+  return service.data.view() == retired_data && service.stat.pzxid <= service.stat.mzxid;
 }
 
 std::optional<instance> service_store::find(const std::string& id) {
@@ -131,6 +153,11 @@ void service_store::remove(const std::string& id) {
     cancel_timer(timer, id);
 }
 
+void service_store::deregister(const std::string& id) {
+  remove(id);
+  if (txn_.child_count(root_) == 0) txn_.put(root_, retired_data);
+}
+
 void service_store::publish(const std::string& id, bool withheld) {
   const auto found = txn_.find(root_);
   auto ids = decode_unavailable(found ? found->data.view() : "");
@@ -202,7 +229,7 @@ void service_store::reconcile(const service_view& view) {
   for (const auto& [id, cached] : view.entries())
     if (cached.decoded.is_withheld()) withheld.insert(id);
   if (view.needs_new_version() || withheld != decode_unavailable(found->data.view()))
-    txn_.put(root_, encode_unavailable(withheld));
+    txn_.put(root_, is_retired(*found) ? std::string{retired_data} : encode_unavailable(withheld));
 
   // Other instances may have left or failed since an ejection. Each write can be 1 MiB, and it
   // causes another run.

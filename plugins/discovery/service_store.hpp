@@ -49,6 +49,10 @@ using shared_registry = std::shared_ptr<const registry>;
 
 [[nodiscard]] sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options);
 /// Whether the recipe has served this znode, and its last instance is gone.
+[[nodiscard]] bool is_vacant(const troupe::tree_view::node_facts& service);
+/// Removes a vacant service. Unless it was retired, that ends an outage's finding, and is logged.
+void expire_service(sdk::txn& txn, const sdk::znode& service);
+/// Whether the service's last instance was deregistered, rather than lost.
 [[nodiscard]] bool is_retired(const troupe::tree_view::node_facts& service);
 
 /// Each change of an instance also writes the service's znode, and so gives a new version.
@@ -68,6 +72,8 @@ public:
   void save(const instance& changed);
   /// Refuses the call if a client keeps znodes below the instance.
   void remove(const std::string& id);
+  /// Removes an instance on purpose. The last one retires the service.
+  void deregister(const std::string& id);
 
   /// Makes later registrations of the id begin drained, or ends that.
   void remember_drain(const std::string& id, bool draining);

@@ -138,15 +138,17 @@ int run_registered(recipe_client& client, const arguments& given) {
   while (!command.ends_within(sessions.has_session() ? check_interval : troupe::milliseconds{0}) &&
          !is_over() && sessions.ensure_session(is_over))
     instance.maintain();
-  instance.withdraw();
   if (!life.is_draining()) {
     const int code = command.wait().value_or(cli::exit_ok);
+    // A deregistration would hide an outage, so a failed instance ends with this process's session.
+    if (code == cli::exit_ok || client.at.in_shell) instance.withdraw();
     if (code != cli::exit_ok)
       client.at.err << "troupe: the command " << cli::harmless(given.command.front())
                     << " has ended with exit code " << code << ", so the registration of "
                     << cli::harmless(instance.id()) << " ends; see the command's output\n";
     return code;
   }
+  instance.withdraw();
   command.request_exit();
   command.wait();
   return cli::exit_ok;

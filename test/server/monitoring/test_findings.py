@@ -120,8 +120,9 @@ class Waits(FindingsCase):
         clocks = Clocks(self.ensemble)
         self.start()
         self.run_job("etl", sla_ms=60_000)
-        self.register("web")
-        self.call("services", "deregister", service="web", id="a")
+        self.register("retired")
+        self.call("services", "deregister", service="retired", id="a")
+        self.access.troupe("service", "register", "web", "127.0.0.1:1", "--", "false", code=1)
         for queue in ("mail", "busy"):
             self.call("queues", "put", queue=queue, messages=[{"data": "x"}] * 2)
         self.call("queues", "take", queue="busy", visibility_ms=3_600_000)
