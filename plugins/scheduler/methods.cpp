@@ -73,14 +73,14 @@ void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
   std::vector<std::string> pending;
   for (const auto name : params.getPending())
     pending.push_back(checked_name("job", name));
-  check_definition(in.with, job, pending);
+  check_definition(in.with, job, pending, in.call.who);
   check_failure_action(in.with, job, in.call.who, pending);
 }
 
 void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
                       calls::DefineJobResults::Builder results) {
   const auto job = definition_param(in, params.getJob());
-  results.setRevision(define_job(in.with, job));
+  results.setRevision(define_job(in.with, job, in.call.who));
   store_failure_action(in.with, job, in.call.who);
   results.setKeepsCommands(true);
   results.setKeepsResultModes(true);

@@ -66,7 +66,7 @@ void serve_register(call_context& in, wire::Scheduler::RegisterParams::Reader pa
     end_earlier_registration(in.with, string_of(params.getWorker()), hash, in.call.session);
   }
   in.with.common().logins->note(in.call.session, in.call.who);
-  register_worker(in.with, string_of(params.getWorker()), record, in.call.session);
+  register_worker(in.with, string_of(params.getWorker()), record, in.call.session, in.call.who);
 }
 
 void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,

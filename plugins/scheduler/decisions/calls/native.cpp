@@ -2,6 +2,7 @@
 
 #include "core/text.hpp"
 #include "decisions/calls/guard.hpp"
+#include "decisions/calls/rights.hpp"
 #include "decisions/tasks/watching.hpp"
 
 namespace scheduler {
@@ -17,7 +18,7 @@ void check_owner(book& with, const std::string& worker, troupe::session_id sessi
 }
 
 void register_worker(book& with, const std::string& worker, const std::string& record,
-                     troupe::session_id session) {
+                     troupe::session_id session, const troupe::identities& caller) {
   if (!is_name(worker)) {
     refuse(error_code::bad_arguments,
            "\"" + worker.substr(0, 80) +
@@ -37,7 +38,8 @@ void register_worker(book& with, const std::string& worker, const std::string& r
   if (facts) {
     must(with.tree().set_data(path, troupe::blob{record}, troupe::any_version), "write", path);
   } else {
-    if (const auto why = no_more_workers(with.tree(), with.paths())) {
+    const auto why = no_more_workers(with.tree(), with.paths());
+    if (why && !has_share_of(with.tree(), with.paths(), "workers", most_workers, caller)) {
       refuse(error_code::quota_exceeded, *why);
     }
     troupe::create_op op;

@@ -15,7 +15,7 @@ namespace scheduler {
 /// The worker is there as long as the session; again: says something else of itself. A name that
 /// another session has is refused.
 void register_worker(book& with, const std::string& worker, const std::string& record,
-                     troupe::session_id session);
+                     troupe::session_id session, const troupe::identities& caller = {});
 
 /// What the worker has: names and texts. Only for the session that registered it.
 std::vector<std::pair<std::string, std::string>> inbox_of(book& with, const std::string& worker,

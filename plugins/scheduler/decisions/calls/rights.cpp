@@ -1,5 +1,7 @@
 #include "decisions/calls/rights.hpp"
 
+#include <troupe/sdk/shared_limit.hpp>
+
 #include <string>
 #include <utility>
 
@@ -41,6 +43,13 @@ troupe::required_grant demand_right(troupe::tree_view& tree, const layout& paths
 bool may_read(troupe::tree_view& tree, const std::string& path, const troupe::identities& caller) {
   return tree.policy().grants(caller, troupe::permission_read, path) &&
          tree.allows_object({}, path, troupe::permission_read, caller);
+}
+
+bool has_share_of(troupe::decision_tree& tree, const layout& paths, const char* folder,
+                  std::uint64_t limit, const troupe::identities& caller) {
+  troupe::sdk::txn in{tree, paths.root(), {}, caller};
+  const auto objects = in.mount() / folder;
+  return troupe::sdk::has_share(in, {{}, limit, objects, objects});
 }
 
 }  // namespace scheduler

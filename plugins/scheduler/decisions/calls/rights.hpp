@@ -39,4 +39,8 @@ troupe::required_grant demand_right(troupe::tree_view& tree, const layout& paths
 /// Whether a list may show the job or worker at `path`.
 bool may_read(troupe::tree_view& tree, const std::string& path, const troupe::identities& caller);
 
+/// Whether the caller may add an object to `folder`, within `limit` or its reserve.
+bool has_share_of(troupe::decision_tree& tree, const layout& paths, const char* folder,
+                  std::uint64_t limit, const troupe::identities& caller);
+
 }  // namespace scheduler

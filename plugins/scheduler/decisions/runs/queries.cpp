@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include <troupe/base/znode_path.hpp>
-#include <troupe/sdk/shared_limit.hpp>
 
 #include "codec/record_codec.hpp"
 #include "decisions/calls/rights.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/runs.hpp"
 
 namespace scheduler {
 
@@ -56,24 +56,41 @@ public:
 
   run_page list() {
     const auto from = place_of(query_.after);
-    const auto jobs = query_.job.empty() ? with_.tree().children(with_.paths().folder("jobs"))
-                                         : std::vector<std::string>{query_.job};
-    const auto most =
-        std::max(least_listed, max_runs_listed - std::min(max_runs_listed, jobs.size()));
-    for (auto job = std::lower_bound(jobs.begin(), jobs.end(), from.job); job != jobs.end();
-         ++job) {
-      if (!may_read(with_.tree(), with_.paths().job(*job), query_.caller)) continue;
-      if (listed_ > 0 && listed_ + runs_of(*job) > most) {
-        page_.next = *job + "/r/";
-        return std::move(page_);
-      }
-      if (!list(*job, *job == from.job ? from : page_cursor{})) return std::move(page_);
-    }
-    page_.next.clear();
+    if (query_.job.empty() ? list_all(from) : query_.job < from.job || visit(query_.job, from))
+      page_.next.clear();
     return std::move(page_);
   }
 
 private:
+  /// False if the page is full. With the reserve of jobs, their names alone can nearly use up a
+  /// decision's budget, so a page that has passed over `most_jobs` names ends as soon as it can.
+  bool list_all(const page_cursor& from) {
+    constexpr std::size_t chunk = 250;
+    const auto parent = with_.paths().folder("jobs");
+    const auto all = with_.tree().node(parent);
+    const auto count = static_cast<std::size_t>(all ? all->stat.num_children : 0);
+    max_listed_ = std::max(least_listed, max_runs_listed - std::min(max_runs_listed, count));
+    if (is_name(from.job) && !visit(from.job, from)) return false;
+    for (auto after = from.job;; jobs_passed_ += chunk) {
+      if (jobs_passed_ >= most_jobs && !page_.next.empty()) return false;
+      const auto jobs = with_.tree().children_after(parent, after, chunk);
+      for (const auto& job : jobs)
+        if (!visit(job, from)) return false;
+      if (jobs.size() < chunk) return true;
+      after = jobs.back();
+    }
+  }
+
+  /// False if the page is full.
+  bool visit(const std::string& job, const page_cursor& from) {
+    if (!may_read(with_.tree(), with_.paths().job(job), query_.caller)) return true;
+    if (jobs_passed_ >= most_jobs || (listed_ > 0 && listed_ + runs_of(job) > max_listed_)) {
+      page_.next = job + "/r/";
+      return false;
+    }
+    return list(job, job == from.job ? from : page_cursor{});
+  }
+
   std::size_t runs_of(const std::string& job) {
     const auto facts = with_.tree().node(with_.paths().runs(job));
     return facts ? static_cast<std::size_t>(facts->stat.num_children) : 0;
@@ -121,7 +138,7 @@ private:
   const run_query& query_;
   const std::string first_day_;  ///< of the history
   run_page page_;
-  std::size_t looked_at_ = 0, listed_ = 0;
+  std::size_t looked_at_ = 0, listed_ = 0, jobs_passed_ = 0, max_listed_ = max_runs_listed;
 };
 
 }  // namespace
@@ -216,9 +233,7 @@ once_reply run_once(book& with, const std::string& name, std::int64_t slot,
     must(with.tree().set_data(path, bytes, troupe::any_version), "write", path);
     return {true, slot};
   }
-  troupe::sdk::txn in{with.tree(), with.paths().root(), session, caller};
-  const auto names = in.mount() / "once";
-  if (!troupe::sdk::has_share(in, {{}, most_once, names, names})) {
+  if (!has_share_of(with.tree(), with.paths(), "once", most_once, caller)) {
     refuse(error_code::quota_exceeded,
            "runOnce has reached its limit of " + std::to_string(most_once) +
                " names; delete unused ones below " + with.paths().folder("once"));

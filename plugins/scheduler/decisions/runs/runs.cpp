@@ -4,6 +4,7 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "decisions/calls/rights.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/eviction.hpp"
 #include "decisions/runs/following.hpp"
@@ -76,9 +77,8 @@ void make_folders(book& with) {
 
 namespace {
 
-void check_room_for_job(book& with) {
-  const auto all = with.tree().node(with.paths().folder("jobs"));
-  if (all && static_cast<std::size_t>(all->stat.num_children) >= most_jobs) {
+void check_room_for_job(book& with, const troupe::identities& caller) {
+  if (!has_share_of(with.tree(), with.paths(), "jobs", most_jobs, caller)) {
     refuse(error_code::quota_exceeded, "there are " + std::to_string(most_jobs) +
                                            " jobs, the limit of a mount: delete some, or mount "
                                            "another scheduler");
@@ -112,7 +112,7 @@ bool are_due_together(const job_definition& a, const job_definition& b) {
 }  // namespace
 
 void check_definition(book& with, const job_definition& job,
-                      const std::vector<std::string>& pending) {
+                      const std::vector<std::string>& pending, const troupe::identities& caller) {
   if (const auto checked = check_new_job(job); !checked) {
     refuse(error_code::bad_arguments, checked.error().message);
   }
@@ -125,7 +125,7 @@ void check_definition(book& with, const job_definition& job,
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
-    check_room_for_job(with);
+    check_room_for_job(with, caller);
   } else if (record->deleted) {
     refuse(error_code::not_empty,
            "job \"" + job.name + "\" is being deleted; define it again when it is gone");
@@ -136,8 +136,8 @@ void check_definition(book& with, const job_definition& job,
   check_follows(with, job, pending);
 }
 
-std::uint32_t define_job(book& with, const job_definition& job) {
-  check_definition(with, job, {});
+std::uint32_t define_job(book& with, const job_definition& job, const troupe::identities& caller) {
+  check_definition(with, job, {}, caller);
   if (with.job(job.name) == nullptr) make_job(with, job.name);
   auto& record = *with.job(job.name);
   if (record.revision > 0) {

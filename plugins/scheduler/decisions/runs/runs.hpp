@@ -21,12 +21,14 @@ inline constexpr std::size_t most_definitions = 4'000;
 /// not fit the mount or its other jobs. Changes nothing.
 /// @param pending jobs that the caller is going to define first
 void check_definition(book& with, const job_definition& job,
-                      const std::vector<std::string>& pending);
+                      const std::vector<std::string>& pending,
+                      const troupe::identities& caller = {});
 
 /// Defines a job, or gives it a new definition; runs that are active keep theirs. The same
 /// again changes nothing. Another schedule counts from now on. Returns the revision. Refuses what
 /// `check_definition` refuses.
-std::uint32_t define_job(book& with, const job_definition& job);
+std::uint32_t define_job(book& with, const job_definition& job,
+                         const troupe::identities& caller = {});
 
 /// What somebody starts by hand.
 struct run_request {
