@@ -53,7 +53,11 @@ class Removal(DoctorCase):
         self.assertRegex(self.troupe("recipe", "timers", "queues").stdout,
                          r"gone\s+520\s+20\s.*key")
         self.troupe("recipe", "timers", "nothing", code=3)
-        self.troupe("recipe", "timers", "queues", "--drop", "sdk.forget_key", code=3)
+        self.troupe("recipe", "timers", "queues", "--drop", "sdk.forget_key", "--force", code=3)
+        self.fill(timers, [f"{2 ** 51:019}"], b"healthy\nkey")
+        refused = self.troupe("recipe", "timers", "queues", "--drop", "healthy", code=3)
+        self.assertRegex(refused.stderr, "has 1 timer, .* add --force")
+        self.assertEqual(self.recipe("timers", MOUNT, "--drop", "healthy", "--force")["dropped"], 1)
 
         result = self.recipe("timers", MOUNT, "--drop", "gone")
         self.assertEqual(result["dropped"], 520)

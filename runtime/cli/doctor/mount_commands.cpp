@@ -53,24 +53,52 @@ std::string timer_table(const json& handlers) {
   return text.str();
 }
 
-int show_recipe_timers(timers_request request, workplace& at) {
+struct timer_totals {
+  json handlers = json::object();
+  std::int64_t dropped = 0;
+};
+
+/// Sends the request for each page, and returns the exit code.
+int walk_timers(timers_request request, workplace& at, timer_totals& totals) {
+  do {
+    const auto answer = at.with.native().call(
+        [&](client::session& native) { return native.recipe_timers(request); });
+    if (!answer.ok()) return backup::report_problem(at, request.mount, answer.why);
+    const auto page = json::parse(answer.read.data.view());
+    add_timer_page(totals.handlers, page.at("handlers"));
+    totals.dropped += page.at("dropped").get<std::int64_t>();
+    request.after = page.at("next").get<std::string>();
+  } while (!request.after.empty());
+  return exit_ok;
+}
+
+/// A failed timer keeps its due time, whereas a working handler's timers go when they are due.
+int require_stuck_handler(timers_request request, workplace& at) {
+  constexpr std::int64_t stuck_after_s = 10;
+  const auto handler = std::exchange(request.drop, {});
+  timer_totals totals;
+  if (const int code = walk_timers(request, at, totals); code != exit_ok) return code;
+  const auto row = totals.handlers.value(handler, json::object());
+  if (row.value("first_due_in_ms", std::int64_t{0}) <= -stuck_after_s * 1000) return exit_ok;
+  at.err << "troupe: the handler " << harmless(handler) << " of " << harmless(request.mount)
+         << " has " << count_text(row.value("timers", std::int64_t{0}), "timer")
+         << ", and none is overdue by " << stuck_after_s
+         << " s, so it does not seem to fail; to drop its work anyway, add --force\n";
+  return exit_refused;
+}
+
+int show_recipe_timers(timers_request request, bool force, workplace& at) {
   const auto name = std::exchange(request.mount, mount_of_recipe(request.mount, at));
   if (request.mount.empty()) {
     at.err << "troupe: this server has no recipe named " << harmless(name)
            << "; give its mount, or a name from `troupe recipe list`\n";
     return exit_refused;
   }
-  auto handlers = json::object();
-  std::int64_t dropped = 0;
-  do {
-    const auto answer = at.with.native().call(
-        [&](client::session& native) { return native.recipe_timers(request); });
-    if (!answer.ok()) return backup::report_problem(at, name, answer.why);
-    const auto page = json::parse(answer.read.data.view());
-    add_timer_page(handlers, page.at("handlers"));
-    dropped += page.at("dropped").get<std::int64_t>();
-    request.after = page.at("next").get<std::string>();
-  } while (!request.after.empty());
+  if (!request.drop.empty() && !force)
+    if (const int code = require_stuck_handler(request, at); code != exit_ok) return code;
+  timer_totals totals;
+  if (const int code = walk_timers(request, at, totals); code != exit_ok) return code;
+  const auto& [handlers, dropped] = totals;
   if (dropped > 0) {
     at.err << "troupe: warning: the work of the dropped timers will never be done. If the recipe "
               "still has this handler, objects that wait for it stay as they are; delete them, or "
@@ -130,12 +158,14 @@ void declare_mount_commands(command_spec& group, command_host& host) {
       *group.add_subcommand("timers", "Count a recipe's timers by handler, or drop some");
   timers.example("recipe timers presence --drop expire");
   timers.add_option("NAME", listing->mount, "The component's name, or its mount")->required();
-  timers.add_option("--drop", listing->drop, "Delete all timers of this handler")
+  timers.add_option("--drop", listing->drop, "Delete all timers of this failing handler")
       ->type_name("HANDLER");
+  const auto force = std::make_shared<bool>(false);
+  timers.add_flag("--force", *force, "Drop them even if none is overdue");
   timers.footer("Only for administrators. Drop only the timers of a handler that fails or is gone: "
                 "their work, such as ending a delay or a lease, is never done.");
-  timers.callback([take = host.take, listing] {
-    take([listing](workplace& at) { return show_recipe_timers(*listing, at); });
+  timers.callback([take = host.take, listing, force] {
+    take([listing, force](workplace& at) { return show_recipe_timers(*listing, *force, at); });
   });
 
   const auto removal = std::make_shared<purge_request>();
