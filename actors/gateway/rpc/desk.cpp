@@ -76,7 +76,7 @@ gateways::access_change desk::use_policy(const std::shared_ptr<const access_poli
 
 void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   if (wish.seen > core_.applied()) {
-    clients_ahead_.refused(wish.client_name, wish.seen, core_.applied(), now_);
+    refusal_log_.client_ahead(wish.client_name, wish.seen, core_.applied(), now_);
     return sink->refused(behind(
         core_.applied(),
         "the client has seen a later state than this server has; connect to another member, or "

@@ -23,7 +23,7 @@
 #include "actors/gateway/rpc/member_table.hpp"
 #include "actors/gateway/rpc/streams.hpp"
 #include "actors/gateway/sessions/admin_policy.hpp"
-#include "actors/gateway/sessions/client_ahead_log.hpp"
+#include "actors/gateway/sessions/refusal_log.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 
 namespace troupe::rpc {
@@ -230,7 +230,7 @@ private:
   gateways::session_core core_;
   monotonic_time now_;
   desk_counters counters_;
-  gateways::client_ahead_log clients_ahead_;
+  gateways::refusal_log refusal_log_;
   member_table members_;
   gateways::admin_policy policy_;
   std::function<void(const role::tree::session_ended&)> end_observer_;  ///< May be null.

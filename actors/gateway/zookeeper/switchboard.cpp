@@ -237,8 +237,8 @@ void switchboard::connect(connection& from, connect_request request) {
 
 bool switchboard::refuse_if_ahead(connection& from, const connect_request& request, zxid applied) {
   if (request.last_zxid_seen <= static_cast<std::int64_t>(applied.value)) return false;
-  clients_ahead_.refused(from.peer(), zxid{static_cast<std::uint64_t>(request.last_zxid_seen)},
-                         applied, now_);
+  refusal_log_.client_ahead(from.peer(), zxid{static_cast<std::uint64_t>(request.last_zxid_seen)},
+                            applied, now_);
   from.close("the client has seen a later state than this server has");
   return true;
 }
@@ -417,7 +417,7 @@ void switchboard::deliver(role::tree::read_reply& item) {
       resume_read_only(*to, item.result);
     else
       to->read_done(item.sequence, item.zxid, item.result, now_);
-    large_reads_.check(item.result, to->peer(), now_);
+    refusal_log_.check_read(item.result, to->peer(), now_);
     mark(*to);
     // One batch may hold large answers for many.
     if (to->held() > to->counted_held + large_growth) count_held(*to);

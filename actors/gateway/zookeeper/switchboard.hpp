@@ -21,11 +21,10 @@
 #include <troupe/roles/tree.hpp>
 
 #include "actors/gateway/sessions/admin_use_log.hpp"
-#include "actors/gateway/sessions/client_ahead_log.hpp"
+#include "actors/gateway/sessions/refusal_log.hpp"
 #include "actors/gateway/sessions/session_core.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
 #include "actors/gateway/zookeeper/core/read_only_mode.hpp"
-#include "actors/gateway/zookeeper/large_read_log.hpp"
 #include "actors/gateway/zookeeper/words/admin_command.hpp"
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
 #include "actors/gateway/zookeeper/words/reports.hpp"
@@ -246,8 +245,7 @@ private:
   std::string turning_away_;  ///< The reason; empty while connections may wait for a leader.
   gateway_counters counters_;
   gateways::admin_use_log admin_uses_;
-  gateways::client_ahead_log clients_ahead_;
-  large_read_log large_reads_;
+  gateways::refusal_log refusal_log_;
   std::uint64_t trace_mask_ = 306;  ///< ZooKeeper's default; it can be read and set, no more
 
   gateway_turn turn_;  ///< Without the core's part.
