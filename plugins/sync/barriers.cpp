@@ -1,4 +1,5 @@
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 
 #include "core/counter_value.hpp"
 #include "double_barrier.hpp"
@@ -107,6 +108,7 @@ void delete_double_barrier(sdk::txn& txn, const settings& options,
   const auto root = txn.mount() / double_barriers_znode / params.getName();
   require_delete(txn, root);
   double_barrier{txn, options, root}.erase();
+  if (!txn.find(root)) sdk::forget_expired(txn, root);
 }
 
 void list_double_barriers(sdk::txn& txn, const settings& options,

@@ -137,7 +137,7 @@ void double_barrier::erase() {
   sdk::require_no_children(txn_, root_);
   settle();
   if (!txn_.remove_some(roster_) || !txn_.remove_some(record_)) return txn_.run_again();
-  if (!txn_.remove(root_) && !stored_ && !corrupt_ && !sdk::forget_expired(txn_, root_))
+  if (!txn_.remove(root_) && !stored_ && !corrupt_ && !sdk::has_expired(txn_, root_))
     sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name() +
                                               "; `troupe barrier list` lists them");
 }
