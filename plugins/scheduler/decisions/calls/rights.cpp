@@ -1,9 +1,9 @@
 #include "decisions/calls/rights.hpp"
 
-#include <troupe/sdk/shared_limit.hpp>
-
 #include <string>
 #include <utility>
+
+#include <troupe/sdk/shared_limit.hpp>
 
 namespace scheduler {
 namespace {
