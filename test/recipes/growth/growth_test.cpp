@@ -28,7 +28,9 @@ const char* only_seed() { return std::getenv("TROUPE_SEED"); }
 
 class growth_scenario {
 public:
-  growth_scenario(std::uint64_t seed, std::size_t shifts) : site_(seed), shifts_(shifts) {}
+  /// The careful team runs the step `leak` once in each shift, with a new name.
+  growth_scenario(std::uint64_t seed, std::size_t shifts, std::string leak = {})
+      : site_(seed), shifts_(shifts), leak_(std::move(leak)) {}
 
   std::vector<std::string> run() {
     try {
@@ -184,7 +186,27 @@ private:
       ensemble_.run_for(round_length);
     }
     if (scheduled < rounds_per_shift / 2) problems_.insert("the careful team's schedule stalls");
+    if (!leak_.empty()) expect(careful_.run(leak_, careful_.new_name()));
     check_findings();
+    check_survivors();
+  }
+
+  /// The sizes vary too much to show a slow leak, and the final deletions hide one that is inside a
+  /// job or topic. But every retention period passes between two shifts, so a znode that a later
+  /// shift has added must be gone after the next. Only the careless team's hoard may stay.
+  void check_survivors() {
+    const auto paths = site_.all_paths();
+    if (first_paths_.empty()) first_paths_ = paths;
+    std::map<std::string, zxid> added;
+    for (const auto& path : paths) {
+      if (first_paths_.contains(path) || path.find("careless") != std::string::npos) continue;
+      const auto created = site_.creation_of(path);
+      if (!created) continue;
+      added.emplace(path, *created);
+      if (added_paths_.contains(path) && added_paths_.at(path) == *created)
+        problems_.insert(path + " outlasts a shift");
+    }
+    added_paths_ = std::move(added);
   }
 
   void check_findings() {
@@ -248,11 +270,14 @@ private:
 
   shared_site site_;
   const std::size_t shifts_;
+  const std::string leak_;
   testing::sim_ensemble& ensemble_ = site_.ensemble();
   team careful_{site_, "careful", 1}, careless_{site_, "careless", 2};
   const std::vector<mix_section> lives_ = read_mix("life"), hoards_ = read_mix("hoard");
   std::vector<std::pair<std::string, std::string>> undo_;    ///< Steps, each with its name.
   std::vector<std::map<std::string, std::uint64_t>> sizes_;  ///< At the end of each shift.
+  std::set<std::string> first_paths_;                        ///< At the end of the first shift.
+  std::map<std::string, zxid> added_paths_;  ///< The others of the last shift, with their czxids.
   std::set<std::string> problems_;
 };
 
@@ -269,9 +294,21 @@ void run_growth(std::uint64_t seeds, std::size_t shifts) {
   sdk::log::set_level(sdk::log::level::info);
 }
 
-TEST_CASE("two teams for two weeks") { run_growth(testing::seed_count(100), 2); }
+TEST_CASE("two teams for three weeks") { run_growth(testing::seed_count(100), 3); }
 
 TEST_CASE("two teams for a month", "[long]") { run_growth(testing::seed_count(5), 4); }
+
+TEST_CASE("a leak of one znode in each shift is found", "[long]") {
+  sdk::log::set_level(sdk::log::level::none);
+  const auto problems =
+      growth_scenario{1, 3,
+                      R"(topics seek {"topic": "${team}-log", "group": "${name}", "to": "latest"})"}
+          .run();
+  sdk::log::set_level(sdk::log::level::info);
+  CAPTURE(problems);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems.front().ends_with("outlasts a shift"));
+}
 
 TEST_CASE("two teams for a year", "[long]") { run_growth(1, 46); }
 

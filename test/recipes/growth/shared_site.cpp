@@ -174,4 +174,10 @@ std::set<std::string> shared_site::all_paths() {
   return paths;
 }
 
+std::optional<zxid> shared_site::creation_of(const std::string& path) {
+  const auto found = admin().read(exists_op{path}).value();
+  if (found.error != error_code::ok) return std::nullopt;
+  return found.stat.czxid;
+}
+
 }  // namespace troupe::test::growth

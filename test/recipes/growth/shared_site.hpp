@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -41,6 +42,7 @@ public:
   [[nodiscard]] status read_status();
   /// Without /zookeeper.
   [[nodiscard]] std::set<std::string> all_paths();
+  [[nodiscard]] std::optional<zxid> creation_of(const std::string& path);
 
 private:
   [[nodiscard]] testing::sim_client& admin() { return ensemble_.client(3); }
