@@ -3,6 +3,7 @@
 
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/expired_names.hpp>
 #include <troupe/base/restore_info.hpp>
 #include <troupe/testing/sim_disk.hpp>
 
@@ -55,6 +56,13 @@ void server_files(std::string_view input) {
     if (all.empty()) return;
     TROUPE_CHECK(decode_restores(append_restore(text, all.back())).back() == all.back(),
                  "the newest restore is read as it was written");
+    return;
+  }
+  if (which == 'X') {
+    expired_names names{text};
+    names.add("a", 3);
+    TROUPE_CHECK(expired_names{names.encode()}.find("a").value().number == 3,
+                 "the newest expired name is read as it was written");
     return;
   }
   if (which == 'V') {
