@@ -5,8 +5,9 @@
 #include "codec/job_codec.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/calls/native.hpp"
+#include "decisions/runs/queries.hpp"
 #include "decisions/work.hpp"
-#include "desk.hpp"
+#include "fed_desk.hpp"
 
 using namespace scheduler;
 using scheduler_tests::desk;
@@ -255,6 +256,36 @@ TEST_CASE("more tasks than a decision may look at are held when the lead begins"
   CHECK(gone == std::vector<std::string>{"w0", "w2", "w3"});
   CHECK(reports.size() == 27);
   CHECK(f.tree.stats.max_accesses < 12'000);
+}
+
+TEST_CASE("a user that holds little may exceed the limits on jobs, workers and names", "[aside]") {
+  scheduler_tests::fed_desk f;
+  f.tree.open({7});
+  f.policy.set_mode(troupe::access_mode::on);
+  f.policy.set_user("all", std::make_shared<troupe::access_user>(
+                               troupe::access_user{{{"world", "anyone"}}, {"role"}}));
+  const auto caller = std::make_shared<const std::vector<troupe::identity>>();
+  const auto check = [&](const char* folder, std::size_t limit,
+                         const std::function<void(book&)>& add) {
+    const auto parent = f.common.paths.folder(folder);
+    const auto grant = [&](const char* names) {
+      troupe::access_role role;
+      role.grants.push_back({parent + names, troupe::grant_write});
+      f.policy.set_role("role", std::make_shared<troupe::access_role>(role));
+    };
+    for (std::size_t i = 0; i < limit; ++i)
+      f.put_node(parent + "/large-" + std::to_string(i), "");
+    grant("/*");
+    CHECK_THROWS_WITH(f.change(add), Catch::Matchers::Contains(std::to_string(limit)));
+    grant("/small-*");
+    f.change(add);
+    CHECK(f.node_names(parent).size() == limit + 1);
+  };
+  check("jobs", most_jobs,
+        [&](book& with) { define_job(with, job("small-1", {task("a")}), caller); });
+  check("workers", most_workers,
+        [&](book& with) { register_worker(with, "small-1", "", {7}, caller); });
+  check("once", most_once, [&](book& with) { run_once(with, "small-1", 1, {7}, caller); });
 }
 
 TEST_CASE("a leader begins, however many jobs, workers and inboxes there are", "[aside]") {

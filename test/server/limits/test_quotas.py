@@ -315,6 +315,44 @@ class Recipes(QuotaCase):
         self.call("tasks", "control", job="tight", action="delete_job")
 
 
+class SchedulerLimits(QuotaCase):
+
+    def setUp(self):
+        self.start({})
+        self.access.enable()
+        self.access.troupe("auth", "apply", "-", stdin="teams: { large: {}, small: {} }")
+        tokens = [self.access.troupe("token", "create", team).stdout.strip()
+                  for team in ("large", "small")]
+        self.large, self.small = (self.access.api(token).session(40_000) for token in tokens)
+
+    def check_reserve(self, limit, method, parameters):
+        self.assertNotIn("object_limit_reached", self.findings())
+        for number in range(limit - 1):
+            self.large.call("tasks", method, **parameters(f"large-{number}")).ok()
+            if number % 100 == 0:  # One object; the repeats keep the session.
+                self.small.call("tasks", method, **parameters("small-0")).ok()
+        refused = self.large.call("tasks", method, **parameters("large-last"))
+        self.assertEqual(refused.outcome, (507, "quota_exceeded"))
+        self.small.call("tasks", method, **parameters("small-1")).ok()
+        wait_until(lambda: "object_limit_reached" in self.findings(), "the finding")
+
+    def test_run_once_names(self):
+        self.check_reserve(4096, "run_once", lambda name: {"name": name, "slot": 1})
+
+    def test_workers_and_the_end_of_the_finding(self):
+        self.check_reserve(5000, "register", lambda name: {"worker": name, "slots": 1})
+        self.large.delete("/sessions").ok()
+        wait_until(lambda: "object_limit_reached" not in self.findings(), "the finding's end")
+
+    def test_defined_jobs_and_their_runs(self):
+        self.check_reserve(15_000, "define_job",
+                           lambda name: {"job": {"name": name, "tasks": [{"name": "a"}]}})
+        self.small.call("tasks", "start_run", job="small-1", key="a").ok()
+        page = self.small.call("tasks", "list_runs").ok().json
+        page = self.small.call("tasks", "list_runs", after=page["next"]).ok().json
+        self.assertEqual(([run["job"] for run in page["runs"]], page["next"]), (["small-1"], ""))
+
+
 class Teams(QuotaCase):
 
     def setUp(self):
