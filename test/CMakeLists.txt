@@ -68,6 +68,10 @@ function(_troupe_process_entry name tier)
   string(REGEX REPLACE ":.*" "" label "${name}")
   set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/test" PYTHONDONTWRITEBYTECODE=1
                   "TROUPE_SUITE=${name}" ${TROUPE_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} ${ARGN})
+  if(TROUPE_SANITIZE STREQUAL "thread") # A script does not look for reports in a process's log.
+    list(TRANSFORM environment APPEND ":halt_on_error=1" REGEX "^TSAN_OPTIONS=")
+    math(EXPR timeout_s "${timeout_s} * 5")
+  endif()
   if(TARGET troupe_program)
     list(APPEND environment "TROUPE_PROGRAM=$<TARGET_FILE:troupe_program>")
   endif()

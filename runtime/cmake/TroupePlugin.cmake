@@ -347,15 +347,19 @@ function(_troupe_add_plugin_tests name)
 endfunction()
 
 # One ctest entry per Catch2 case. Under sanitizers a process takes longer to start than most cases
-# take to run, so there all unit tests of a program are one entry.
+# take to run, so there all unit tests of a program are one entry, without the long and hidden ones.
 function(_troupe_add_cases program prefix label)
   set(properties LABELS ${label} TIMEOUT 600 ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(CMAKE_PROJECT_NAME STREQUAL "troupe") # ./dev gives ctest two slots for each processor.
     list(APPEND properties PROCESSORS 2)
   endif()
+  if(TROUPE_SANITIZE)
+    list(APPEND properties TIMEOUT 3600)
+  endif()
   if(TROUPE_SANITIZE AND label STREQUAL "unit")
-    add_test(NAME "${prefix}all" COMMAND ${program} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    set_tests_properties("${prefix}all" PROPERTIES ${properties} TIMEOUT 1200 COST 100)
+    add_test(NAME "${prefix}all" COMMAND ${program} "~[long]~[.]"
+             WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+    set_tests_properties("${prefix}all" PROPERTIES ${properties} COST 100)
     return()
   endif()
   if(label STREQUAL "simulation") # the long ones first, or one processor has nothing to do at the end

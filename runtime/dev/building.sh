@@ -7,7 +7,8 @@ configure() {
   local preset=$1 log=$root/build/$1.log
   shift
   # Without CI, the option keeps its value, because a change compiles everything again.
-  if [[ ${CI:-false} != false ]]; then
+  # The presets with sanitizers would only repeat the warnings of these two.
+  if [[ ${CI:-false} != false && ($preset == release || $preset == gcc) ]]; then
     set -- -DTROUPE_WERROR=ON "$@"
   fi
   # A first build is a quick one. Commands that ship or measure the program turn that off for good.
@@ -39,13 +40,17 @@ build_preset() {
   if [[ $preset == release && $allocator == /* ]]; then
     tuning+=("LD_PRELOAD=$allocator")
   fi
+  # The other presets are built rarely and unattended, so one run reports all their errors.
+  local max_failures=0
+  [[ $preset != release ]] || max_failures=1
   say "build: preset $preset, $jobs parallel jobs"
   # A dry run of build.ninja itself stops at the step that may regenerate that file.
   echo 'include build.ninja' >"$build/plan.ninja"
   NINJA_STATUS='[%f/%t] ' cmake --build "$build" "${targets[@]}" -- -n -f plan.ninja \
     >"$build/plan.txt" 2>&1 || true
   env "${tuning[@]}" NINJA_STATUS='[%f/%t] ' \
-    cmake --build "$build" --parallel "$jobs" "${targets[@]}" 2>&1 | tee -a "$build.log" |
+    cmake --build "$build" --parallel "$jobs" "${targets[@]}" -- -k "$max_failures" 2>&1 |
+    tee -a "$build.log" |
     /usr/bin/python3 -B "$root/runtime/dev/build_progress.py" "$build" "$build/plan.txt"
 }
 

@@ -46,9 +46,9 @@ PARTS = {
     "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
     "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),
     "fuzz": Part(("fuzz", "20")),
+    "gcc": Part(("gcc-test",), repeat=("gcc-test",)),  # The next two parts need GCC too.
     "sanitizers": Part(("sanitize",), repeat=("sanitize",)),
     "threads": Part(("thread-test",), repeat=("thread-test",)),
-    "gcc": Part(("gcc-test",), repeat=("gcc-test",)),
     "debian-13": Part((*IN_DEBIAN_13, "test"), repeat=(*IN_DEBIAN_13, "long-test"),
                       further=((*IN_DEBIAN_13, "test", "--integration"), (*IN_DEBIAN_13, "lint"))),
 }

@@ -11,6 +11,10 @@ function(toy_library name source)
   target_link_libraries(${target} PRIVATE troupe)
   target_compile_definitions(${target} PRIVATE ${ARGN})
   troupe_do_not_optimise(${target})
+  # GCC rejects a precompiled header that uses the name of one of these macros, such as TYPE.
+  if(ARGN AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+  endif()
   set_target_properties(${target} PROPERTIES PREFIX lib OUTPUT_NAME troupe_${name}
                                              LIBRARY_OUTPUT_DIRECTORY "${folder}")
   set(libraries ${libraries} ${target} PARENT_SCOPE)
