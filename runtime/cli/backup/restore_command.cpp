@@ -47,6 +47,8 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
               ? "  - Missed fire times start, even if they have run before (--run-missed).\n"
               : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
   text += keeps_sessions ? "The source's sessions survive.\n" : "No session can resume.\n";
+  if (keeps_sessions)
+    text += "They hold the locks again that they have released since; see `troupe locks`.\n";
   if (report.required_level < feature_level::v0_5)
     text += "The data is below feature level 5. Run release 0.5.0 or later on all members, because "
             "an older leader issues lower task fences and holds no fire times.\n";
