@@ -10,7 +10,7 @@ from support.case import main
 from support.python_package import troupe
 from support.servers import wait_until
 
-BACKUP = servers.ROOT / "test/frozen/release-0.4.0/state.backup"
+BACKUP = servers.ROOT / "test/frozen/backup/with-source.backup"
 
 
 def minutes_since_2026():
@@ -123,7 +123,7 @@ class Sources(BackupCase):
         wait_until(lambda: "before a restore" not in doctor(), "the finding's end", poll_s=0.2)
 
     def test_a_bad_source_changes_nothing(self):
-        shutil.copy(BACKUP, self.home / "b")
+        shutil.copy(servers.ROOT / "test/frozen/release-0.4.0/state.backup", self.home / "b")
         restore = ("backup", "restore", "--data-dir", "data")
         self.assertRegex(self.troupe(*restore, "b").stderr,
                          r"(?s)between 20\S+ and 20\S+ is lost.*are held.*--min-epoch \d+")
