@@ -39,10 +39,12 @@ bool needs_restore(sdk::disk& disk, const storage::epoch_facts& epochs,
 }
 
 /// A member can crash while it truncates its log or installs a snapshot. Every start finishes that.
-std::optional<failure> finish_history_changes(sdk::disk& disk, std::uint64_t instance,
-                                              const restore_options& options) {
+std::optional<failure> finish_history_changes(sdk::disk& disk, const restore_options& options) {
   const auto lock = disk.lock();
   if (!lock) return failure{lock.error().message};
+  const auto identity = storage::read_identity(disk);
+  if (!identity || !*identity) return {};  // The restore reports it.
+  const auto instance = (*identity)->instance;
   const auto keys = read_keys(options.key_file);
   if (!keys) return keys.error();
   if (auto bad = storage::check_keys(disk, *keys)) return bad;
@@ -66,34 +68,41 @@ void log_restore(const restore_report& report) {
        {"kept", report.kept}});
 }
 
-/// Leaves a directory alone if the start will refuse it, because that error has the better advice.
 std::optional<failure> restore_if_needed(const restore_options& options, bool leave_ensemble) {
   const auto disk = options.machine.directory(options.directory);
   if (auto bad = settle_interrupted_swap(*disk, options.now)) return bad;
+  const auto verdict = recovery_at_start(options, leave_ensemble);
+  if (!verdict) return {};
+  if (auto bad = finish_history_changes(*disk, options)) return bad;
+  const auto report = restore(options);
+  if (!report) return report.error();
+  if (verdict->action == history_action::warn)
+    sdk::log::warning("leaving_ensemble", {{"path", options.directory}, {"do", verdict->reason}});
+  log_restore(*report);
+  return {};
+}
+
+}  // namespace
+
+std::optional<history_verdict> recovery_at_start(const restore_options& options,
+                                                 bool leave_ensemble) {
+  const auto disk = options.machine.directory(options.directory);
   const auto identity = storage::read_identity(*disk);
   if (!identity || !*identity || (*identity)->server != options.server) return {};
   const auto epochs = storage::read_epochs(*disk);
   if (!epochs || !*epochs || has_file(*disk, superseded_file) ||
       !needs_restore(*disk, **epochs, options))
     return {};
-  const auto verdict = judge_history(evidence::single_server{.path = options.directory,
-                                                             .has_history = true,
-                                                             .quarantined = (*epochs)->incomplete,
-                                                             .is_member = (*epochs)->shared,
-                                                             .ensemble = ensemble_in(*disk),
-                                                             .leave_ensemble = leave_ensemble,
-                                                             .supersede = options.supersedes});
+  auto verdict = judge_history(evidence::single_server{.path = options.directory,
+                                                       .has_history = true,
+                                                       .quarantined = (*epochs)->incomplete,
+                                                       .is_member = (*epochs)->shared,
+                                                       .ensemble = ensemble_in(*disk),
+                                                       .leave_ensemble = leave_ensemble,
+                                                       .supersede = options.supersedes});
   if (!verdict.allows()) return {};
-  if (auto bad = finish_history_changes(*disk, (*identity)->instance, options)) return bad;
-  const auto report = restore(options);
-  if (!report) return report.error();
-  if (verdict.action == history_action::warn)
-    sdk::log::warning("leaving_ensemble", {{"path", options.directory}, {"do", verdict.reason}});
-  log_restore(*report);
-  return {};
+  return verdict;
 }
-
-}  // namespace
 
 std::optional<failure> adopt_deployment(const compose::plan& deployment, restore_options& options) {
   const auto* const wal = deployment.find_type("storage.wal");

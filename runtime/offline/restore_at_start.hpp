@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include <troupe/base/history_verdict.hpp>
 #include <troupe/base/result.hpp>
 
 namespace troupe::compose {
@@ -12,6 +13,11 @@ struct plan;
 namespace troupe::offline {
 
 struct restore_options;
+
+/// Returns the verdict of the start if the options ask for a restore. Returns nothing for a
+/// directory that the start will refuse, because that error has the better advice.
+std::optional<history_verdict> recovery_at_start(const restore_options& options,
+                                                 bool leave_ensemble);
 
 /// Takes the directory, the id and the format from the deployment, as its server will.
 [[nodiscard]] std::optional<failure> adopt_deployment(const compose::plan& deployment,
