@@ -6,6 +6,7 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
 
+#include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/installation.hpp"
 #include "actors/storage/files/inventory.hpp"
 #include "actors/storage/files/log_cut.hpp"
@@ -50,6 +51,9 @@ std::optional<failure> finish_history_changes(sdk::disk& disk, const restore_opt
   if (auto bad = storage::check_keys(disk, *keys)) return bad;
   if (const auto cut = storage::finish_cut(disk, instance); !cut)
     return failure{cut.error().message};
+  // A copy can lack an empty directory.
+  if (const auto bad = disk.make_directory(storage::snapshot_directory))
+    return failure{bad->message};
   const storage::file_format format{options.compress, *keys, [&](std::size_t size) {
                                       return options.machine.entropy->secret(size);
                                     }};
