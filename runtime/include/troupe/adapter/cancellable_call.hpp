@@ -1,4 +1,5 @@
 /// Cancellation of Cap'n Proto calls, which versions 0.9 and 1.0 enable in different ways.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <capnp/capability.h>

@@ -1,4 +1,5 @@
 /// What carries a message struct to an actor on CAF 0.17. Include messages.hpp instead.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <caf/config.hpp>

@@ -1,4 +1,5 @@
 /// The traits that mark Troupe's message types. This header needs no CAF.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <type_traits>

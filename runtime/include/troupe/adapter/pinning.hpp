@@ -1,4 +1,5 @@
 /// Binds an actor to one thread, on CAF 0.17 and 1.1 alike. Components use sdk/actor.hpp.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

@@ -4,6 +4,7 @@
 /// Plugins are compiled apart and loaded later, so their types cannot have one. libtroupe.so
 /// therefore enlarges CAF's table of types when it is loaded, and a type takes a free entry on its
 /// first use. The specialisations at the end make CAF's templates read that id.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <caf/config.hpp>

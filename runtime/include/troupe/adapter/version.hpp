@@ -1,4 +1,5 @@
 /// The version of CAF's headers.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <caf/config.hpp>

@@ -1,4 +1,5 @@
 /// One event of the audit log (docs/operate/audit.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

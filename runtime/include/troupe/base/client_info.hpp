@@ -1,4 +1,5 @@
 /// What a member knows about the clients of sessions, and how members ask each other for it.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
 /// Finds repeated keys in JSON. Parsers disagree about their value, so Troupe refuses them.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <optional>

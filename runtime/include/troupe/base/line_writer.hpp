@@ -1,4 +1,5 @@
 /// Writes log lines without depending on their reader or their disk.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <array>

@@ -1,4 +1,5 @@
 /// Which callers of a gateway are super users, and which are served at all.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <string_view>

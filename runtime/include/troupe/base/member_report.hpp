@@ -1,4 +1,5 @@
 /// What one member of an ensemble runs. Members exchange and compare these reports.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

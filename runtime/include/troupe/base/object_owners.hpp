@@ -1,4 +1,5 @@
 /// Tells which team an object belongs to, for a recipe that shares a resource among teams.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
 /// Where the ensemble keeps the faults of plugin handlers (docs/internals/formats.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <string_view>

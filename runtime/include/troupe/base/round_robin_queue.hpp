@@ -1,4 +1,5 @@
 /// A queue in which a large group of items does not delay the other groups.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <map>

@@ -1,5 +1,6 @@
 /// Decodes UTF-8, and trims and splits text. Abseil is not used here, because the client library
 /// and plugins do not link it.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <algorithm>

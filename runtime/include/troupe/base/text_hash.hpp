@@ -1,4 +1,5 @@
 /// A hash for comparing texts between servers.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

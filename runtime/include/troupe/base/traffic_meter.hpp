@@ -1,4 +1,5 @@
 /// Finds the busiest sources of traffic, such as clients, in bounded memory.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <array>

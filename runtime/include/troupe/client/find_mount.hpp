@@ -1,4 +1,5 @@
 /// The rule by which clients and commands find a recipe (docs/use/finding-recipes.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <string>

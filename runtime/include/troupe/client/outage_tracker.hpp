@@ -1,5 +1,6 @@
 /// The pauses, the deadline and the messages of a client that outlasts its sessions
 /// (docs/use/long-running.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,5 @@
 /// Sends an encoded recipe request through a `session`. For transports that run on a KJ event loop.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <kj/async.h>

@@ -1,4 +1,5 @@
 /// The time during which this machine was suspended.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <time.h>

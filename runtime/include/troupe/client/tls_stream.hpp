@@ -2,6 +2,7 @@
 ///
 ///     auto context = tls::context::load_for_client({.ca = "ca.pem"});
 ///     auto stream = tls::handshake(kj::mv(socket), tls::engine::client(**context, host));
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <kj/async-io.h>

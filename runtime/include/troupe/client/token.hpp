@@ -1,4 +1,5 @@
 /// Finds the access token that a native session logs in with (docs/operate/access-control.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
 /// A KJ network that can connect to every unicast address.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <kj/async-io.h>

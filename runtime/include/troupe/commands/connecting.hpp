@@ -1,4 +1,5 @@
 /// Waits for a command's first connection, and explains TLS errors in terms of the command line.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <functional>

@@ -6,6 +6,7 @@
 ///       if (const auto job = life.wait("take", params)) handle(life, *job);
 ///     }
 ///     return exit_ok;
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <array>

@@ -1,4 +1,5 @@
 /// A command and all its descendants, for programs that run several commands at a time.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <signal.h>

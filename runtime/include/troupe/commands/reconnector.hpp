@@ -1,4 +1,5 @@
 /// Carries a long-running command through outages (docs/use/long-running.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// What signals mean to a long-running command (docs/use/long-running.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,5 @@
 /// Tells a command whether the reader of its stdout has taken what it has printed.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <csignal>

@@ -1,4 +1,5 @@
 /// A thread with an event loop for pinned actors that belong to no deployment.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <memory>

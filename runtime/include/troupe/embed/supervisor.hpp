@@ -1,4 +1,5 @@
 /// The base of the ready-made actor patterns (docs/use/actor-patterns.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 /// How a gateway without a lane of the tree, such as `gateway.http`, learns the access policy from
 /// a gateway that has one.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 /// Requests that belong to no connection, such as those of the HTTP API. A `recipe_host` executes
 /// them with the same session and ordering code as the requests of its own clients.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
 /// Role `audit`, version 1: stores the audit records of the gateways.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <vector>

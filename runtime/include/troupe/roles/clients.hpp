@@ -1,4 +1,5 @@
 /// Finds the clients of sessions on all members, for `GET /v1/sessions`.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// Recipes that cannot start, for the gateways that must tell their clients why.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

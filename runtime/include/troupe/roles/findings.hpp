@@ -1,4 +1,5 @@
 /// The findings of the whole ensemble.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// What the members of an ensemble report to each other, and how they differ.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// Reloads of the deployment file, for the gateways and the tree.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// The busiest clients and mounts of one server, for `troupe top`.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// The audit log as the protocol code of a gateway sees it.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

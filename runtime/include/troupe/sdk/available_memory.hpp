@@ -1,4 +1,5 @@
 /// Finds out how much memory this process may use.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// Makes the clients of a gateway visible in `troupe top` and in the metrics.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
 /// The compiled schemas that `troupe_add_plugin` embeds in a plugin's library.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

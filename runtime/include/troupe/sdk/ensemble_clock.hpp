@@ -1,4 +1,5 @@
 /// The ensemble's time on this server. A wrong wall clock does not change it.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <memory>

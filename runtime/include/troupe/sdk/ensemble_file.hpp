@@ -1,4 +1,5 @@
 /// The file in which a member keeps its ensemble id (docs/internals/formats.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <optional>

@@ -1,5 +1,6 @@
 /// Notices of plugin handlers that crashed, hung or stalled on any member
 /// (docs/extend/plugin-faults.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,5 @@
 /// Derives audit records from the messages that a gateway exchanges with the tree.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// Finds out in which of several nested handlers a thread spends its time.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
 /// Marks the plugin code that a thread runs, so that a crash, hang or stall has a name.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// Outgoing HTTP and HTTPS requests of a component, such as webhooks.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// How long a gateway keeps its clients while its server has no leader.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

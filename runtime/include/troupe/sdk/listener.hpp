@@ -1,4 +1,5 @@
 /// A listening port: binding, accepting, and TLS as the component's `tls` options say.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 /// The options from which a client gateway makes its `login_policy`.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <vector>

@@ -1,4 +1,5 @@
 /// Which recipes the members of an ensemble mount, and with which data versions.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

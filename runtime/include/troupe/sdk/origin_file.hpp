@@ -1,4 +1,5 @@
 /// Reads and writes the file `origin` of a data directory.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <troupe/base/history_origin.hpp>

@@ -1,4 +1,5 @@
 /// Spreads work on large payloads over the turns of the event loop.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
 /// One server's view of the quarantines (docs/extend/plugin-faults.md).
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,5 @@
 /// Remembers the refusals of one limit for the health verdict.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <array>

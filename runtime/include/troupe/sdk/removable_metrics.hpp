@@ -1,4 +1,5 @@
 /// Series that end with their subject, such as those of a job.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
 /// The `tls` options of a component that has a `listener`.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>

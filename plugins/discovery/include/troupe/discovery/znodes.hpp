@@ -1,5 +1,6 @@
 /// Parses the znodes of service discovery (docs/recipes/discovery.md), for the recipe and for
 /// gateways.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <algorithm>

@@ -3,6 +3,7 @@
 /// `put` and `get` move one member. Their first template argument names its type on the wire: a
 /// number, `text`, `data`, `list<Element>`, or the generated codec of a struct. `get` leaves the
 /// member at its initial value if the message has the default there, or comes from an older schema.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <bit>

@@ -1,5 +1,6 @@
 /// Runs functions on the `client::session` of a session actor. Only Troupe's own libraries use this
 /// header, and it can change in any release.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstdint>
