@@ -127,6 +127,7 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{{"tree", "clock_skew_ms", "-5001"}}, "serving: clock_skew"},
       {{{"tree", "clock_skew_ms", "31536000000"}}, "serving: clock_skew"},
       {{{"tree", "clock_step_ms", "-60000"}}, "serving: clock_stepped"},
+      {{{"storage", "replaced_directories", "1"}}, "serving: replaced_data"},
       {{{"peer", "tls_expiry_seconds", "100"}}, "serving: certificate_expiring"},
       {{{"peer", "tls_expired", "the CRL has expired"}}, "degraded: certificate_expiring"},
       {{{"peer", "tls_reload_failing", "true"}}, "serving: tls_reload_failing"},
