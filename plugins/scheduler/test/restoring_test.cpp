@@ -79,6 +79,18 @@ TEST_CASE("a restore holds the rest of a backfill, and a new backfill starts it"
   CHECK((resumed.active.size() == 1 && resumed.held == std::vector{last}));
 }
 
+TEST_CASE("one range names the part of a backfill that a restore cannot hold") {
+  restored_mount mount;
+  const auto last = mount.fire_job().next - one_day, first = last - 1099 * one_day;
+  mount.decide([&](book& with) { backfill(with, "pay", first, last, 1); });
+  mount.restore();
+  for (int round = 0; mount.fire_job().backfill_from != 0; ++round)
+    REQUIRE(round < 1100);
+  CHECK(mount.fire_job().held.size() == 1000);
+  CHECK_THAT(mount.decide([](book& with) { return explain_job(with, "pay"); }),
+             Catch::Contains(run_of(first) + " to " + run_of(first + 99 * one_day)));
+}
+
 TEST_CASE("a restore under a clock that was ahead holds nothing after the correction") {
   restored_mount mount;
   mount.pass(30 * one_day);

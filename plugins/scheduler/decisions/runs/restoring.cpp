@@ -63,6 +63,21 @@ std::string revoke_assignments(book& with, const std::string& position) {
   return next.empty() ? std::string{} : next.front() + "/";
 }
 
+/// Extends the range of this restore, so that a long backfill leaves one range and one log line.
+void note_beyond_held(book& with, const std::string& job, instant due) {
+  if (auto* dropped = with.dropped(job); dropped != nullptr && !dropped->ranges.empty()) {
+    auto& newest = dropped->ranges.back();
+    if (newest.restored && !newest.dismissed && newest.noticed >= lost_interval_end(with) &&
+        newest.last < due) {
+      newest.last = due;
+      return;
+    }
+  }
+  dropped_range range{due, due, 0, drop_reason::missed, ""};
+  range.restored = true;
+  note_dropped(with, job, std::move(range));
+}
+
 }  // namespace
 
 std::string handle_restore(book& with, const troupe::restore_info& restore,
@@ -95,9 +110,7 @@ bool hold_if_lost(book& with, const std::string& job, instant due) {
   auto& held = trigger_of(with, job).held;
   if (!std::ranges::binary_search(held, due)) held.insert(std::ranges::upper_bound(held, due), due);
   if (held.size() > max_held_fire_times) {
-    dropped_range oldest{held.front(), held.front(), 0, drop_reason::missed, ""};
-    oldest.restored = true;
-    note_dropped(with, job, std::move(oldest));
+    note_beyond_held(with, job, held.front());
     held.erase(held.begin());
   }
   return true;

@@ -431,7 +431,9 @@ private:
   }
 
   bool is_named_as_dropped(const std::string& job, const std::string& run, origin from) {
-    if (from == origin::fire_time && state.models.at(job).held.contains(run)) return true;
+    const auto& model = state.models.at(job);
+    const bool is_passed = from == origin::backfill && std::ranges::count(model.backfill, run) == 0;
+    if ((from == origin::fire_time || is_passed) && model.held.contains(run)) return true;
     if (from > origin::event || !server.has_node(server.common.paths.dropped(job))) return false;
     return server.decide([&](book& with) {
       if (from != origin::fire_time)
