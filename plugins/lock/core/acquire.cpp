@@ -9,6 +9,7 @@
 
 #include "core/folders.hpp"
 #include "core/request_records.hpp"
+#include "core/semaphore.hpp"
 #include "core/sharing.hpp"
 #include "core/token_floor.hpp"
 
@@ -310,7 +311,8 @@ std::optional<refusal> check_below(const mount_rules& rules, std::string_view pa
 
 std::optional<refusal> check_path(const mount_rules& rules, std::string_view path) {
   if (auto wrong = check_size(path)) return wrong;
-  return check_below(rules, path);
+  if (auto wrong = check_below(rules, path)) return wrong;
+  return check_not_reserved(rules, path);
 }
 
 std::optional<refusal> check_claimant(const party& who, std::string_view data) {

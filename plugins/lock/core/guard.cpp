@@ -4,6 +4,7 @@
 
 #include "core/folders.hpp"
 #include "core/holding.hpp"
+#include "core/semaphore.hpp"
 #include "core/token_floor.hpp"
 
 namespace locks {
@@ -83,6 +84,8 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
   for (const auto& one : subtrees_)
     if (auto why = fence_off(tree, rules_, one, what)) return why;
   if (!is_below(rules_, what.path)) return std::nullopt;
+  if (what.what == write::kind::create || what.what == write::kind::set_data)
+    if (const auto reserved = check_not_reserved(rules_, what.path)) return reserved->why;
   if (what.what == write::kind::set_data) {
     const auto node = tree.node(what.path);
     if (!node || !parse_floor(node->data.view())) return std::nullopt;

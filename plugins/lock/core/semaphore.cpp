@@ -17,6 +17,8 @@ namespace locks {
 
 namespace {
 
+constexpr const char* expired_sizes_suffix = "/.expired";
+
 std::string lease_id(const mount_rules& rules, const permits_ask& ask, std::int32_t number) {
   // Where leases get sequence numbers, those of one request may share their id.
   const bool numbered = layout_of(rules.how, ask.path).sequential;
@@ -188,7 +190,17 @@ bool is_implicit(const troupe::tree_view::node_facts& node) {
          node.stat.version == (node.data.view().empty() ? 1 : 2) && node.stat.aversion == 0;
 }
 
-std::string expired_sizes_path(const mount_rules& rules) { return below(rules.path, ".expired"); }
+std::string expired_sizes_path(const mount_rules& rules) {
+  return rules.path + expired_sizes_suffix;
+}
+
+std::optional<refusal> check_not_reserved(const mount_rules& rules, std::string_view path) {
+  if (!troupe::is_at_or_below(path.substr(rules.path.size()), expired_sizes_suffix))
+    return std::nullopt;
+  return refusal{refusal_kind::bad_path,
+                 expired_sizes_path(rules) +
+                     " is reserved for the sizes of expired semaphores: use another path"};
+}
 
 std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path) {
   const auto node = tree.node(path);

@@ -82,5 +82,7 @@ bool is_implicit(const troupe::tree_view::node_facts& node);
 /// The znode with the `expired_names` of the mount's semaphores, whose numbers are their sizes. It
 /// is not below a closed `.sdk`, so that clients can still delete the whole mount.
 std::string expired_sizes_path(const mount_rules& rules);
+/// Refuses a path at or below that znode. `path` must be below the mount.
+std::optional<refusal> check_not_reserved(const mount_rules& rules, std::string_view path);
 
 }  // namespace locks

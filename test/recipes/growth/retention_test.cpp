@@ -102,6 +102,11 @@ TEST_CASE_METHOD(two_teams, "calls on expired objects still succeed") {
   site.replace_leader();
   first.client().open();
 
+  CHECK(admin.set("/troupe/locks/.expired", "* 100\n") != error_code::ok);
+  CHECK(admin.create("/troupe/locks/.expired/x") != error_code::ok);
+  CHECK(first.run(take + "}", ".expired").text.find("is reserved") != std::string::npos);
+  run(R"(locks list {"path": "/troupe/locks"})", {""});
+  CHECK(first.results_of("list").at("locks").empty());
   run(take + "}", {"a-old", "a-old"});
   CHECK(admin.get("/troupe/locks/a-old") == "2");
   CHECK(first.run(take + "}", "a-typo").error != error_code::ok);
