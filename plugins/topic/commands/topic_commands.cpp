@@ -47,7 +47,6 @@ int show_stats(recipe_client& client, const arguments& given) {
   fields.update(results.at("retention"));
   fields.erase("retention");
   fields.erase("groups");
-  fields.erase("epoch");
   const auto& groups = results.at("groups");
   return client.print(results, cli::fields_text(fields) +
                                    (groups.empty()

@@ -33,6 +33,9 @@ struct delivery {
   /// The delivered messages that a restore has lost. Their offsets repeat from this one on.
   std::int64_t lost = 0;
   std::uint64_t generation = 0;  ///< Store it with the offset, to subscribe from there again.
+  /// After a subscription with an offset but no generation: the messages that it has skipped if
+  /// that offset is from before a restore.
+  std::int64_t reused = 0;
 };
 
 }  // namespace troupe::topics
@@ -62,18 +65,20 @@ public:
     next_.generation = page->generation;
     missed_ += page->missed;
     lost_ += page->lost;
+    reused_ += page->reused;
     step next;
     for (auto& received : page->messages) {
       next.messages.push_back(caf::make_message(
           delivery{next_.topic, received.offset, std::move(received.data), received.time,
-                   std::exchange(missed_, 0), std::exchange(lost_, 0), page->generation}));
+                   std::exchange(missed_, 0), std::exchange(lost_, 0), page->generation,
+                   std::exchange(reused_, 0)}));
     }
     return next;
   }
 
 private:
   read next_;
-  std::int64_t missed_ = 0, lost_ = 0;  ///< Not yet reported in a delivery.
+  std::int64_t missed_ = 0, lost_ = 0, reused_ = 0;  ///< Not yet reported in a delivery.
 };
 
 }  // namespace troupe::topics
