@@ -171,9 +171,8 @@ components:
     # Implies leave_ensemble. Members of that ensemble stop when they reach this server later, if
     # the peers are authenticated. Set it for one start only. (text)
     # supersede: 5f0c2a9e4b7d1c36
-    # The server starts in this epoch or a later one. If that skips epochs, `troupe run` restores
-    # the data directory from itself, as `troupe backup restore` does. (number, from 1 to
-    # 2000000000)
+    # The server starts in this epoch or a later one. If that skips epochs, the start restores the
+    # data directory from itself, as `troupe backup restore` does. (number, from 1 to 2000000000)
     min_epoch: 1
     # Holds the feature level during an upgrade: with 4, release 0.4.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises

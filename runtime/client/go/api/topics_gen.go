@@ -78,9 +78,9 @@ func (c Topics) Publish(ctx context.Context, p TopicsPublishParams) (TopicsPubli
 // begins with the oldest message. Pass each answer's `generation` with its `next_offset`: if the
 // topic has been deleted since, the offset is ignored, and the answer begins with the oldest
 // message of the new generation. The generation of a missing topic is zero, and zero matches every
-// topic. Also pass each answer's `epoch`, unless it is zero. If a restore has since lost messages
-// before `offset`, `lost` counts them, and the answer begins with the first message after the
-// restore.
+// topic. If only a restore has changed the generation, `restored` is true, and the answer begins
+// `lost` messages before `offset`, so that it skips no new message. Without a generation, `reused`
+// counts the messages before `offset` that were published after a restore.
 func (c Topics) Read(ctx context.Context, p TopicsReadParams) (TopicsReadResult, error) {
 	return Send[TopicsReadResult](ctx, c.Caller, c.route("read", false), p)
 }
@@ -182,11 +182,9 @@ type TopicsListResult struct {
 }
 
 type TopicsStats struct {
-	Bytes int64 `json:"bytes"`
-	// Grows with each restore. Zero below feature level 5.
-	Epoch       int64 `json:"epoch"`
+	Bytes       int64 `json:"bytes"`
 	FirstOffset int64 `json:"first_offset"`
-	// Differs from that of every earlier topic with this name.
+	// Differs from that of every earlier topic with this name, and changes with each restore.
 	Generation uint64           `json:"generation"`
 	Messages   int64            `json:"messages"`
 	NextOffset int64            `json:"next_offset"`
@@ -224,7 +222,6 @@ type TopicsPublishResult struct {
 }
 
 type TopicsReadParams struct {
-	Epoch      *int64  `json:"epoch,omitempty"`
 	Generation *uint64 `json:"generation,omitempty"`
 	// Default: 100.
 	Max *int64 `json:"max,omitempty"`
@@ -236,7 +233,6 @@ type TopicsReadParams struct {
 }
 
 type TopicsReadResult struct {
-	Epoch      int64           `json:"epoch"`
 	Generation uint64          `json:"generation"`
 	Lost       int64           `json:"lost"`
 	Messages   []TopicsMessage `json:"messages"`
@@ -244,6 +240,8 @@ type TopicsReadResult struct {
 	Missed int64 `json:"missed"`
 	// The offset after these messages: read from there next, or commit it.
 	NextOffset int64 `json:"next_offset"`
+	Restored   bool  `json:"restored"`
+	Reused     int64 `json:"reused"`
 }
 
 type TopicsSeekParams struct {
@@ -265,11 +263,9 @@ type TopicsStatsParams struct {
 }
 
 type TopicsStatsResult struct {
-	Bytes int64 `json:"bytes"`
-	// Grows with each restore. Zero below feature level 5.
-	Epoch       int64 `json:"epoch"`
+	Bytes       int64 `json:"bytes"`
 	FirstOffset int64 `json:"first_offset"`
-	// Differs from that of every earlier topic with this name.
+	// Differs from that of every earlier topic with this name, and changes with each restore.
 	Generation uint64           `json:"generation"`
 	Groups     []TopicsGroup    `json:"groups"`
 	Messages   int64            `json:"messages"`

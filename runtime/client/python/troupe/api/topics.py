@@ -107,23 +107,24 @@ class Topics(_api.Calls[_api.CallerT]):
             "wait_ms": wait_ms})
 
     @_api.method
-    def read(self, *, epoch: int | None = None, generation: int | None = None,
-             max: int | None = None, offset: int | None = None, topic: str,
+    def read(self, *, generation: int | None = None, max: int | None = None,
+             offset: int | None = None, topic: str,
              wait_ms: int | None = None) -> _api.Request[ReadResult]:
         """Returns messages without a group, or none when the wait is over. Without `offset`, it
         begins with the oldest message. Pass each answer's `generation` with its `next_offset`: if
         the topic has been deleted since, the offset is ignored, and the answer begins with the
         oldest message of the new generation. The generation of a missing topic is zero, and zero
-        matches every topic. Also pass each answer's `epoch`, unless it is zero. If a restore has
-        since lost messages before `offset`, `lost` counts them, and the answer begins with the
-        first message after the restore.
+        matches every topic. If only a restore has changed the generation, `restored` is true, and
+        the answer begins `lost` messages before `offset`, so that it skips no new message. Without
+        a generation, `reused` counts the messages before `offset` that were published after a
+        restore.
 
         max: Default: 100.
         offset: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "read", ReadResult, {
-            "epoch": epoch, "generation": generation, "max": max, "offset": offset, "topic": topic,
+            "generation": generation, "max": max, "offset": offset, "topic": topic,
             "wait_ms": wait_ms})
 
     @_api.method
@@ -184,11 +185,10 @@ class ListResult:
 @dataclass(frozen=True, kw_only=True)
 class Stats:
     """
-    epoch: Grows with each restore. Zero below feature level 5.
-    generation: Differs from that of every earlier topic with this name.
+    generation: Differs from that of every earlier topic with this name, and changes with each
+        restore.
     """
     bytes_: int
-    epoch: int = 0
     first_offset: int
     generation: int
     messages: int
@@ -227,12 +227,13 @@ class ReadResult:
     missed: The messages at the requested offset that the retention has already deleted.
     next_offset: The offset after these messages: read from there next, or commit it.
     """
-    epoch: int = 0
     generation: int
     lost: int = 0
     messages: list[Message]
     missed: int
     next_offset: int
+    restored: bool = False
+    reused: int = 0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -243,11 +244,10 @@ class SeekResult:
 @dataclass(frozen=True, kw_only=True)
 class StatsResult:
     """
-    epoch: Grows with each restore. Zero below feature level 5.
-    generation: Differs from that of every earlier topic with this name.
+    generation: Differs from that of every earlier topic with this name, and changes with each
+        restore.
     """
     bytes_: int
-    epoch: int = 0
     first_offset: int
     generation: int
     groups: list[Group]

@@ -87,9 +87,10 @@ public final class Topics {
    * Returns messages without a group, or none when the wait is over. Without `offset`, it begins
    * with the oldest message. Pass each answer's `generation` with its `next_offset`: if the topic
    * has been deleted since, the offset is ignored, and the answer begins with the oldest message of
-   * the new generation. The generation of a missing topic is zero, and zero matches every topic.
-   * Also pass each answer's `epoch`, unless it is zero. If a restore has since lost messages before
-   * `offset`, `lost` counts them, and the answer begins with the first message after the restore.
+   * the new generation. The generation of a missing topic is zero, and zero matches every topic. If
+   * only a restore has changed the generation, `restored` is true, and the answer begins `lost`
+   * messages before `offset`, so that it skips no new message. Without a generation, `reused`
+   * counts the messages before `offset` that were published after a restore.
    */
   public ReadResult read(ReadParams params) {
     return route("read", false).send(caller, params, ReadResult.class);
@@ -224,18 +225,11 @@ public final class Topics {
   public record ListResult(String next, List<Stats> topics) {}
 
   /**
-   * @param epoch Grows with each restore. Zero below feature level 5.
-   * @param generation Differs from that of every earlier topic with this name.
+   * @param generation Differs from that of every earlier topic with this name, and changes with
+   *   each restore.
    */
-  public record Stats(long bytes, long epoch, long firstOffset,
-      @Json(unsigned = true) long generation, long messages, long nextOffset, Retention retention,
-      String topic) {
-    /** Leaves the components of later releases empty. */
-    public Stats(long bytes, long firstOffset, long generation, long messages, long nextOffset,
-        Retention retention, String topic) {
-      this(bytes, 0L, firstOffset, generation, messages, nextOffset, retention, topic);
-    }
-  }
+  public record Stats(long bytes, long firstOffset, @Json(unsigned = true) long generation,
+      long messages, long nextOffset, Retention retention, String topic) {}
 
   /** The oldest messages are deleted as soon as one limit is exceeded. Zero: the default. */
   public record Retention(long maxAgeMs, long maxBytes, long maxMessages) {}
@@ -269,13 +263,11 @@ public final class Topics {
   public record PublishResult(long duplicates, List<Long> offsets) {}
 
   public static final class ReadParams {
-    private Long epoch;
     @Json(unsigned = true) private Long generation;
     private Long max;
     private Long offset;
     private String topic;
     private Long waitMs;
-    public ReadParams epoch(long value) { epoch = value; return this; }
     public ReadParams generation(long value) { generation = value; return this; }
     /** Default: 100. */
     public ReadParams max(long value) { max = value; return this; }
@@ -291,11 +283,11 @@ public final class Topics {
    * @param missed The messages at the requested offset that the retention has already deleted.
    * @param nextOffset The offset after these messages: read from there next, or commit it.
    */
-  public record ReadResult(long epoch, @Json(unsigned = true) long generation, long lost,
-      List<Message> messages, long missed, long nextOffset) {
+  public record ReadResult(@Json(unsigned = true) long generation, long lost,
+      List<Message> messages, long missed, long nextOffset, boolean restored, long reused) {
     /** Leaves the components of later releases empty. */
     public ReadResult(long generation, List<Message> messages, long missed, long nextOffset) {
-      this(0L, generation, 0L, messages, missed, nextOffset);
+      this(generation, 0L, messages, missed, nextOffset, false, 0L);
     }
   }
 
@@ -325,18 +317,11 @@ public final class Topics {
   }
 
   /**
-   * @param epoch Grows with each restore. Zero below feature level 5.
-   * @param generation Differs from that of every earlier topic with this name.
+   * @param generation Differs from that of every earlier topic with this name, and changes with
+   *   each restore.
    */
-  public record StatsResult(long bytes, long epoch, long firstOffset,
-      @Json(unsigned = true) long generation, List<Group> groups, long messages, long nextOffset,
-      Retention retention, String topic) {
-    /** Leaves the components of later releases empty. */
-    public StatsResult(long bytes, long firstOffset, long generation, List<Group> groups,
-        long messages, long nextOffset, Retention retention, String topic) {
-      this(bytes, 0L, firstOffset, generation, groups, messages, nextOffset, retention, topic);
-    }
-  }
+  public record StatsResult(long bytes, long firstOffset, @Json(unsigned = true) long generation,
+      List<Group> groups, long messages, long nextOffset, Retention retention, String topic) {}
 
   /**
    * @param consumer The name of the active consumer; empty if there is none.
