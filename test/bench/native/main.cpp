@@ -22,6 +22,8 @@
 namespace {
 
 namespace client = troupe::client;
+using troupe::bench::cpu_seconds;
+using troupe::bench::data_bytes;
 
 /// One connection, which asks again whenever it is answered.
 class worker {
