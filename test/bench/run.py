@@ -212,7 +212,8 @@ def show(comparable, single, markdown):
     parts = []
     if comparable:
         parts.append(tables.paired_table(comparable, markdown))
-        if any("checks" in result for result in comparable):
+        if any("share" in result or "ratios" in result or COMPARABLE[result["workload"]].resident_mb
+               for result in comparable if "checks" in result):
             parts.append(("" if markdown else "Troupe as a share of the bare server, and as a "
                           "multiple of ZooKeeper:\n") +
                          tables.ratio_table(comparable, markdown))
