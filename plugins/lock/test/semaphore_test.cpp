@@ -63,6 +63,13 @@ TEST_CASE("the lower bound of expired sizes applies until a call passes a size",
   }
 }
 
+TEST_CASE("no lock or semaphore can use the znode of expired sizes", "[semaphore]") {
+  semaphore_world w;
+  CHECK(check_path(w.rules, "/locks/.expired").has_value());
+  CHECK(check_path(w.rules, "/locks/.expired/a").has_value());
+  CHECK_FALSE(check_path(w.rules, "/locks/.expired-orders").has_value());
+}
+
 TEST_CASE("permits that nobody waits for need not be durable at once", "[semaphore]") {
   semaphore_world w;
   const auto one = w.tree.open(), two = w.tree.open();

@@ -104,7 +104,7 @@ TEST_CASE_METHOD(two_teams, "calls on expired objects still succeed") {
 
   CHECK(admin.set("/troupe/locks/.expired", "* 100\n") != error_code::ok);
   CHECK(admin.create("/troupe/locks/.expired/x") != error_code::ok);
-  CHECK(first.run(take + "}", ".expired").text.find("is reserved") != std::string::npos);
+  CHECK(first.run(take + "}", ".expired").error == error_code::no_auth);
   run(R"(locks list {"path": "/troupe/locks"})", {""});
   CHECK(first.results_of("list").at("locks").empty());
   run(take + "}", {"a-old", "a-old"});
