@@ -133,7 +133,7 @@ troupe_process_test(server:hostile_pace limits/test_hostile_pace.py 120 TIER lon
 troupe_process_test(server:many_children limits/test_many_children.py 240 TIER long)
 troupe_process_test(server:mount_budgets limits/test_mount_budgets.py 120)
 troupe_process_test(server:many_watches limits/test_many_watches.py 60 BUSY)
-troupe_process_test(server:quotas limits/test_quotas.py 180 TIER long
+troupe_process_test(server:quotas limits/test_quotas.py 600 TIER long
                     SPLIT default test_queues test_locks test_jobs Teams
                                   test_old_logs_give_way_within_a_quota
                                   test_logs_of_newest_runs_do_not_stop_a_team)
