@@ -157,10 +157,11 @@ def warn_if_disturbed(before):
 
 
 def keep(folder, result):
-    """Writes WORKLOAD.json."""
+    """Adds the machine to the result, and writes WORKLOAD.json."""
+    result["machine"] = machine()
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / f"{result['workload']}.json"
-    path.write_text(json.dumps({**result, "machine": machine()}, indent=1) + "\n")
+    path.write_text(json.dumps(result, indent=1) + "\n")
 
 
 def kept(folder):

@@ -17,6 +17,7 @@ import tempfile
 from xml.etree import ElementTree
 
 from lying_proxy import LyingProxy
+from run import keep
 from runner import (catching_up, consumers, discovery, embedded, envelope, ephemerals, http_api,
                     native, page, page_figures, paired, queues, security, single, snapshots,
                     submit_paths, tables)
@@ -314,7 +315,7 @@ def test_page(folder):
         medians = {kind: {"per_second": rate, "p99_us": 1000, "resident_mb": 1, "cpu_us": 9}
                    for kind, rate in zip(page.SERVERS, (500, 100, 1000))}
         result = {"workload": name, "rounds": 3, "duration_s": 2, "medians": medians, "share": 0.5,
-                  "ratios": {"per_second": 5}, "machine": {"processors": 2, "processor": "P"}}
+                  "ratios": {"per_second": 5}}
         return {**result, "checks": paired.checks(COMPARABLE[name], result)}
     file = pathlib.Path(shutil.copy(ROOT / "docs/operate/performance.md", folder))
     saved = [compared(name) for name in page.COMPARED]
@@ -331,6 +332,8 @@ def test_page(folder):
                          *(single.figure(f"{operation} p99 (alone: 1.0)", index, "ms", 1)
                            for operation in page_figures.OPERATIONS)]
     saved += [{"workload": name, "figures": of} for name, of in figures.items()]
+    for result in saved:
+        keep(folder, result)
     page.update(file, saved)
     text = file.read_text("utf-8")
     for words in ("| `write-64x16` | 500 | 100 | 1,000 | 50% | 5.0 |", "| 7,001 to 7,004/s |",
