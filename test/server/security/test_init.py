@@ -127,6 +127,21 @@ class Init(unittest.TestCase):
         self.assertNotIn("x/restore.backup", self.files())
         self.assertEqual(self.files()["x/install.sh"], self.files()["a/install.sh"])
 
+    def test_a_frozen_site_keeps_its_state(self):
+        frozen = servers.ROOT / "test/frozen"
+        self.init("a,b,c,d")
+        shutil.copytree(frozen / "site", self.site, dirs_exist_ok=True)
+        (self.site / "peer-next.secret").write_text("5e" * 32 + "\n")
+        self.add_queue("troupe.yaml", "mail")
+        done = self.init()
+        self.assertIn("no longer restore", done.stderr)
+        self.assertIn("Both peer secrets are valid", done.stdout)
+        self.assertEqual(self.peers("b")["observers"], [4])
+        self.assertIn("mail", self.deployment("a")["components"])
+        for min_epoch in b"1000010000", b"1000020000":
+            self.init(None, "--restore", frozen / "release-0.4.0/state.backup")
+            self.assertIn(b"--min-epoch " + min_epoch, self.files()["a/install.sh"])
+
     def test_a_wrong_change_leaves_the_site_alone(self):
         self.assertIn("not a site", self.init("a,b,c", "--rotate", "peer-secret", code=2).stderr)
         self.init("a,b,c,d", "--observers", "d")
