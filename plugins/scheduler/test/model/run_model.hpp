@@ -96,7 +96,7 @@ public:
 
   [[nodiscard]] run_state state() const {
     if (any([](const auto& task) { return !task.ended(); })) return run_state::active;
-    if (any([](const auto& task) { return task.state == dead; })) return run_state::failed;
+    if (any([](const task_model& task) { return task.state == dead; })) return run_state::failed;
     return any(&task_model::broke) ? run_state::cancelled : run_state::succeeded;
   }
 
