@@ -224,7 +224,8 @@ private:
   [[nodiscard]] task_state by_rule(std::size_t i) const {
     const auto all = node(i).upstream.size();
     const auto ended = count_upstream(i, [&](auto up) { return tasks[up].ended(); });
-    const auto good = count_upstream(i, [&](auto up) { return tasks[up].state == succeeded; });
+    const auto good =
+        count_upstream(i, [&](std::size_t up) { return tasks[up].state == succeeded; });
     const auto rule = node(i).rule;
     if (all == 0) return ready;
     if (rule == dependency_rule::all_success && good < ended) return skipped;
@@ -252,7 +253,7 @@ private:
   /// Repeats the tasks that rest on outcomes which a repair has taken back.
   bool repair_below(const std::vector<task_model> before) {
     const auto was_reset = [&](auto up) { return before[up].ended() && !tasks[up].ended(); };
-    const auto lost_result = [&](auto up) {
+    const auto lost_result = [&](std::size_t up) {
       return was_reset(up) && before[up].state == succeeded;
     };
     for (std::size_t i = 0; i < tasks.size(); ++i) {
