@@ -100,10 +100,8 @@ troupe_add_plugin(
         test/survey_test.cpp
         test/token_floor_test.cpp
         test/wait_graph_test.cpp
-        test/support/call_model.cpp
         test/support/competitors.cpp
         test/support/desk_world.cpp
-        test/support/state_digest.cpp
         test/support/codec/lock_caller.cpp)
 # troupe/recipes/lock_monitor.hpp; client/ installs it.
 target_include_directories(plugin_lock_structs
@@ -111,6 +109,10 @@ target_include_directories(plugin_lock_structs
 if(TARGET plugin_lock_tests) # simulated servers load the library
   target_compile_definitions(plugin_lock_tests PRIVATE "LOCK_PLUGIN=\"$<TARGET_FILE:plugin_lock>\"")
   add_dependencies(plugin_lock_tests plugin_lock)
+  # The model visits millions of states, so it is optimised like the plugin, unlike other test code.
+  add_library(plugin_lock_model OBJECT test/support/call_model.cpp test/support/state_digest.cpp)
+  target_link_libraries(plugin_lock_model PRIVATE plugin_lock_code Troupe::troupe)
+  target_link_libraries(plugin_lock_tests PRIVATE plugin_lock_model)
   add_test(NAME plugin:lock:all_orders COMMAND plugin_lock_tests "[all_orders]")
   set_tests_properties(plugin:lock:all_orders PROPERTIES LABELS "exhaustive;long" TIMEOUT 3600
                                                          COST 1000 PROCESSORS 2)

@@ -45,7 +45,8 @@ void check_all_orders(int max_disruptions) {
       scenario.detached = detached;
       const auto result = test::explore(scenario);
       std::cout << name << (detached ? ", by token: " : ", with leases: ") << result.states
-                << " states\n";
+                << " states\n"
+                << std::flush;
       INFO(result.violation);
       CHECK(result.violation.empty());
       CHECK(result.call_states.contains(call_state::discarding));
