@@ -1,4 +1,5 @@
 /// What a mount remembers of its expired objects, so that calls on them keep succeeding.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <cstddef>
