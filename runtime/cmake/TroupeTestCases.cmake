@@ -1,6 +1,7 @@
 # Writes OUTPUT, a ctest script with one entry for each case of the Catch2 program PROGRAM.
 # Usage: cmake -DPROGRAM=... -DPREFIX=... -DFOLDER=... -DPROPERTIES=NAME;VALUE;... -DOUTPUT=...
-#              -DCATCH2_VERSION=... -P
+#              -DCATCH2_VERSION=... [-DSELECTION=...] -P
+# SELECTION is a Catch2 filter, which may match no case.
 #
 # Catch2's own script keeps the names in a CMake list, which splits a name at a semicolon and joins
 # names after an open bracket. This script treats them as text.
@@ -21,6 +22,11 @@ execute_process(COMMAND "${PROGRAM}" ${list_names} WORKING_DIRECTORY "${FOLDER}"
 # Version 2's exit code is the number of cases, so only a signal or an empty list shows a failure.
 if(NOT result MATCHES "^[0-9]+$" OR names STREQUAL "")
   message(FATAL_ERROR "${PROGRAM} lists no test cases (result: ${result})\n${errors}")
+endif()
+
+if(SELECTION)
+  execute_process(COMMAND "${PROGRAM}" ${list_names} "${SELECTION}" WORKING_DIRECTORY "${FOLDER}"
+                  OUTPUT_VARIABLE names)
 endif()
 
 # A case with the tag [long] also gets the label `long`.

@@ -36,7 +36,7 @@ IN_DEBIAN_13 = ("in-debian", "13", "./dev")
 PARTS = {
     "long-tests": Part(("long-test",), repeat=("long-test",)),
     "history": Part(("abandon-test",)),
-    "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}),
+    "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}, repeat=("soak",)),
     "applications": Part(("applications",)),
     "archive": Part(("archive-test",)),
     "disaster": Part(("disaster-test",)),
