@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 
 #include "../desk.hpp"
 #include "comparison.hpp"
@@ -315,7 +316,7 @@ public:
   }
   claim claim_of(const task_name& name) {
     const auto& task = stored(name);
-    return {task.attempts.back().worker, task.attempt, task.fence};
+    return {*worker_names_.insert(task.attempts.back().worker).first, task.attempt, task.fence};
   }
 
   scheduler_tests::desk server;
@@ -475,6 +476,7 @@ private:
 
   std::uint64_t max_fence_ = 0, lost_fence_ = 0;  ///< The highest so far, and before the restore.
   std::uint32_t epoch_ = 0;
+  std::set<std::string> worker_names_;  ///< Claims view these names, and outlive a task's record.
 };
 
 }  // namespace scheduler_model
