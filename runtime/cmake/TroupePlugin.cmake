@@ -348,6 +348,8 @@ endfunction()
 
 # One ctest entry per Catch2 case. Under sanitizers a process takes longer to start than most cases
 # take to run, so there all unit tests of a program are one entry, without the long and hidden ones.
+# ThreadSanitizer is the exception: each suppressed report slows the rest of its process, and a
+# child cannot start a thread if an earlier case has left one in the parent.
 function(_troupe_add_cases program prefix label)
   set(properties LABELS ${label} TIMEOUT 600 ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(CMAKE_PROJECT_NAME STREQUAL "troupe") # ./dev gives ctest two slots for each processor.
@@ -356,7 +358,7 @@ function(_troupe_add_cases program prefix label)
   if(TROUPE_SANITIZE)
     list(APPEND properties TIMEOUT 3600)
   endif()
-  if(TROUPE_SANITIZE AND label STREQUAL "unit")
+  if(TROUPE_SANITIZE AND NOT TROUPE_SANITIZE STREQUAL "thread" AND label STREQUAL "unit")
     add_test(NAME "${prefix}all" COMMAND ${program} "~[long]~[.]"
              WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
     set_tests_properties("${prefix}all" PROPERTIES ${properties} COST 100)

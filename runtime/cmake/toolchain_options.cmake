@@ -113,6 +113,8 @@ endif()
 if(TROUPE_SANITIZE STREQUAL "thread")
   set(TROUPE_TEST_ENVIRONMENT
       "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/test/support/tsan.supp")
+  # The list of reported addresses is searched linearly, and CAF's suppressed reports fill it.
+  string(APPEND TROUPE_TEST_ENVIRONMENT ":suppress_equal_addresses=0")
 else()
   set(TROUPE_TEST_ENVIRONMENT "UBSAN_OPTIONS=print_stacktrace=1")
 endif()
