@@ -56,7 +56,11 @@ void contender(caf::event_based_actor* self, const endpoint& servers, bool relea
 }
 
 TEST_CASE("session actor: a thousand actors contend for one lock on two scheduler threads") {
+#if defined(__SANITIZE_THREAD__)
+  constexpr std::size_t contenders = 50;  // Each message causes a slow, suppressed report.
+#else
   constexpr std::size_t contenders = 1000;
+#endif
   contest_log log;
   recipe_server server{route::embedded};
   test_actor referee{server};

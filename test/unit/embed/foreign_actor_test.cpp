@@ -34,7 +34,7 @@ public:
   worker(caf::actor_config& config, role::coordinator::actor gateway, std::string path, int count,
          record& notes, std::function<void()> when_done)
       : caf::event_based_actor(config), gateway_(std::move(gateway)), path_(std::move(path)),
-        count_(count), notes_(notes), done_(std::move(when_done)) {}
+        count_(count), result_(notes), done_(std::move(when_done)) {}
 
   caf::behavior make_behavior() override {
     set_down_handler([this](const caf::down_msg&) { end("the coordinator has ended"); });
@@ -113,6 +113,8 @@ private:
   void end(const std::string& how) {
     if (!notes_.end.empty()) return;
     notes_.end = how;
+    // One thread writes the result, because ThreadSanitizer cannot see CAF move the actor.
+    result_ = notes_;
     quit();
     done_();
   }
@@ -120,7 +122,8 @@ private:
   role::coordinator::actor gateway_;
   const std::string path_;
   const int count_;
-  record& notes_;
+  record notes_;
+  record& result_;
   const std::function<void()> done_;
   std::uint64_t client_ = 0, tokens_ = 2, expected_ = 2;
   session_id session_;
