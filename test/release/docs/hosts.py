@@ -23,8 +23,9 @@ TOOLS = pathlib.Path("/usr/local/bin")
 INIT_PIDS = pathlib.Path("/usr/local/hosts")
 STAND_INS = {
     "sudo": 'exec "$@"',
+    # Without --root, the command would leave a chroot, such as that of ./dev in-debian.
     "ssh": '[ "$1" != -t ] || shift; host=$1; shift\n'
-           f'exec nsenter --all -t "$(cat {INIT_PIDS}/$host)" '
+           f'exec nsenter --all --root --wd -t "$(cat {INIT_PIDS}/$host)" '
            'env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c "cd /home && $*"',
     "scp": f'exec cp "$1" "$2" "/proc/$(cat {INIT_PIDS}/${{3%:}})/root/home"',
 }
