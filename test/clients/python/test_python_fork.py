@@ -14,9 +14,11 @@ from support.case import main
 from support.python_package import DEADLINE_S, PACKAGE, PythonCase
 
 PRELUDE = """
-import asyncio, contextlib, ctypes, logging, multiprocessing, os, sys, threading, time
+import asyncio, contextlib, ctypes, logging, multiprocessing, os, sys, threading, time, warnings
 import troupe, troupe.aio
 
+# Python 3.12 and later warn of every fork in a process with threads.
+warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
 URL, NAME = sys.argv[1:]
 PATH = f"/{NAME}"
 processes = multiprocessing.get_context("fork")
