@@ -192,7 +192,7 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                   missing);
   add_job_finding(
       facts,
-      {"scheduler_quota_full", "jobs that start no runs and drop output at a limit",
+      {"scheduler_quota_full", "jobs at a limit, which can miss runs and drop output",
        "run `troupe quota`. Delete runs, or raise the quota, max_mount_bytes or tree.max_bytes"},
       full);
   add_job_finding(facts,

@@ -126,7 +126,8 @@ void serve_check_backfill(call_context& in, calls::CheckBackfillParams::Reader p
   results.setFireTimes(static_cast<std::uint32_t>(report.fire_times));
   put_each(report.existing, results.initExisting(list_size(report.existing)));
   results.setMore(report.more);
-  results.setEvictedUntilMs(report.evicted_until);
+  results.setLeftOut(static_cast<std::uint32_t>(report.left_out));
+  results.setLeftOutUntilMs(report.left_out_until);
 }
 
 void plan_call(calls::RerunParams::Reader params, call_plan& plan) {

@@ -38,7 +38,7 @@ interface Scheduler {
                force :Bool $Recipe.addedIn(5)) -> () $Recipe.sessionless;
   # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
   # Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds 1.
-  # `force` includes the fire times whose history was evicted, which may have run already.
+  # `force` includes the fire times whose history was evicted or lost in a restore; they may have run.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
               priority :Int32, now :Bool $Recipe.addedIn(5))
@@ -143,10 +143,12 @@ interface Scheduler {
   checkBackfill @20 (job :Text $Recipe.jsonRequired, fromMs :Int64 $Recipe.timestamp,
                      untilMs :Int64 $Recipe.timestamp $Recipe.jsonRequired)
                 -> (fireTimes :UInt32, existing :List(RunFacts), more :Bool,
-                    evictedUntilMs :Int64 $Recipe.timestamp $Recipe.addedIn(5)) $Recipe.sessionless;
+                    leftOutUntilMs :Int64 $Recipe.timestamp $Recipe.addedIn(5),
+                    leftOut :UInt32 $Recipe.addedIn(5)) $Recipe.sessionless;
   # Returns the number of fire times in a range, and those of their runs that exist, which a
   # backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
-  # Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
+  # `left_out` of them may have run without a record, and need `force`. In the whole range, none
+  # after `left_out_until_ms` does.
 
   listWaiting @21 (after :Text) -> (kinds :List(WaitingKind), next :Text) $Recipe.sessionless;
   # Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may read.

@@ -32,16 +32,14 @@ scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
   return *zone;
 }
 
-/// Says which fire times need `--force`, and returns their number.
-std::size_t report_evicted(const tasks::check_backfill& range, task_door& door, workplace& at) {
-  const auto reply = door.call(range);
-  if (reply.fire_times <= reply.existing.size()) return 0;
-  const auto count = reply.fire_times - reply.existing.size();
-  at.err
-      << "troupe: leaving out " << (reply.more ? "at least " : "") << count_of(count, "fire time")
-      << " up to " << utc_text(epoch_ms(range.until) / 1000 * 1000)
-      << ": that history was evicted, so a run could be a repeat; --force includes that period\n";
-  return count;
+/// Says which fire times need `--force`.
+void report_left_out(const tasks::check_backfill_result& reply, workplace& at) {
+  if (reply.left_out == 0 && !reply.more) return;
+  at.err << "troupe: leaving out "
+         << (reply.more ? "some fire times" : count_of(reply.left_out, "fire time")) << " up to "
+         << utc_text(epoch_ms(reply.left_out_until) / 1000 * 1000)
+         << ": that history was evicted or lost in a restore, so a run could be a repeat; --force "
+            "includes that period\n";
 }
 
 /// The scheduler creates a backfill's runs after the call, so no reply can say that they wait.
@@ -65,11 +63,12 @@ void report_repair(const auto& reply, const task_wish& wish, workplace& at) {
            << wish.on.run << " --task TASK`\n";
 }
 
-void print_backfill(const tasks::check_backfill_result& reply, std::size_t evicted,
-                    const std::string& range, const task_wish& wish, workplace& at) {
+void print_backfill(const tasks::check_backfill_result& reply, const std::string& range,
+                    const task_wish& wish, workplace& at) {
   const std::size_t existing = reply.existing.size();
+  const std::size_t left_out = wish.force ? 0 : reply.left_out;
   const auto started =
-      reply.fire_times - std::min<std::size_t>(reply.fire_times, existing + evicted);
+      reply.fire_times - std::min<std::size_t>(reply.fire_times, existing + left_out);
   auto text = wish.on.job + " has " + (reply.more ? "more than " : "") +
               count_of(reply.fire_times, "fire time") + " " + range + "\nstarting " +
               (reply.more ? "at least " : "") + count_of(started, "run") +
@@ -101,11 +100,8 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto from = *range_start(wish.from, zone), until = *range_end(wish.until, zone);
   const auto reply = door.call_if_supported(
       tasks::check_backfill{wish.on.job, time_at(from), time_at(until), wish.mount});
-  const auto evicted_until = reply ? epoch_ms(reply->evicted_until) : 0;
-  const bool needs_force = evicted_until != 0 && from <= evicted_until;
-  const tasks::check_backfill evicted_range{wish.on.job, time_at(from),
-                                            time_at(std::min(until, evicted_until)), wish.mount};
-  const auto evicted = needs_force && !wish.force ? report_evicted(evicted_range, door, at) : 0;
+  const bool needs_force = reply && epoch_ms(reply->left_out_until) != 0;
+  if (needs_force && !wish.force) report_left_out(*reply, at);
   const bool waits = backfill_has_to_wait(wish, at);
   door.call(tasks::backfill{.job = wish.on.job,
                             .from = time_at(from),
@@ -120,7 +116,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto end = std::min(until, wall_clock_ms());
   const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
   if (reply)
-    print_backfill(*reply, evicted, range, wish, at);
+    print_backfill(*reply, range, wish, at);
   else
     at.show.record("{}", "starting the missing runs of " + wish.on.job + " " + range + "\n");
   return exit_ok;

@@ -357,7 +357,7 @@ void add_beginnings(declarer& to) {
                   "The maximum number of active backfill runs; implies --now")
       ->show_default();
   range.add_flag("--force", to.wish().force,
-                 "Include fire times whose history was evicted, although they may have run");
+                 "Include fire times that may have run, but whose history was evicted or lost");
   auto& dismiss = to.about(
       to.add("dismiss", "Drop fire times that are held after a restore", dismiss_fire_times, "etl"),
       0, 2);

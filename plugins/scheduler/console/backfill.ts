@@ -10,7 +10,7 @@ interface Backfill {
   fire_times: number;
   existing: Run[];
   more: boolean;
-  evicted_until_ms: number;
+  left_out: number;
 }
 
 /** Returns a function that gives the date of a moment in `zone`, as that date's midnight in UTC. */
@@ -48,18 +48,15 @@ function parseDate(text: string): number {
 async function report(context: Context,
                       range: { job: string; from_ms: number; until_ms: number }): Promise<Child> {
   const [{ ui }, { job }] = [context, range];
-  const check = (until_ms: number) =>
-    context.call<Backfill>("check_backfill", { ...range, until_ms });
-  const { fire_times, existing, more, evicted_until_ms } = await check(range.until_ms);
-  const old = evicted_until_ms >= Math.max(1, range.from_ms) &&
-    await check(Math.min(range.until_ms, evicted_until_ms));
-  const evicted = old ? old.fire_times - old.existing.length : 0;
+  const { fire_times, existing, more, left_out } =
+    await context.call<Backfill>("check_backfill", range);
   return [
     ui.stats([["Fire times", ui.format.count(fire_times)],
-      ["New runs", ui.format.count(fire_times - existing.length - evicted)],
+      ["New runs", ui.format.count(fire_times - existing.length - left_out)],
       ["Existing runs", ui.format.count(existing.length)]]),
-    evicted > 0 && ui.notice("warn", `Left out: ${evicted} of the fire times may have run, but ` +
-      "their history was evicted. “troupe tasks backfill --force” starts them."),
+    left_out > 0 && ui.notice("warn", `Left out: ${left_out} of the fire times may have run, but ` +
+      "their history was evicted or lost in a restore. " +
+      "“troupe tasks backfill --force” starts them."),
     more && ui.notice("info",
       "The range has further fire times. They are backfilled too, but not counted here."),
     existing.length > 0 && ui.card("These runs exist and are not repeated", ui.table([

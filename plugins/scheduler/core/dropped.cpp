@@ -1,6 +1,7 @@
 #include "core/dropped.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/layout.hpp"
 
@@ -14,6 +15,31 @@ bool continues_series(const dropped_range& series, const dropped_range& more) {
   if (more.no_room) return series.no_room;
   if (!more.repeated) return !more.active.empty() && series.why == more.why;
   return series.repeated && more.first > series.last && more.first - series.last <= max_gap;
+}
+
+/// Removes one range. Those of a restore prevent repeated runs, so they are merged instead, once
+/// they fill half of the record.
+void shorten_dropped(std::vector<dropped_range>& ranges) {
+  if (std::cmp_less_equal(std::ranges::count(ranges, true, &dropped_range::restored),
+                          most_ranges / 2)) {
+    ranges.erase(std::ranges::find(ranges, false, &dropped_range::restored));
+    return;
+  }
+  const auto gap = [](auto one, auto other) {
+    return std::max(one->first, other->first) - std::min(one->last, other->last);
+  };
+  auto older = ranges.end(), newer = ranges.end();
+  for (auto one = ranges.begin(); one != ranges.end(); ++one) {
+    for (auto other = one + 1; one->restored && other != ranges.end(); ++other) {
+      if (!other->restored || (older != newer && gap(one, other) >= gap(older, newer))) continue;
+      older = one;
+      newer = other;
+    }
+  }
+  newer->first = std::min(newer->first, older->first);
+  newer->last = std::max(newer->last, older->last);
+  newer->dismissed = newer->dismissed && older->dismissed;
+  ranges.erase(older);
 }
 
 }  // namespace
@@ -44,7 +70,7 @@ bool remember(dropped_record& record, dropped_range more) {
     return false;
   }
   ranges.push_back(std::move(more));
-  if (ranges.size() > most_ranges) ranges.erase(ranges.begin());
+  if (ranges.size() > most_ranges) shorten_dropped(ranges);
   return true;
 }
 

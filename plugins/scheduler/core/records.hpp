@@ -35,7 +35,7 @@ struct schedule_gaps {
 
 struct backfill_options {
   bool now = false;    ///< The runs neither wait for the job's other runs, nor delay them.
-  bool force = false;  ///< The range includes the fire times whose history was evicted.
+  bool force = false;  ///< The range includes the fire times that may have run without a record.
   std::string user = {};
   bool operator==(const backfill_options&) const = default;
 };

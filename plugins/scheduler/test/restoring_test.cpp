@@ -1,6 +1,7 @@
 /// The rules after a restore that the model does not cover.
 #include <catch2/catch.hpp>
 
+#include "decisions/runs/backfill_report.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/restoring.hpp"
 #include "desk.hpp"
@@ -77,6 +78,50 @@ TEST_CASE("a restore holds the rest of a backfill, and a new backfill starts it"
   mount.decide(request);
   const auto resumed = mount.fire_job();
   CHECK((resumed.active.size() == 1 && resumed.held == std::vector{last}));
+}
+
+TEST_CASE("a backfill needs force for a lost fire time that is dismissed or was never held") {
+  restored_mount mount;
+  const auto first = mount.fire_job().next, last = first + 2 * one_day;
+  mount.pass(3 * one_day);
+  mount.restore();
+  REQUIRE(mount.fire_job().held == std::vector{last});
+  std::vector expected{run_of(first - one_day)};
+  if (GENERATE(false, true))
+    mount.decide([](book& with) { dismiss_held(with, "pay", ""); });
+  else
+    expected.push_back(run_of(last));
+  mount.decide([&](book& with) {
+    for (instant later = last + 1; later < last + 100; ++later)
+      remember(*with.dropped("pay"), {later, later, later, drop_reason::missed, ""});
+    const auto report = report_backfill(with, "pay", first - one_day, last);
+    CHECK(report.left_out == 4 - expected.size());
+    CHECK(report.left_out_until == (expected.size() == 1 ? last : last - one_day));
+    backfill(with, "pay", first - one_day, last, 10);
+  });
+  CHECK(mount.fire_job().active == expected);
+  mount.decide([&](book& with) { backfill(with, "pay", first, last, 10, {.force = true}); });
+  CHECK(mount.fire_job().active.size() == 4);
+}
+
+TEST_CASE("a backfill starts only the held fire times after many single dismissals") {
+  restored_mount mount;
+  const auto last = mount.fire_job().next - one_day, first = last - 59 * one_day;
+  const auto request = [&](book& with) { backfill(with, "pay", first, last, 100); };
+  mount.decide(request);
+  mount.restore();
+  REQUIRE(mount.fire_job().held.size() == 60);
+  std::vector<std::string> held;
+  for (int day = 0; day < 60; ++day) {
+    const auto run = run_of(first + day * one_day);
+    if (day % 3 == 1)
+      held.push_back(run);
+    else
+      mount.decide([&](book& with) { dismiss_held(with, "pay", run); });
+  }
+  CHECK(mount.decide([](book& with) { return with.dropped("pay")->ranges.size(); }) == most_ranges);
+  mount.decide(request);
+  CHECK(mount.fire_job().active == held);
 }
 
 TEST_CASE("one range names the part of a backfill that a restore cannot hold") {

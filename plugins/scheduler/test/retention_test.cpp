@@ -149,7 +149,7 @@ TEST_CASE("retention: an evicted fire time runs again only with force", "[retent
   const auto first = desk.run_schedule();
   desk.compact_after(retention_minute, "/");
   CHECK(desk.decide([&](book& with) {
-    return report_backfill(with, "j", first, first).evicted_until;
+    return report_backfill(with, "j", first, with.now()).left_out_until;
   }) == first + retention_hour);
   CHECK_THAT(desk.explain(run_of(first)), Catch::Contains("--force"));
   SECTION("in a backfill") {

@@ -83,7 +83,7 @@ private:
          ", and the others copy its tree.");
     if (runs_in_place_) restore_in_place(order);
     start_all("Start the members in this order, and do not continue after an error");
-    note("\nThen give the clients the new addresses: see docs/operate/disaster.md.");
+    note("\nIf the addresses have changed, tell the clients: see docs/operate/disaster.md.");
   }
 
   void restore_in_place(const site_restore& order) {

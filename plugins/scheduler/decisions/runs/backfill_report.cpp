@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "decisions/runs/archive.hpp"
+#include "decisions/runs/restoring.hpp"
 #include "decisions/runs/triggers.hpp"
 
 namespace scheduler {
@@ -38,6 +39,15 @@ bool find_archived_runs(book& with, const std::string& folder, fire_time_runs& r
   return false;
 }
 
+/// Returns the end of the latest range that a restore has dropped, of those that begin by `until`.
+instant last_lost(book& with, const std::string& job, instant until) {
+  instant last = 0;
+  if (const auto* dropped = with.dropped(job))
+    for (const auto& range : dropped->ranges)
+      if (range.restored && range.first <= until) last = std::max(last, range.last);
+  return last;
+}
+
 }  // namespace
 
 backfill_report report_backfill(book& with, const std::string& job, instant from, instant until) {
@@ -47,8 +57,6 @@ backfill_report report_backfill(book& with, const std::string& job, instant from
   if (report.more) times.pop_back();
   report.fire_times = times.size();
   if (times.empty()) return report;
-  if (const auto watermark = evictions_of(with, job).fire_time; times.front() <= watermark)
-    report.evicted_until = watermark;
   fire_time_runs runs;
   for (const auto due : times)
     runs[run_of(due)] = read_run(with, with.paths().runs(job), run_of(due), false);
@@ -59,6 +67,13 @@ backfill_report report_backfill(book& with, const std::string& job, instant from
     if (date < first_day || find_archived_runs(with, history + "/" + date, runs, budget)) continue;
     report.more = true;
     break;
+  }
+  const auto watermark = evictions_of(with, job).fire_time;
+  const auto last = std::min(until, std::max(watermark, last_lost(with, job, until)));
+  if (last >= times.front()) report.left_out_until = last;
+  for (const auto due : times) {
+    if (due > last || runs[run_of(due)]) continue;
+    if (due <= watermark || lost_and_dropped_until(with, job, due) != 0) ++report.left_out;
   }
   for (auto& [name, run] : runs) {
     if (!run) continue;

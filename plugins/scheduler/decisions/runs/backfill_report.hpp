@@ -13,7 +13,8 @@ struct backfill_report {
   std::size_t fire_times = 0;       ///< At most 1,000.
   std::vector<run_facts> existing;  ///< The runs that these fire times have, oldest first.
   bool more = false;                ///< The report does not cover the whole range.
-  instant evicted_until = 0;        ///< The job's watermark, if the range begins at or below it.
+  std::size_t left_out = 0;         ///< So many of the fire times need `force`.
+  instant left_out_until = 0;       ///< In the whole range, no later fire time needs `force`.
 };
 
 backfill_report report_backfill(book& with, const std::string& job, instant from, instant until);

@@ -92,7 +92,7 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   const auto run = what.run.empty() ? run_of(what.last) : what.run;
   const std::string subject = what.run.empty() ? "the fire time" : "the event or followed run";
   const std::string advice =
-      what.restored ? "; backfill it only if it has not run"
+      what.restored ? "; if it has not run, start it with `troupe tasks backfill --force`"
       : what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
                       : "; to avoid this, change the settings in parentheses";
   if (remember(record, std::move(what))) {

@@ -132,6 +132,18 @@ void dismiss_held(book& with, const std::string& job, const std::string& run) {
   held.erase(first, end);
 }
 
+instant lost_and_dropped_until(book& with, const std::string& job, instant due) {
+  const auto* dropped = with.dropped(job);
+  if (dropped == nullptr) return 0;
+  instant until = 0;
+  for (const auto& range : dropped->ranges)
+    if (range.restored && range.first <= due) until = std::max(until, range.last);
+  const auto& held = trigger_of(with, job).held;
+  if (const auto next = std::ranges::lower_bound(held, due); next != held.end())
+    until = std::min(until, *next - 1);
+  return until >= due ? until : 0;
+}
+
 std::string held_range(const trigger_record& trigger) {
   const auto& held = trigger.held;
   if (held.empty()) return {};

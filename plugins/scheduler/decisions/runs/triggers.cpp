@@ -33,13 +33,13 @@ bool was_run(book& with, const std::string& job, instant due) {
   return with.run(job, run_of(due)) != nullptr || find_archived(with, job, run_of(due));
 }
 
-/// Reports fire times that start no runs, because they are at or below the job's watermark.
-void note_evicted(book& with, const std::string& job, instant first, instant last) {
+/// Reports fire times that start no runs, because they may have run without a record.
+void note_unrecorded(book& with, const std::string& job, instant first, instant last) {
   with.seen.notices.push_back(
       {"scheduler_instant_dropped", job, run_of(last), "",
        "the fire times from " + run_of(first) + " to " + run_of(last) +
-           " started no runs, because their history was evicted and they may have run already; "
-           "`troupe tasks backfill --force` starts them"});
+           " started no runs, because they may have run already, and their history was evicted or "
+           "lost in a restore; `troupe tasks backfill --force` starts them"});
 }
 
 /// `step` is the clock step that has just been noticed, or 0.
@@ -96,7 +96,7 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
       continue;
     }
     if (!later && one <= evictions_of(with, job).fire_time) {
-      note_evicted(with, job, one, one);
+      note_unrecorded(with, job, one, one);
       continue;
     }
     if (!later && hold_if_lost(with, job, one)) continue;
@@ -131,10 +131,11 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
     const auto due = when ? next_after(*when, trigger.backfill_from - 1) : std::nullopt;
     if (!due || *due > trigger.backfill_until) return end_backfill(trigger);
     if (!was_run(with, job, *due)) {
-      const auto watermark = evictions_of(with, job).fire_time;
-      if (*due <= watermark && !trigger.backfill.force) {
-        note_evicted(with, job, *due, std::min(watermark, trigger.backfill_until));
-        trigger.backfill_from = watermark + 1;
+      const auto unrecorded =
+          std::max(evictions_of(with, job).fire_time, lost_and_dropped_until(with, job, *due));
+      if (*due <= unrecorded && !trigger.backfill.force) {
+        note_unrecorded(with, job, *due, std::min(unrecorded, trigger.backfill_until));
+        trigger.backfill_from = unrecorded + 1;
         continue;
       }
       if (predates_restore && hold_if_lost(with, job, *due)) {

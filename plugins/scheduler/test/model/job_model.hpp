@@ -84,6 +84,21 @@ public:
     backfill_takes_turns_ = is_exclusive() && !now && at_a_time == 1;
   }
 
+  /// Drops all held fire times. Returns false if there are none.
+  bool dismiss() {
+    if (held.empty()) return false;
+    dismissed_.emplace_back(*held.begin(), *held.rbegin());
+    held.clear();
+    return true;
+  }
+
+  /// Whether a backfill leaves this fire time out.
+  [[nodiscard]] bool is_dismissed(const std::string& name) const {
+    return !held.contains(name) && std::ranges::any_of(dismissed_, [&](const auto& range) {
+      return range.first <= name && name <= range.second;
+    });
+  }
+
   /// The job's timer rings.
   void ring() {
     std::erase_if(line_, [&](const auto& entry) {
@@ -239,6 +254,7 @@ private:
   void continue_backfill() {
     for (; is_backfill_due(); backfill.pop_front()) {
       if (backfill.front().empty() || runs.contains(backfill.front())) continue;
+      if (is_dismissed(backfill.front())) continue;
       if (lost_before_backfill_ != lost_until) {
         held.insert(backfill.front());
         continue;
@@ -254,6 +270,7 @@ private:
   scheduler::overlap_rules rules_;
   std::multimap<instant, std::string> line_;  ///< Waiting runs and queued fire times, by arrival.
   std::vector<std::string> active_;
+  std::vector<std::pair<std::string, std::string>> dismissed_;
   std::size_t backfill_limit_ = 0;
   instant lost_before_backfill_ = 0;
   bool backfill_takes_turns_ = false;

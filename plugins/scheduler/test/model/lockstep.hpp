@@ -103,8 +103,7 @@ public:
 
   void dismiss(const std::string& job) {
     note("dismiss " + job);
-    call(!std::exchange(state.models.at(job).held, {}).empty(),
-         [&](book& with) { dismiss_held(with, job, ""); });
+    call(state.models.at(job).dismiss(), [&](book& with) { dismiss_held(with, job, ""); });
   }
 
   void fill_quota(const std::string& full_job) {
@@ -435,6 +434,7 @@ private:
     const auto& model = state.models.at(job);
     const bool is_passed = from == origin::backfill && std::ranges::count(model.backfill, run) == 0;
     if ((from == origin::fire_time || is_passed) && model.held.contains(run)) return true;
+    if (is_passed && model.is_dismissed(run)) return true;
     if (from > origin::event || !server.has_node(server.common.paths.dropped(job))) return false;
     return server.decide([&](book& with) {
       if (from != origin::fire_time)

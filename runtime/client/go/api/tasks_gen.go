@@ -31,14 +31,16 @@ func (c Tasks) AppendLogs(ctx context.Context, p TasksAppendLogsParams) error {
 
 // Backfill: Starts a run for each fire time in a range, with a limit on the runs that are active at
 // once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
-// exceeds 1. `force` includes the fire times whose history was evicted, which may have run already.
+// exceeds 1. `force` includes the fire times whose history was evicted or lost in a restore; they
+// may have run.
 func (c Tasks) Backfill(ctx context.Context, p TasksBackfillParams) error {
 	return Do(ctx, c.Caller, c.route("backfill", false), p)
 }
 
 // CheckBackfill: Returns the number of fire times in a range, and those of their runs that exist,
 // which a backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further
-// ones. Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
+// ones. `left_out` of them may have run without a record, and need `force`. In the whole range,
+// none after `left_out_until_ms` does.
 func (c Tasks) CheckBackfill(ctx context.Context, p TasksCheckBackfillParams) (TasksCheckBackfillResult, error) {
 	return Send[TasksCheckBackfillResult](ctx, c.Caller, c.route("check_backfill", false), p)
 }
@@ -209,9 +211,10 @@ type TasksCheckBackfillParams struct {
 }
 
 type TasksCheckBackfillResult struct {
-	EvictedUntilMs int64           `json:"evicted_until_ms"`
 	Existing       []TasksRunFacts `json:"existing"`
 	FireTimes      int64           `json:"fire_times"`
+	LeftOut        int64           `json:"left_out"`
+	LeftOutUntilMs int64           `json:"left_out_until_ms"`
 	More           bool            `json:"more"`
 }
 

@@ -34,8 +34,8 @@ class Tasks(_api.Calls[_api.CallerT]):
                  wait_ms: int | None = None) -> _api.Request[None]:
         """Starts a run for each fire time in a range, with a limit on the runs that are active at
         once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
-        exceeds 1. `force` includes the fire times whose history was evicted, which may have run
-        already.
+        exceeds 1. `force` includes the fire times whose history was evicted or lost in a restore;
+        they may have run.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -48,7 +48,8 @@ class Tasks(_api.Calls[_api.CallerT]):
                        until_ms: int) -> _api.Request[CheckBackfillResult]:
         """Returns the number of fire times in a range, and those of their runs that exist, which a
         backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
-        Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
+        `left_out` of them may have run without a record, and need `force`. In the whole range, none
+        after `left_out_until_ms` does.
         """
         return _api.recipe(self, "check_backfill", CheckBackfillResult, {
             "from_ms": from_ms, "job": job, "until_ms": until_ms})
@@ -298,9 +299,10 @@ class LogChunk:
 
 @dataclass(frozen=True, kw_only=True)
 class CheckBackfillResult:
-    evicted_until_ms: int = 0
     existing: list[RunFacts]
     fire_times: int
+    left_out: int = 0
+    left_out_until_ms: int = 0
     more: bool
 
 

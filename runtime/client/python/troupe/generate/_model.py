@@ -19,7 +19,7 @@ RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json"
 # Programs that construct such a type, as tests do, need not give them.
 ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}],
                 "Caller": [{"grants"}],
-                "CheckBackfillResult": [{"evicted_until_ms"}],
+                "CheckBackfillResult": [{"left_out", "left_out_until_ms"}],
                 "ControlResult": [{"followers", "waiting"}],
                 "DescribeTaskResult": [{"masking"}],
                 "DescribeResult": [{"receiver"}],

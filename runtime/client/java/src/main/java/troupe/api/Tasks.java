@@ -33,7 +33,8 @@ public final class Tasks {
   /**
    * Starts a run for each fire time in a range, with a limit on the runs that are active at once.
    * Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds
-   * 1. `force` includes the fire times whose history was evicted, which may have run already.
+   * 1. `force` includes the fire times whose history was evicted or lost in a restore; they may
+   * have run.
    */
   public void backfill(BackfillParams params) {
     route("backfill", false).send(caller, params, Empty.class);
@@ -42,7 +43,8 @@ public final class Tasks {
   /**
    * Returns the number of fire times in a range, and those of their runs that exist, which a
    * backfill does not repeat. Both cover at most 1,000 fire times; `more` reports further ones.
-   * Fire times up to `evicted_until_ms` may have run without a record, and need `force`.
+   * `left_out` of them may have run without a record, and need `force`. In the whole range, none
+   * after `left_out_until_ms` does.
    */
   public CheckBackfillResult checkBackfill(CheckBackfillParams params) {
     return route("check_backfill", false).send(caller, params, CheckBackfillResult.class);
@@ -268,11 +270,11 @@ public final class Tasks {
     public CheckBackfillParams untilMs(long value) { untilMs = value; return this; }
   }
 
-  public record CheckBackfillResult(long evictedUntilMs, List<RunFacts> existing, long fireTimes,
-      boolean more) {
+  public record CheckBackfillResult(List<RunFacts> existing, long fireTimes, long leftOut,
+      long leftOutUntilMs, boolean more) {
     /** Leaves the components of later releases empty. */
     public CheckBackfillResult(List<RunFacts> existing, long fireTimes, boolean more) {
-      this(0L, existing, fireTimes, more);
+      this(existing, fireTimes, 0L, 0L, more);
     }
   }
 
