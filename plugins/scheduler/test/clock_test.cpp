@@ -92,10 +92,16 @@ struct clock_world : scheduler_tests::simulated::world {
   /// All instants of the day were dealt with, and no run of them is active.
   bool is_over(const std::string& job) {
     const auto bytes = ensemble.client(1).get(clock_paths.trigger(job));
+    // The run that stands for the day's missed fire times can belong to the next day.
+    auto last = next_midnight;
+    dropped_record dropped;
+    if (const auto data = ensemble.client(1).get(clock_paths.dropped(job));
+        data && decode(*data, dropped))
+      last = std::max(last, dropped.ranges.back().last + often);
     trigger_record trigger;
-    return bytes && decode(*bytes, trigger) && trigger.last >= next_midnight &&
+    return bytes && decode(*bytes, trigger) && trigger.last >= last &&
            std::none_of(trigger.active.begin(), trigger.active.end(),
-                        [](const auto& one) { return due_of(one) <= next_midnight; });
+                        [&](const auto& one) { return due_of(one) <= last; });
   }
 
   /// The instants for which this task was done, each as often as it was.
