@@ -20,6 +20,7 @@ OLD, NEW = (FOLDER / f"libtroupe_ledger_v{release}.so" for release in (1, 2))
 LEDGERS = """  ledger: { type: recipe.ledger, mount: /ledger, key: "${KEY}", %s }
   tally: { type: recipe.tally, mount: /tally }
 """
+# No follower may have this mount while the leader lacks it, because the leader would hand over.
 LOCKS = "  locks: { type: recipe.lock, mount: /locks }\n"
 # A paused member stays connected for longer than a request waits for its report.
 PATIENT = ["peers.silence=30s", "broadcast.sync_limit=30s"]
@@ -27,14 +28,16 @@ PATIENT = ["peers.silence=30s", "broadcast.sync_limit=30s"]
 
 class MemberReports(unittest.TestCase):
 
-    def start(self, settings=()):
+    def start(self, settings=(), more=""):
         self.ensemble = Ensemble(settings=settings)
         self.addCleanup(self.ensemble.remove)
         self.core = self.ensemble.files[1].read_text().partition("  locks: ")[0]
         for number in self.ensemble.ports:
-            self.configure(number)
+            self.configure(number, more=more)
         self.leader = self.ensemble.start_all()
         self.follower, self.third = sorted(set(self.ensemble.ports) - {self.leader})
+        for number in self.ensemble.ports:
+            wait_until(self.api(number).serves, "the API")
 
     def configure(self, number, plugin=OLD, options="note: same", more=""):
         plugins = f'plugins: [ lock, {{ path: "{plugin}" }} ]'
@@ -73,8 +76,8 @@ class MemberReports(unittest.TestCase):
         return run_troupe(*words, "--server", address, code=code)
 
     def test_differences_begin_and_end(self):
-        self.start()
-        self.restart(self.follower, plugin=NEW, options="currency: USD, note: other", more=LOCKS)
+        self.start(more=LOCKS)
+        self.restart(self.follower, plugin=NEW, options="currency: USD, note: other")
         self.expect_counts(plugin=1, mount=1, schema=2, option=1)
 
         answer = self.api(self.leader).get("/members/reports").ok()
@@ -84,7 +87,7 @@ class MemberReports(unittest.TestCase):
         others, odd = sorted([self.leader, self.third]), [self.follower]
         self.assertEqual(found.pop(("plugin", "ledger")), {"1.0.0": others, "2.0.0": odd})
         self.assertEqual(found.pop(("mount", "/locks")),
-                         {"not mounted": others, "recipe.lock": odd})
+                         {"not mounted": odd, "recipe.lock": others})
         self.assertEqual(found.pop(("option", "currency of /ledger")), {"EUR": others, "USD": odd})
         self.assertEqual(set(found), {("schema", "/ledger"), ("schema", "/tally")})
         self.assertNotIn(b"secret-of", answer.body)
@@ -93,7 +96,7 @@ class MemberReports(unittest.TestCase):
         self.assertIn(f"USD on member {self.follower}", "".join(warnings))
         self.assertEqual(self.logged(self.leader, "members_agree"), [])
 
-        self.restart(self.follower)
+        self.restart(self.follower, more=LOCKS)
         self.expect_counts()
         self.assertEqual(len(self.logged(self.leader, "members_differ")), 5)
         self.assertEqual(len(self.logged(self.leader, "members_agree")), 5)
@@ -105,9 +108,9 @@ class MemberReports(unittest.TestCase):
             self.configure(number, **deployment)
             self.native(number, "reload")
 
-        reload(self.follower, more=LOCKS)
+        reload(self.leader, more=LOCKS)
         self.expect_counts(mount=1)
-        reload(self.follower)
+        reload(self.leader)
         self.expect_counts()
         reload(self.follower, options="note: same, max_mount_bytes: 1MiB")
         self.expect_counts(option=1)
