@@ -11,6 +11,7 @@ interface Backfill {
   existing: Run[];
   more: boolean;
   left_out: number;
+  left_out_until_ms: number;
 }
 
 /** Returns a function that gives the date of a moment in `zone`, as that date's midnight in UTC. */
@@ -48,17 +49,18 @@ function parseDate(text: string): number {
 async function report(context: Context,
                       range: { job: string; from_ms: number; until_ms: number }): Promise<Child> {
   const [{ ui }, { job }] = [context, range];
-  const { fire_times, existing, more, left_out } =
+  const { fire_times, existing, more, left_out, left_out_until_ms } =
     await context.call<Backfill>("check_backfill", range);
+  const omitted = more && left_out_until_ms > 0 ? "some" : left_out;
   return [
     ui.stats([["Fire times", ui.format.count(fire_times)],
       ["New runs", ui.format.count(fire_times - existing.length - left_out)],
       ["Existing runs", ui.format.count(existing.length)]]),
-    left_out > 0 && ui.notice("warn", `Left out: ${left_out} of the fire times may have run, but ` +
+    omitted !== 0 && ui.notice("warn", `Left out: ${omitted} of the fire times may have run, but ` +
       "their history was evicted or lost in a restore. " +
       "“troupe tasks backfill --force” starts them."),
     more && ui.notice("info",
-      "The range has further fire times. They are backfilled too, but not counted here."),
+      "The range has further fire times. The backfill covers them, but these counts do not."),
     existing.length > 0 && ui.card("These runs exist and are not repeated", ui.table([
       ["Run", ({ run }) => ui.link(runHref(context, job, run), run)],
       ["State", run => stateBadge(context, run)],

@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 """Failed jobs on the scheduler's page, and the buttons that repair them."""
 
+import tempfile
+
 from support import servers
 from support.api import Api
 from support.browser import HOSTILE, LONG_SESSIONS, SESSION_MS, BrowserCase
 from support.case import main
 from support.ports import free_port
+from support.secure import run_troupe
 from support.servers import wait_until
 
 
@@ -20,7 +23,7 @@ class JobRepairs(BrowserCase):
 
     def serve(self, **options):
         self.api = Api(free_port())
-        self.enterContext(servers.Troupe(servers.troupe_config("single.yaml"), {
+        self.server = self.enterContext(servers.Troupe(servers.troupe_config("single.yaml"), {
             "http.listen": f"127.0.0.1:{self.api.port}", **LONG_SESSIONS, **options}))
         wait_until(self.api.serves, "the API")
         self.worker = self.api.session(SESSION_MS)
@@ -204,6 +207,26 @@ class JobRepairs(BrowserCase):
         self.finish("load")
         self.finish("load")
         browser.see("20250328T230000Z", "20250330T220000Z", within="table")
+
+    def test_a_long_backfill_says_that_it_leaves_out_lost_fire_times(self):
+        native = f"127.0.0.1:{free_port()}"
+        browser = self.serve(**{"native.listen": native})
+        backup = self.enterContext(tempfile.TemporaryDirectory()) + "/saved"
+        self.call("define_job", job=chain("etl", "load", schedule="@every 1s"))
+        run_troupe("backup", "save", backup, "--server", native)
+        known = len(self.call("list_runs", job="etl")["runs"])
+        wait_until(lambda: len(self.call("list_runs", job="etl")["runs"]) > known, "a lost run")
+        self.server.stop()
+        run_troupe("backup", "restore", backup, "--replace",
+                   "--data-dir", str(self.server.data_dir))
+        self.server.start()
+        wait_until(lambda: run_troupe("tasks", "dismiss", "etl", "--server", native,
+                                      code=None).returncode == 0, "a held fire time")
+        self.open("job/etl")
+        browser.click("Backfill")
+        browser.fill(**{"from": "2025-01-01", "until": "2099-01-01"})
+        browser.click("Start")
+        browser.see("Left out: some of the fire times", within="dialog")
 
     def see_report(self, *counts):
         self.browser.wait(lambda: self.browser.texts("dialog .stats dd") == list(map(str, counts)),
