@@ -89,6 +89,20 @@ class AfterRestore(CommandCase):
         self.restore("saved --replace --run-missed")
         wait_until(lambda: self.runs("pay") >= {first, second, third}, "the missed runs")
 
+    def test_a_paused_job_backfills_lost_fire_times_with_force(self):
+        self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s")
+        self.addCleanup(self.troupe, "tasks", "delete", "bill")
+        self.troupe("tasks", "pause", "bill")
+        self.back_up()
+        known = self.runs("bill")
+        self.troupe("tasks", "resume", "bill")
+        wait_until(lambda: len(self.runs("bill") - known) >= 2, "two runs", poll_s=0.2)
+        lost = min(self.runs("bill") - known)
+        self.restore()
+        self.troupe("tasks", "backfill", "bill", lost, lost, "--force")
+        self.troupe("tasks", "resume", "bill")
+        wait_until(lambda: lost in self.runs("bill"), "the backfill", poll_s=0.2)
+
     def test_a_surviving_session_gets_tokens_above_the_lost_ones(self):
         def fence():
             polled = wait_until(lambda: self.call("tasks", "poll", worker="w", wait_ms=1000)[

@@ -104,6 +104,33 @@ TEST_CASE("a backfill needs force for a lost fire time that is dismissed or was 
   CHECK(mount.fire_job().active.size() == 4);
 }
 
+TEST_CASE("a backfill in a pause after a restore starts the runs that its report has counted") {
+  restored_mount mount;
+  const bool all_jobs = GENERATE(false, true), force = GENERATE(false, true);
+  const bool is_late = GENERATE(false, true);
+  const auto set_paused = [&](bool paused) {
+    mount.decide(
+        [&](book& with) { all_jobs ? pause_all(with, paused) : pause_job(with, "pay", paused); });
+  };
+  const auto first = mount.fire_job().next, last = first + 2 * one_day;
+  set_paused(true);
+  mount.pass(3 * one_day);
+  mount.restore();
+  if (is_late) mount.pass(2 * one_day);  // A newer fire time replaces the one that would be held.
+  const auto report =
+      mount.decide([&](book& with) { return report_backfill(with, "pay", first, last); });
+  CHECK(report.left_out == (is_late ? 3U : 2U));
+  CHECK(report.left_out_until == (is_late ? last : last - one_day));
+  mount.decide([&](book& with) { backfill(with, "pay", first, last, 10, {.force = force}); });
+  mount.pass(one_day);
+  REQUIRE(mount.fire_job().active.empty());
+  set_paused(false);
+  auto resumed = mount.fire_job();
+  CHECK(std::erase_if(resumed.active, [&](const auto& run) { return run > run_of(last); }) == 1);
+  CHECK(resumed.active.size() == 3 - (force ? 0 : report.left_out));
+  CHECK(resumed.held.empty());
+}
+
 TEST_CASE("a backfill starts only the held fire times after many single dismissals") {
   restored_mount mount;
   const auto last = mount.fire_job().next - one_day, first = last - 59 * one_day;

@@ -69,11 +69,16 @@ backfill_report report_backfill(book& with, const std::string& job, instant from
     break;
   }
   const auto watermark = evictions_of(with, job).fire_time;
-  const auto last = std::min(until, std::max(watermark, last_lost(with, job, until)));
+  const auto undecided = undecided_lost_fire_times(with, job).dropped;
+  auto last = std::max(watermark, last_lost(with, job, until));
+  if (undecided && undecided->first <= until) last = std::max(last, undecided->second);
+  last = std::min(last, until);
   if (last >= times.front()) report.left_out_until = last;
   for (const auto due : times) {
     if (due > last || runs[run_of(due)]) continue;
-    if (due <= watermark || lost_and_dropped_until(with, job, due) != 0) ++report.left_out;
+    const bool will_be_dropped = undecided && undecided->first <= due && due <= undecided->second;
+    if (due <= watermark || will_be_dropped || lost_and_dropped_until(with, job, due) != 0)
+      ++report.left_out;
   }
   for (auto& [name, run] : runs) {
     if (!run) continue;

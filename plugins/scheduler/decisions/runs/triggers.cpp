@@ -71,16 +71,43 @@ void note_existing_run(book& with, const std::string& job, instant due) {
   note_dropped(with, job, std::move(repeated));
 }
 
+misfire_rules misfire_rules_of(const job_definition& definition) {
+  auto rules = definition.misfire;
+  // What the job's own jitter delays is not late.
+  rules.tolerance += definition.spread;
+  if (rules.start_deadline > 0) rules.start_deadline += definition.spread;
+  return rules;
+}
+
+bool schedule_is_paused(book& with, const std::string& job) {
+  return with.job(job)->paused || all_are_paused(with);
+}
+
+/// Holds or drops a paused job's lost fire times now, if its backfill covers some. Otherwise the
+/// length of the pause would decide which of them the backfill starts.
+void decide_lost_fire_times(book& with, const std::string& job, const job_definition& definition) {
+  auto& trigger = trigger_of(with, job);
+  const auto lost = undecided_lost_fire_times(with, job);
+  if (!lost.newest || trigger.backfill_from > *lost.newest ||
+      trigger.backfill_until <= trigger.last)
+    return;
+  if (lost.dropped) {
+    const auto [first, last] = *lost.dropped;
+    note_missed(with, job, *schedule_of(with, definition),
+                {first, last, 0, drop_reason::missed, ""}, 0);
+  }
+  for (const auto due : lost.fire)
+    hold_if_lost(with, job, due);
+  trigger.last = *lost.newest;
+}
+
 /// Begins what is due by the schedule, as far as there is room.
 void begin_due(book& with, const std::string& job, const job_definition& definition,
                duration step) {
   const auto when = schedule_of(with, definition);
   if (!when || !may_look_back(with)) return;
   auto& trigger = trigger_of(with, job);
-  auto rules = definition.misfire;
-  // What the job's own jitter delays is not late.
-  rules.tolerance += definition.spread;
-  if (rules.start_deadline > 0) rules.start_deadline += definition.spread;
+  const auto rules = misfire_rules_of(definition);
   const auto due = due_within(*when, trigger.last, with.now(), rules, most_instants,
                               trigger.gaps.missed_until - definition.spread);
   if (due.dropped) {
@@ -318,6 +345,23 @@ instant sla_start(book& with, const std::string& job, const run_record& run) {
   return std::min(run.due + gaps.step, gaps.stepped_at);
 }
 
+due_instants undecided_lost_fire_times(book& with, const std::string& job) {
+  const auto* trigger = with.trigger(job);
+  const auto end = lost_interval_end(with);
+  if (trigger == nullptr || trigger->last >= end) return {};
+  const auto& definition = newest_definition(with, job);
+  const auto when = schedule_of(with, definition);
+  if (!when) return {};
+  const auto missed_until = schedule_is_paused(with, job) ? with.now() : trigger->gaps.missed_until;
+  auto due = due_within(*when, trigger->last, with.now(), misfire_rules_of(definition),
+                        most_instants, missed_until - definition.spread);
+  if (due.newest) due.newest = last_within(*when, trigger->last, std::min(*due.newest, end));
+  if (!due.newest) return {};
+  std::erase_if(due.fire, [end](instant time) { return time > end; });
+  if (due.dropped) due.dropped->second = std::min(due.dropped->second, *due.newest);
+  return due;
+}
+
 std::vector<instant> backfill_times(book& with, const std::string& job, instant from, instant until,
                                     std::size_t limit) {
   const auto when = schedule_of(with, newest_definition(with, job));
@@ -350,6 +394,7 @@ void backfill(book& with, const std::string& job, instant from, instant until,
   trigger.backfill_active = at_a_time;
   trigger.backfill = options;
   trigger.lost_until = with.mount_trigger().lost_until;
+  if (schedule_is_paused(with, job)) decide_lost_fire_times(with, job, definition);
   arm_trigger(with, job);
 }
 

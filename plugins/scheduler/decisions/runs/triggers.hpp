@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "core/firing.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -37,6 +38,10 @@ void end_pause(book& with, const std::string& job);
 
 /// The calendar time from which a run's SLA counts. It leaves out a clock step before the start.
 instant sla_start(book& with, const std::string& job, const run_record& run);
+
+/// Returns the fire times of a restore's lost interval that the job's schedule has not reached, as
+/// in a pause. If the schedule continued now, it would hold `fire` and drop `dropped`.
+due_instants undecided_lost_fire_times(book& with, const std::string& job);
 
 /// The first `limit` fire times that a backfill of [from, until] covers, oldest first.
 std::vector<instant> backfill_times(book& with, const std::string& job, instant from, instant until,
