@@ -100,8 +100,11 @@ class History(unittest.TestCase):
                     ensemble.start(2)
                 else:
                     ensemble.send(2, signal.SIGCONT)
-                self.assertEqual(ensemble.wait(), 1)
-                self.assertEqual(self.client(ensemble.hosts_of(2)).get_children("/all"), ["a"])
+                # Member 2 leads if init_limit expires again after it has stored the history.
+                ensemble.wait()
+                for number in (1, 2):
+                    reader = self.client(ensemble.hosts_of(number))
+                    self.assertEqual(reader.get_children("/all"), ["a"])
 
     def test_single_server_founds_an_ensemble(self):
         ensemble = self.made()
