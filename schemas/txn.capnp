@@ -27,6 +27,7 @@ enum MemberSupport {
   reserved3 @3;
   level4 @4;
   level5 @5;
+  level6 @6;
 }
 
 enum TxnKind {
