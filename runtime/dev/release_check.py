@@ -42,6 +42,7 @@ PARTS = {
     "disaster": Part(("disaster-test",)),
     "chart-objects": Part(("chart-check",)),
     "chart": Part(("chart-test",)),
+    "upgrade-0.5.0": Part(("upgrade-test", "0.5.0")),
     "upgrade-0.4.0": Part(("upgrade-test", "0.4.0")),
     "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
     "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),

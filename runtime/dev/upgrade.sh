@@ -3,8 +3,8 @@
 : "${root:?}" "${with_harness:?}"
 
 # The releases for `./dev upgrade-test` and `./dev bench --against`, and the default of the former.
-declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f)
-previous_release=0.4.0
+declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f [0.5.0]=34f78051)
+previous_release=0.5.0
 
 # install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
 # continues at the next call, because the extracted files have the time of the commit.
@@ -49,6 +49,8 @@ command_upgrade_test() {
   if [[ $release == 0.4.0 ]]; then
     "${with_harness[@]}" "$root/test/recipes/test_alerts.py" Upgrade
     "${with_harness[@]}" "$root/test/release/compat/test_run_upgrade.py"
+  fi
+  if [[ $release != 0.[23].0 ]]; then
     "${with_harness[@]}" "$root/test/release/compat/test_snapshot_upgrade.py"
   fi
   exec "${with_harness[@]}" "$root/test/release/compat/test_upgrade_under_load.py"

@@ -173,7 +173,7 @@ class AfterRestore(CommandCase):
         self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1],
                          "fenced")
 
-    @upgrades_from("0.3.0", "0.4.0")
+    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
     def test_a_released_reader_neither_skips_nor_repeats(self):
         def publish(*texts):
             self.call("topics", "publish", topic="old", messages=[{"data": text} for text in texts])

@@ -15,7 +15,7 @@ from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGR
                              upgrades_from)
 from support.restores import HistoryCase
 
-HOLD = "broadcast.max_level=4"
+HOLD = "broadcast.max_level=5"
 CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
 WITHOUT_RECIPES = """troupe: 1
 node: { id: 1, data_dir: ./data }
@@ -77,13 +77,13 @@ class Rise(LevelCase):
         self.restart(ensemble, 1, TRIMMED_LOG)
         self.restart(ensemble, 2, TRIMMED_LOG)
         self.expect_obstacle(ensemble, "member 3 has max_level")
-        self.expect_level(ensemble, 4)
-        self.assertEqual(str(self.ask(ensemble, 1, "status")["feature_level"]), "4")
+        self.expect_level(ensemble, 5)
+        self.assertEqual(str(self.ask(ensemble, 1, "status")["feature_level"]), "5")
 
         ensemble.end(3, signal.SIGTERM)
         self.expect_obstacle(ensemble, "member 3 is absent")
         diagnosis = self.ask(ensemble, ensemble.wait(), "doctor")
-        self.assertEqual(diagnosis["feature_level"], 4)
+        self.assertEqual(diagnosis["feature_level"], 5)
         self.assertEqual([found["members"] for found in diagnosis["findings"]
                           if found["check"] == "level"], [[3]])
 
@@ -118,7 +118,7 @@ class Rise(LevelCase):
 
     def test_a_single_server(self):
         server = self.single({"broadcast.max_level": "3"})
-        for option, level in (("3", 3), ("4", 4), ("3", 4), ("5", 5), ("4", 5)):
+        for option, level in (("3", 3), ("4", 4), ("3", 4), ("5", 5), ("6", 6), ("5", 6)):
             server.set_option("broadcast.max_level", option)
             server.start()
             self.create(server.address, [])
@@ -147,7 +147,7 @@ class Rise(LevelCase):
         servers.wait_until(lambda: marked_level(server.data_dir) == 4, "the directory's mark")
 
 
-@upgrades_from("0.3.0", "0.4.0")
+@upgrades_from("0.3.0", "0.4.0", "0.5.0")
 class WithPreviousRelease(LevelCase):
 
     def previous_ensemble(self):
@@ -167,7 +167,7 @@ class WithPreviousRelease(LevelCase):
         return run(PREVIOUS_PROGRAM, "backup", "restore", self.save(ensemble, 1), "--data-dir",
                    pathlib.Path(ensemble.folder, "restored"))
 
-    @upgrades_from("0.4.0")
+    @upgrades_from("0.4.0", "0.5.0")
     def test_an_upgraded_follower_shows_the_findings_of_an_older_leader(self):
         ensemble = self.stopped_ensemble(["tree.enforce_quota=true"])
         ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)

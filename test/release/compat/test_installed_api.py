@@ -133,7 +133,7 @@ class InstalledApi(unittest.TestCase):
         (project / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(versions LANGUAGES CXX)\n"
             "find_package(Troupe ${WANTED} REQUIRED)\n")
-        for version in ("0.1", "0.2", "0.3", "0.3.0", "0.4", "0.4.0"):
+        for version in ("0.1", "0.2", "0.3", "0.3.0", "0.4", "0.4.0", "0.5", "0.5.0"):
             self.build(project, f"-DWANTED={version}")
         with self.assertRaisesRegex(AssertionError, r'requested\s+version\s+"0.999"'):
             self.build(project, "-DWANTED=0.999")

@@ -114,7 +114,7 @@ def consume_with_kazoo(ensemble, journal, stop):
         client.close()
 
 
-@upgrades_from("0.3.0", "0.4.0")
+@upgrades_from("0.3.0", "0.4.0", "0.5.0")
 class SharedQueue(unittest.TestCase):
 
     def setUp(self):

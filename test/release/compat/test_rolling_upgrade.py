@@ -56,7 +56,7 @@ class RollingUpgrade(AccidentCase):
         self.assertEqual(self.answer_to_old_hello(ensemble), REFUSAL)
         self.assertEqual(self.created(ensemble.address(3)), list(range(10)))
 
-    @upgrades_from("0.3.0", "0.4.0")
+    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
     def test_a_new_worker_serves_old_members(self):
         ensemble = Ensemble()
         self.addCleanup(ensemble.remove)
@@ -227,7 +227,7 @@ class Downgrade(AccidentCase):
                 expect_same_result(caller.post(*request), first, request[0])
         self.assertEqual(caller.post("/recipes/queues/stats", {"queue": "q"})["ready"], 3)
 
-    @upgrades_from("0.3.0", "0.4.0")
+    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
     def test_the_previous_release_is_refused_once_max_level_is_gone(self):
         def wait_for_level(level):
             servers.wait_until(lambda: all(ensemble.facts(number, "tree")["feature_level"] == level
@@ -261,7 +261,7 @@ class Downgrade(AccidentCase):
         self.assertEqual(self.created(ensemble.address(3)), list(range(3)))
 
 
-@upgrades_from("0.2.0", "0.3.0", "0.4.0")
+@upgrades_from("0.2.0", "0.3.0", "0.4.0", "0.5.0")
 class RestoreDuringUpgrade(HistoryCase):
 
     def test_members_of_the_previous_release_are_evidence(self):
@@ -288,7 +288,7 @@ class RestoreDuringUpgrade(HistoryCase):
 
 class DoctorDuringUpgrade(DoctorCase):
 
-    @upgrades_from("0.3.0", "0.4.0")
+    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
     def test_a_member_of_the_previous_release(self):
         ensemble = self.ensemble()
         ensemble.programs[3] = PREVIOUS_PROGRAM

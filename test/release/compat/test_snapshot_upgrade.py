@@ -15,7 +15,7 @@ SHORT_LOG = ("log.segment_bytes=64KiB", "log.first_segment_bytes=16KiB", "log.sn
              "log.snapshot_log_bytes=64KiB", "broadcast.keep_bytes=4KiB")
 
 
-@upgrades_from("0.4.0")
+@upgrades_from("0.4.0", "0.5.0")
 class Snapshots(unittest.TestCase):
 
     def client(self, hosts):

@@ -86,7 +86,7 @@ def keep_lock(caller):
         yield caller.post("/txn", {"operations": [{"op": "guard", "path": path, "token": token}]})
 
 
-@upgrades_from("0.2.0", "0.3.0", "0.4.0")
+@upgrades_from("0.2.0", "0.3.0", "0.4.0", "0.5.0")
 class UpgradeUnderLoad(unittest.TestCase):
 
     def setUp(self):
@@ -180,7 +180,7 @@ class UpgradeUnderLoad(unittest.TestCase):
                         (self.upgrade, 2), (self.lead, 2), (self.lead, 3),
                         (self.upgrade, 3), (self.lead, 3), (self.crash, 3))
 
-    @upgrades_from("0.3.0", "0.4.0")
+    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
     def test_max_level_keeps_the_way_back(self):
         self.take_steps(*((self.upgrade_and_hold, number) for number in (1, 2, 3)),
                         (self.lead, 1), (self.crash, 1),

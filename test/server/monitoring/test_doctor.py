@@ -33,7 +33,7 @@ class SingleServer(DoctorCase):
         server = self.serve()
         self.expect([])
         self.assertEqual(self.troupe("doctor").stdout,
-                         "OK: no findings on the single server; feature level 5\n")
+                         "OK: no findings on the single server; feature level 6\n")
         self.assertRegex(self.troupe("recipe", "list").stdout,
                          r"/troupe/locks +locks +recipe\.lock +lock [\d.]+ +[\d.]+\w*B +none\n")
         self.assertEqual(self.troupe("recipe", "resume", "locks").stdout,
@@ -102,7 +102,7 @@ class Members(DoctorCase):
         leader = ensemble.start_all()
         self.expect([], *AS_ADMIN)
         self.assertEqual(self.troupe("doctor", *AS_ADMIN).stdout,
-                         f"OK: no findings on 3 members; member {leader} leads; feature level 5\n")
+                         f"OK: no findings on 3 members; member {leader} leads; feature level 6\n")
         self.assertIn("--auth", self.expect(["unknown quarantine", "unknown report"])["report"])
         self.assertIsNone(self.recipes()["locks"]["bytes"])
         self.troupe("recipe", "resume", "locks", code=3)

@@ -87,10 +87,10 @@ TEST_CASE("feature level: a learner lowers its requirement only with its leader'
 TEST_CASE("feature level: every level survives the released flags", "[level]") {
   join request;
   request.offer.program = GENERATE(feature_level::v0_1, feature_level::v0_2, feature_level::v0_3,
-                                   feature_level::v0_4, feature_level::v0_5);
+                                   feature_level::v0_4, feature_level::v0_5, feature_level::v0_6);
   request.offer.max_level = feature_level::v0_3;
-  const auto required =
-      GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4, feature_level::v0_5);
+  const auto required = GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4,
+                                 feature_level::v0_5, feature_level::v0_6);
   const auto decoded = codec::decode(codec::encode({1, request, {}, required}));
   REQUIRE(decoded);
   CHECK(std::get<join>(decoded->body).offer.program == request.offer.program);

@@ -60,19 +60,20 @@ TEST_CASE("feature level: level 4 is required for good, also after a snapshot", 
   CHECK(level_after_offer(restarted, second_holds) == feature_level::v0_4);
 }
 
-TEST_CASE("feature level: level 4 stays until every member offers 5, which is permanent",
+TEST_CASE("feature level: a level stays until every member offers the next, which is permanent",
           "[level]") {
   const auto limit = GENERATE(level_limit::older_release, level_limit::max_level);
-  const level_status held{feature_level::v0_4, limit, {2}};
+  const auto old = GENERATE(feature_level::v0_4, feature_level::v0_5);
+  const auto next = static_cast<feature_level>(static_cast<int>(old) + 1);
+  const level_status held{old, limit, {2}};
   fixture server, restarted;
-  REQUIRE(level_after_offer(server, held) == feature_level::v0_4);
-  CHECK(level_after_offer(server, {.level = feature_level::v0_5, .absent = server_id{2}}) ==
-        feature_level::v0_4);
-  CHECK(server.tree_.preparing().take_required_level() == feature_level::v0_4);
-  CHECK(level_after_offer(server, {feature_level::v0_5}) == feature_level::v0_5);
+  REQUIRE(level_after_offer(server, held) == old);
+  CHECK(level_after_offer(server, {.level = next, .absent = server_id{2}}) == old);
+  CHECK(server.tree_.preparing().take_required_level() == old);
+  CHECK(level_after_offer(server, {next}) == next);
   reload(server, restarted);
-  CHECK(level_after_offer(restarted, held) == feature_level::v0_5);
-  CHECK(restarted.tree_.preparing().take_required_level() == feature_level::v0_5);
+  CHECK(level_after_offer(restarted, held) == next);
+  CHECK(restarted.tree_.preparing().take_required_level() == next);
 }
 
 TEST_CASE("feature level: a decision's refusal names the member", "[level]") {
@@ -103,7 +104,8 @@ TEST_CASE("feature level: the stored codes are those of the formats", "[level]")
                                                                  {feature_level::v0_3, 1},
                                                                  {feature_level::v0_2, 2},
                                                                  {feature_level::v0_4, 4},
-                                                                 {feature_level::v0_5, 5}}));
+                                                                 {feature_level::v0_5, 5},
+                                                                 {feature_level::v0_6, 6}}));
   CHECK(int{codec::code_of_level(level)} == code);
   CHECK(codec::level_of_code(static_cast<std::uint16_t>(code)) == level);
   txn newer;
