@@ -62,6 +62,7 @@ troupe_add_plugin(
           core/subtrees.cpp
           core/survey.cpp
           core/token_floor.cpp
+          core/unused_containers.cpp
           core/wait_graph.cpp
           core/wait_graph_permits.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"

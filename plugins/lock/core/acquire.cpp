@@ -12,6 +12,7 @@
 #include "core/semaphore.hpp"
 #include "core/sharing.hpp"
 #include "core/token_floor.hpp"
+#include "core/unused_containers.hpp"
 
 namespace locks {
 
@@ -389,6 +390,9 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
     auto next = plan_for(tree, rules, want, ask.who);
     if (!next || next->make)  // who may not is not told of others' claims either
       if (auto wrong = sites.cannot_use(want.path)) return *std::move(wrong);
+    if (!next && next.error().kind == refusal_kind::foreign_node &&
+        remove_unused_containers(tree, rules.how, want.path))
+      next = plan_for(tree, rules, want, ask.who);
     if (!next) return next.error();
     free = free && (next->make ? next->free : next->now.held);
     plans.push_back(std::move(*next));

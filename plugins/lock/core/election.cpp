@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/access.hpp"
+#include "core/unused_containers.hpp"
 
 namespace locks {
 
@@ -18,7 +19,7 @@ std::tuple<std::int32_t, bool, std::string> place_of(const claim_name& parsed,
 answer_or_refusal<election_look> look_at_election(troupe::decision_tree& tree,
                                                   const mount_rules& rules, const std::string& path,
                                                   bool with_claims) {
-  const auto queue = claims::read(tree, rules.how, path);
+  const auto queue = read_beside_unused_containers(tree, rules.how, path);
   if (!queue) return queue.error();
   election_look seen;
   seen.is_public = is_public(tree, path);

@@ -1,13 +1,14 @@
 #include "core/listing.hpp"
 
 #include "core/access.hpp"
+#include "core/unused_containers.hpp"
 
 namespace locks {
 
 answer_or_refusal<std::vector<listed_claim>>
 list(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path) {
   if (auto wrong = check_path(rules, path)) return *std::move(wrong);
-  const auto queue = claims::read(tree, rules.how, path);
+  const auto queue = read_beside_unused_containers(tree, rules.how, path);
   if (!queue) return queue.error();
   const auto holders = who_holds(tree, path, queue.value()).holders;
   auto next = holders.begin();  // they are in the same order
