@@ -13,7 +13,7 @@ class liveness {
 public:
   enum class advice {
     nothing,
-    ping,       ///< nothing was said for a quarter of the timeout
+    ping,       ///< nothing was said for a quarter of the timeout, or for 24 s
     reconnect,  ///< nothing of what was said was answered for half of the timeout
     lost,       ///< no server was heard of for the whole timeout
   };
@@ -44,17 +44,22 @@ public:
   [[nodiscard]] monotonic_time next() const {
     const auto end = confirmed_ + timeout_;
     if (!is_connected_) return end;
-    const auto ping = said_ + timeout_ / 4;
+    const auto ping = said_ + ping_interval();
     return std::min({end, ping, waits_ ? waiting_since_ + timeout_ / 2 : ping});
   }
   [[nodiscard]] advice look(monotonic_time now) const {
     if (now - confirmed_ >= timeout_) return advice::lost;
     if (!is_connected_) return advice::nothing;
     if (waits_ && now - waiting_since_ >= timeout_ / 2) return advice::reconnect;
-    return now - said_ >= timeout_ / 4 ? advice::ping : advice::nothing;
+    return now - said_ >= ping_interval() ? advice::ping : advice::nothing;
   }
 
 private:
+  /// The limit keeps a proxy from closing the connection as idle.
+  [[nodiscard]] nanoseconds ping_interval() const {
+    return std::min<nanoseconds>(timeout_ / 4, milliseconds{24'000});
+  }
+
   nanoseconds timeout_{0};
   monotonic_time confirmed_;  ///< from this moment on a server may count
   monotonic_time said_, waiting_since_;

@@ -9,7 +9,7 @@ import (
 
 const (
 	maxEarlierAttempts = 2
-	maxRenewal         = 240 * time.Second // A wait beyond maxWaitMs is renewed at least this often.
+	maxRenewal         = 24 * time.Second // A wait beyond idleWait is renewed at least this often.
 )
 
 var (
@@ -22,8 +22,7 @@ var (
 // as the call has no open attempt.
 type overlap struct {
 	transport *transport
-	renewal   time.Duration // If set, an attempt gets a successor at this age.
-	open      []*attempt    // The oldest first.
+	open      []*attempt // The oldest first.
 	ended     chan *attempt
 }
 
@@ -35,13 +34,8 @@ type attempt struct {
 	err     error
 }
 
-func (t *transport) newOverlap(r request) *overlap {
-	o := &overlap{transport: t, ended: make(chan *attempt)}
-	if r.Wait > maxWaitMs*time.Millisecond {
-		// A proxy may end a long request, and a firewall may forget its connection.
-		o.renewal = shorter(3*t.timeout, maxRenewal)
-	}
-	return o
+func (t *transport) newOverlap() *overlap {
+	return &overlap{transport: t, ended: make(chan *attempt)}
 }
 
 // attempt starts an attempt, and returns its result or that of an earlier one. It also reports how
@@ -82,7 +76,9 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 			newest.cancel() // A write that is still connecting need not leave the call in doubt.
 			isAborted = true
 		case <-check.C:
-			isDue := o.renewal != 0 && since(start) >= o.renewal || r.idle != nil && r.idle.Err() != nil
+			// A proxy may end a long request, and a firewall may forget its connection.
+			isDue := r.Wait > idleWait && since(start) >= shorter(3*t.timeout, maxRenewal) ||
+				r.idle != nil && r.idle.Err() != nil
 			if r.isRepeatable() && !isAborted && (isDue || t.members.hasLeft(member, r.Wait > 0)) {
 				return nil, 1, errSuperseded
 			}

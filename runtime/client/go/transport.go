@@ -111,7 +111,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 	if !r.isRepeatable() || len(r.Body) > maxSmallBody {
 		share = r.limit / shorter(time.Duration(len(t.members.urls)), membersPerTimeout)
 	}
-	open := t.newOverlap(r)
+	open := t.newOverlap()
 	defer open.close()
 	start, inDoubt, tlsFailures := time.Now(), false, 0
 	for next, backoff := r, 10*time.Millisecond; ctx.Err() == nil; next = r.waitingOnly(r.Wait - since(start)) {

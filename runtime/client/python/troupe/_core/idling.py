@@ -6,9 +6,8 @@ import dataclasses
 import time
 from collections.abc import Callable, Iterator
 
-from .transport import Request
+from .transport import MAX_SILENT_WAIT_S, Request
 
-IDLE_WAIT_S = 25.0  # Many proxies end a request after 30 s.
 # Polls stay short for this long after a failure or a new session, because only a poll's result
 # ends a helper's outage.
 SETTLE_S = 10.0
@@ -31,4 +30,4 @@ def prolonged(request: Request, disturbed_at: float) -> Request:
     stop = _stop.get()
     if stop is None or not request.wait or stop() or time.monotonic() < disturbed_at + SETTLE_S:
         return request
-    return dataclasses.replace(request.waiting_only(IDLE_WAIT_S), stop=stop)
+    return dataclasses.replace(request.waiting_only(MAX_SILENT_WAIT_S), stop=stop)

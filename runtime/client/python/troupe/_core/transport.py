@@ -32,7 +32,8 @@ MAX_SMALL_BODY_BYTES = 64 << 10
 RETRY_WINDOW_S = 120  # The server keeps the record of a write for this long, beside its wait.
 PROBE_TIMEOUT_S = 1.0
 MAX_WAIT_MS = 300_000  # The server's limit for a call, except for those of the lock recipe.
-MAX_RENEWAL_S = 240  # A longer wait is renewed after three timeouts, and at least this often.
+MAX_SILENT_WAIT_S = 25  # Many proxies end a request after 30 s.
+MAX_RENEWAL_S = 24  # A longer wait is renewed after three timeouts, and at least this often.
 CHECK_S = 0.25  # How often a silent attempt looks for a failover, and for an earlier response.
 MAX_EARLIER_ATTEMPTS = 2
 RETRIED_STATUSES = (408, 429, 502, 503, 504)
@@ -267,8 +268,7 @@ class Overlap:
         self._request = request
         self._open: list[Exchange] = []  # The oldest first.
         # A proxy may end a long request, and a firewall may forget its connection.
-        self._renewal = (min(3 * transport.timeout, MAX_RENEWAL_S)
-                         if request.wait * 1000 > MAX_WAIT_MS else math.inf)
+        self._renewal = min(3 * transport.timeout, MAX_RENEWAL_S)
 
     async def attempt(self, exchange: "Exchange", timeout: float) -> Response | None:
         """Returns None if the next attempt is due without a failure. Raises one of FAILURES."""
@@ -312,7 +312,8 @@ class Overlap:
         return self._request.is_repeatable and (
             self._transport.connections.has_left(exchange.member, self._request.wait > 0)
             or exchange.request.stop is not None and exchange.request.stop()
-            or time.monotonic() >= exchange.start + self._renewal)
+            or exchange.request.wait > MAX_SILENT_WAIT_S
+            and time.monotonic() >= exchange.start + self._renewal)
 
     def _has_arrived(self, exchange: "Exchange") -> bool:
         """No server acknowledges a wait, so the evidence is the success of a much later request."""

@@ -17,7 +17,7 @@ public final class Session implements Caller {
   /** How long a {@code close} waits for the server. */
   static final Duration CLOSE_LIMIT = Duration.ofSeconds(3);
   /** Many proxies end a request after 30 s. */
-  private static final Duration IDLE_WAIT = Duration.ofSeconds(25);
+  static final Duration IDLE_WAIT = Duration.ofSeconds(25);
   private static final Request KEEPALIVE = Request.harmless("POST", "/v1/sessions/keepalive", null);
   /** At most so many start in the second half of the timeout. */
   private static final int SPARE_KEEPALIVES = 10;

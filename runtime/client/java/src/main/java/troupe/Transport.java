@@ -44,7 +44,7 @@ final class Transport {
   private static final int MAX_SMALL_BODY_BYTES = 64 << 10;
   private static final long MAX_BACKOFF_MS = 250;
   private static final Duration RETRY_WINDOW = Duration.ofSeconds(120); // The life of a key.
-  private static final Duration MAX_RENEWAL = Duration.ofSeconds(240);
+  private static final Duration MAX_RENEWAL = Duration.ofSeconds(24);
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(250);
   private static final Duration SETTLE_TIME = Duration.ofSeconds(10);
   private static final int MAX_EARLIER_ATTEMPTS = 2;
@@ -186,15 +186,11 @@ final class Transport {
    */
   private final class Overlap implements AutoCloseable {
     private final Request request;
-    private final Duration renewal; // An attempt gets a successor at this age.
     private final List<Exchange> open = new ArrayList<>(); // The oldest first.
     private final BlockingQueue<Exchange> ended = new LinkedBlockingQueue<>();
 
     Overlap(Request request) {
       this.request = request;
-      // A proxy may end a long request, and a firewall may forget its connection.
-      renewal = request.waitTime().compareTo(Request.MAX_WAIT) <= 0 ? Deadline.FOREVER
-          : Deadline.min(timeout.multipliedBy(3), MAX_RENEWAL);
     }
 
     /** Returns any attempt's response, or null if the next attempt is due without a failure. */
@@ -252,7 +248,7 @@ final class Transport {
     private boolean needsSuccessor(Exchange exchange) {
       return request.effect() != Request.Effect.UNREPEATABLE
           && (members.hasLeft(exchange.route, !request.waitTime().isZero())
-              || exchange.sent.plus(renewal).hasPassed());
+              || exchange.renewal.hasPassed());
     }
 
     /** Ignores the refusal of a write, because a later attempt may still take effect. */
@@ -276,6 +272,7 @@ final class Transport {
     private final String member;
     private final String credentials = authorization;
     private final Deadline sent = Deadline.now();
+    private final Deadline renewal; // When the attempt gets a successor.
 
     /** Opens a stream on the current member. It ends when any request finds the member silent. */
     Exchange(Request request, BodyHandler<byte[]> handler, Signal cancel) {
@@ -288,6 +285,9 @@ final class Transport {
         Members.Route route) {
       this.route = route;
       member = route.url();
+      // A proxy may end a long request, and a firewall may forget its connection.
+      renewal = sent.plus(request.waitTime().compareTo(Session.IDLE_WAIT) <= 0 ? Deadline.FOREVER
+          : Deadline.min(timeout.multipliedBy(3), MAX_RENEWAL));
       if (Thread.currentThread().isInterrupted()) {
         throw TroupeException.Interrupted.restoringStatus();
       }
