@@ -13,7 +13,8 @@ interface Coordination {
   openSession @1 (wish :SessionWish) -> (opening :Opening);
   # Goes on with a session in a new connection. `seen` is the newest zxid that the client was told;
   # a server that is behind it refuses with `behind`. A session that is gone, or a wrong password,
-  # is `sessionExpired`: the client never gets another session instead.
+  # is `sessionExpired`: the client never gets another session instead. If a restore has lost
+  # `seen`, the session expires.
   resumeSession @2 (id :UInt64, password :Data, seen :UInt64, wish :SessionWish) -> (opening :Opening);
   # Applies this server's edited deployment file (docs/operate/reload.md), for administrators. It
   # needs no session, so a server without a quorum takes it as the first call of a connection.

@@ -111,7 +111,10 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
 }
 
 void session_actor::sessions_changed(const role::tree::session_changes& message) {
-  if (message.reset) deadlines_.clear();
+  if (message.reset) {
+    deadlines_.clear();
+    restores_ = message.restores;
+  }
   // Troupe sets the key with its first transaction, so a session from before it is ZooKeeper's.
   const bool are_imported = message.reset && message.secret.empty();
   if (are_imported) imported_.clear();

@@ -45,6 +45,7 @@ private:
 
   // session_moves.cpp
   void resume(const role::session::resume& message);
+  void expire_after_restore(const role::session::resume& message, zxid lost);
   void resume_here(const role::session::resume& message);
   void verify(const role::session::resume& message);
   void confirm(const role::session::resume& message);
@@ -99,6 +100,7 @@ private:
   hearsay hearsay_;
   std::string secret_;
   std::set<session_id> imported_;  ///< The sessions that ZooKeeper opened.
+  std::vector<restore_info> restores_;
   bool serving_ = false;
   bool leading_ = false;
   bool ensemble_ = false;  ///< there are other servers

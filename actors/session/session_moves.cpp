@@ -4,7 +4,9 @@
 #include <utility>
 
 #include <troupe/base/session_password.hpp>
+#include <troupe/sdk/log.hpp>
 
+#include "actors/session/core/lost_zxids.hpp"
 #include "actors/session/session_actor.hpp"
 
 namespace troupe::session {
@@ -26,10 +28,30 @@ void session_actor::resume(const role::session::resume& message) {
           ? !message.refuse_imported && is_session_password({}, message.session, message.password)
           : !knows_passwords() || is_session_password(secret_, message.session, message.password);
   if (!may_be_right) return refuse(message);
+  for (const auto seen : message.seen)
+    if (is_lost(seen, restores_)) return expire_after_restore(message, seen);
   if (message.verify_only) return verify(message);
   if (decides()) return resume_here(message);
   const auto asked = waiting_.emplace(++last_claim_, message).first;
   if (serving_) ask_leader({*asked});
+}
+
+/// The client may believe that it holds a lock which the restored tree lacks. If the close fails,
+/// the session ends by its timeout, because its client no longer renews it.
+void session_actor::expire_after_restore(const role::session::resume& message, zxid lost) {
+  refuse(message);
+  const bool is_password_checked = knows_passwords() || imported_.contains(message.session);
+  if (!serving_ || !is_password_checked || !deadlines_.find(message.session)) return;
+  if (const auto left_out = expiry_lines_.take(clock_.now())) {
+    sdk::log::info("session_saw_lost_writes", {{"session", to_string(message.session)},
+                                               {"client_zxid", to_string(lost)},
+                                               {"left_out", *left_out}});
+  }
+  role::broadcast::submit submit;
+  auto& request = submit.requests.emplace_back();
+  request.session = message.session;
+  request.op = close_session_op{close_cause::expired};
+  broadcast_.send(std::move(submit));
 }
 
 void session_actor::verify(const role::session::resume& message) {

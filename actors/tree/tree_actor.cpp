@@ -128,12 +128,14 @@ caf::behavior tree_actor::make_behavior() {
           tree_.committed().access().set_aliases(m.mount, m.limits->aliases);
           flush_policy();
         }
+        tree_.preparing().room().forget(m.mount);
         tree_.preparing().guards().set(std::move(m.mount), std::move(m.guard));
       },
       [this](const role::reload::mount_removed& m) {
         tree_.committed().remove_mount(m.mount);
         tree_.committed().access().set_aliases(m.mount, {});
         flush_policy();
+        tree_.preparing().room().forget(m.mount);
         tree_.preparing().guards().set(m.mount, nullptr);
       },
       [this](const sdk::reconfigure& m) {
@@ -473,6 +475,8 @@ void tree_actor::tell_everything() {
   role::tree::session_changes all;
   all.reset = true;
   all.secret = tree_.committed().secret();
+  if (const auto* record = tree_.committed().find(restores_path))
+    all.restores = decode_restores(tree_.committed().nodes().data(*record));
   for (const auto& [id, session] : tree_.committed().sessions().all()) {
     if (!session.ending())
       all.changes.emplace_back(role::tree::session_changes::opened{id, session.timeout});

@@ -202,6 +202,7 @@ void api_host::acquire_session(pending& request) {
     wish.timeout = token->timeout;
     wish.resumes = token->session;
     wish.password = token->password;
+    wish.seen_elsewhere = token->seen;
     ++request.resumes;
   }
   if (!wish.resumes) wish.who = request.ticket.caller();

@@ -106,6 +106,8 @@ struct session_wish {
   zxid seen;  ///< the newest zxid that the client knows of
   std::unique_ptr<watcher_sink> watcher;
   std::string client_name;
+  /// Like `seen`, these expire the session if a restore has lost one. This server may be behind.
+  std::vector<zxid> seen_elsewhere = {};
 };
 
 }  // namespace troupe::rpc

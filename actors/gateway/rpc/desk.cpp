@@ -87,10 +87,13 @@ void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   client.watcher = std::move(wish.watcher);
   client.client_name = std::move(wish.client_name);
   client.resumes = static_cast<bool>(wish.resumes);
-  if (client.resumes)
-    core_.resume(client, wish.resumes, std::move(wish.password), wish.timeout);
-  else
+  if (client.resumes) {
+    if (wish.seen != zxid{}) wish.seen_elsewhere.push_back(wish.seen);
+    core_.resume(client, wish.resumes, std::move(wish.password), wish.timeout,
+                 std::move(wish.seen_elsewhere));
+  } else {
     core_.open(client, wish.timeout, client.caller);
+  }
   core_.hint().heard(client.link, now_);
 }
 

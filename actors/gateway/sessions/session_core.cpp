@@ -95,23 +95,25 @@ std::uint64_t session_core::open(session_client& client, milliseconds timeout, i
 }
 
 void session_core::resume(session_client& client, session_id session, std::string password,
-                          milliseconds timeout) {
+                          milliseconds timeout, std::vector<zxid> seen) {
   const auto ticket = client.handshake_ = next_number();
   handshakes_.emplace(ticket, handshake{client.id_, session});
   resuming_.emplace(session, ticket);
   turn_.resumes.push_back({lane_, ticket, session, std::move(password), timeout});
   turn_.resumes.back().refuse_imported = access_->mode() == access_mode::on;
+  turn_.resumes.back().seen = std::move(seen);
   want_turn();
 }
 
-void session_core::verify(session_client& client, session_id session, std::string password) {
-  resume(client, session, std::move(password), {});
+void session_core::verify(session_client& client, session_id session, std::string password,
+                          zxid seen) {
+  resume(client, session, std::move(password), {}, {seen});
   turn_.resumes.back().verify_only = true;
 }
 
 void session_core::check(session_client& client, session_id session, std::string password,
-                         milliseconds timeout) {
-  resume(client, session, std::move(password), timeout);
+                         milliseconds timeout, zxid seen) {
+  resume(client, session, std::move(password), timeout, {seen});
   turn_.resumes.back().check_only = true;
 }
 

@@ -105,15 +105,16 @@ public:
 
   /// Returns the ticket. A session whose client is removed before it exists is closed again.
   std::uint64_t open(session_client& client, milliseconds timeout, identities caller = {});
+  /// `seen` is as in `role::session::resume`.
   void resume(session_client& client, session_id session, std::string password,
-              milliseconds timeout);
+              milliseconds timeout, std::vector<zxid> seen = {});
   /// Like `resume`, but needs no leader and does not prove that the session is alive. The client
   /// must not write.
-  void verify(session_client& client, session_id session, std::string password);
+  void verify(session_client& client, session_id session, std::string password, zxid seen);
   /// Like `resume`, but leaves the session's deadline and owner as they are. The client must
   /// `resume` before it writes.
-  void check(session_client& client, session_id session, std::string password,
-             milliseconds timeout);
+  void check(session_client& client, session_id session, std::string password, milliseconds timeout,
+             zxid seen);
   /// Gives a session to the client, and takes it from its previous holder.
   void grant(session_client& client, const role::tree::session_reply& reply);
   /// The client no longer holds the session, and is not notified of its end.

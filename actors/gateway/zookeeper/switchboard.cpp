@@ -246,13 +246,14 @@ bool switchboard::refuse_if_ahead(connection& from, const connect_request& reque
 void switchboard::admit(connection& from, const connect_request& request) {
   if (refuse_if_ahead(from, request, core_.applied())) return;
   const milliseconds timeout{request.timeout_ms};
+  const zxid seen{static_cast<std::uint64_t>(request.last_zxid_seen)};
   if (!request.session) {
     core_.open(from, timeout, from.who());
   } else if (from.may_renew()) {
-    core_.resume(from, request.session, request.password, timeout);
+    core_.resume(from, request.session, request.password, timeout, {seen});
   } else {
     from.defer_resume(request);
-    core_.check(from, request.session, request.password, timeout);
+    core_.check(from, request.session, request.password, timeout, seen);
   }
 }
 
@@ -293,7 +294,8 @@ void switchboard::resume_read_only(connection& from, const read_result& listed) 
     return from.close("this server is read-only, and does not know the session");
   if (listed.sessions.front().ephemerals != 0)
     return from.close("this server is read-only, and the session owns ephemeral znodes");
-  core_.verify(from, request.session, std::move(request.password));
+  core_.verify(from, request.session, std::move(request.password),
+               zxid{static_cast<std::uint64_t>(request.last_zxid_seen)});
 }
 
 void switchboard::close_read_only(std::string_view reason) {

@@ -33,6 +33,22 @@ bool is_allowed_host(std::string_view authority, const std::vector<std::string>&
          });
 }
 
+std::vector<zxid> last_zxids_of(const api_headers& headers) {
+  std::vector<zxid> all;
+  if (!headers.last_zxid) return all;
+  for (std::string_view rest = *headers.last_zxid; !rest.empty();) {
+    const auto item = rest.substr(0, rest.find(','));
+    const auto value = parse_integer<std::uint64_t>(without_blanks(item));
+    if (!value || all.size() == api_limits::last_zxids) {
+      throw bad_request("the header Troupe-Last-Zxid must be a value of Troupe-Zxid, or up to " +
+                        std::to_string(api_limits::last_zxids) + " of them with commas between");
+    }
+    all.push_back(zxid{*value});
+    rest.remove_prefix(std::min(item.size() + 1, rest.size()));
+  }
+  return all;
+}
+
 }  // namespace
 
 void check_origin(const api_request& request, const std::vector<std::string>& allowed_hosts,
@@ -109,7 +125,8 @@ std::optional<role::api::session_token> session_of(const api_headers& headers) {
     if (id && *id != 0 && timeout &&
         absl::WebSafeBase64Unescape(absl_view(text.substr(last + 1)), &password) &&
         password.size() == session_password_size)
-      return role::api::session_token{{*id}, milliseconds{*timeout}, std::move(password)};
+      return role::api::session_token{
+          {*id}, milliseconds{*timeout}, std::move(password), last_zxids_of(headers)};
   }
   throw bad_request("the header Troupe-Session must be the `token` of POST /v1/sessions");
 }

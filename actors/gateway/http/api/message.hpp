@@ -25,6 +25,7 @@ struct api_limits {
   static constexpr std::size_t txn_operations = 4096;
   static constexpr std::uint32_t page_names = 1000;
   static constexpr std::size_t key_bytes = 256;
+  static constexpr std::size_t last_zxids = 16;
   static constexpr milliseconds wait{300'000};
 };
 

@@ -269,6 +269,9 @@ constexpr openapi_parameter openapi_parameters[] = {
      "With *, a PUT only creates. A GET of data gets status 304 if the znode's ETag is listed."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
     {"Troupe-Session", "header", "string", "The token of a session."},
+    {"Troupe-Last-Zxid", "header", "string",
+     "The highest Troupe-Zxid that the session has seen. If a restore has lost it, the session "
+     "expires."},
     {"Idempotency-Key", "header", "string",
      "A unique text for each request, such as a UUID. Within tree.retry_window, a retry with the "
      "same key, session and credentials does not repeat the write."}};
@@ -381,6 +384,7 @@ json schema_for(const std::string& type) {
 void expand_operation(json& operation) {
   auto& parameters = operation["parameters"];
   parameters.push_back("Troupe-Session");
+  parameters.push_back("Troupe-Last-Zxid");
   for (auto& name : parameters)
     name = json{{"$ref", "#/components/parameters/" + name.get<std::string>()}};
   if (operation.contains("body")) {

@@ -13,6 +13,7 @@ constexpr std::pair<std::string_view, std::optional<std::string> api_headers::*>
     {"user-agent", &api_headers::user_agent},
     {"accept", &api_headers::accept},
     {"troupe-session", &api_headers::session},
+    {"troupe-last-zxid", &api_headers::last_zxid},
     {"idempotency-key", &api_headers::idempotency_key},
     {"authorization", &api_headers::authorization},
     {"origin", &api_headers::origin},

@@ -13,7 +13,7 @@ namespace troupe::http {
 struct api_headers {
   std::optional<std::string> host, origin, content_type, authorization, session, idempotency_key,
       if_match, if_none_match, last_event_id, accept, requested_with, user_agent, content_range,
-      retry;
+      retry, last_zxid;
 
   bool operator==(const api_headers&) const = default;
 };

@@ -31,6 +31,10 @@ struct restore_info {
   [[nodiscard]] constexpr std::uint64_t token_floor() const noexcept {
     return zxid::of(epoch, 0).value;
   }
+  /// Whether this restore has lost the transaction `id`.
+  [[nodiscard]] constexpr bool has_lost(zxid id) const noexcept {
+    return id.value > source_zxid.value && id.value < token_floor();
+  }
   bool operator==(const restore_info&) const = default;
 };
 

@@ -26,6 +26,7 @@ struct session_token {
   session_id session;
   milliseconds timeout{0};
   std::string password;
+  std::vector<zxid> seen = {};  ///< As in `session::resume`.
 };
 
 // Actions. Each comment names the `reply::value` of a successful action.

@@ -69,6 +69,9 @@ struct resume {
   /// Ask the leader whether the session is alive, and leave its owner and deadline as they are. A
   /// gateway sets this while the client has not logged in, and resumes again after the login.
   bool check_only = false;
+  /// The last zxid that the client has seen, or the last of each of several epochs. If the password
+  /// is right and a restore has lost one of them, the session expires.
+  std::vector<zxid> seen = {};
 };
 /// Those who asked for these resumes are gone: no answer is wanted, and none of them is asked for
 /// again at a later leader, where it would take the session from wherever its client is by then.

@@ -22,6 +22,7 @@
 #include <troupe/base/decision.hpp>
 #include <troupe/base/membership.hpp>
 #include <troupe/base/request.hpp>
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/txn.hpp>
 #include <troupe/roles/handle.hpp>
 #include <troupe/roles/storage.hpp>
@@ -78,6 +79,7 @@ struct session_changes {
   bool reset = false;  ///< forget everything before; what follows is the whole table
   std::string secret;  ///< the key of passwords, if it changed; empty otherwise
   std::vector<std::variant<opened, closed>> changes;
+  std::vector<restore_info> restores = {};  ///< With `reset`: the restores of this history.
 };
 using session_listener = handle<session_changes>;
 
