@@ -11,7 +11,7 @@ troupe_publish_schema(group.capnp schema)
 troupe_add_plugin(
   group
   DEFAULT_COMPONENT "groups: { type: recipe.group, mount: /troupe/groups }"
-  SOURCES component.cpp methods.cpp group_store.cpp core/assignment.cpp
+  SOURCES component.cpp methods.cpp group_store.cpp view_history.cpp core/assignment.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::groups
   CONSOLE_PAGE console/page.ts

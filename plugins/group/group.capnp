@@ -36,7 +36,7 @@ struct Departure {
 
 struct View {
   number @0 :Int64;
-  # From 1, without gaps.
+  # From 1. Only a restore leaves a gap.
   timeMs @1 :Int64 $Recipe.timestamp;
   partitions @2 :UInt32;
   members @3 :List(Member);
@@ -44,6 +44,8 @@ struct View {
   joined @4 :List(Text);
   # The members that the previous view did not have. A restarted member is also in `departed`.
   departed @5 :List(Departure);
+  gap @6 :Int64;
+  # The count of numbers before this view that are left out, because lost views may have had them.
 }
 
 struct Grant {
@@ -98,9 +100,10 @@ interface Groups {
   # incarnation changes nothing.
 
   views @2 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired, after :Int64 = -1)
-        -> (views :List(View), missed :Int64) $Recipe.sessionless;
+        -> (views :List(View), missed :Int64, restored :Bool) $Recipe.sessionless;
   # Returns the views after the number `after`, or none when the wait is over. Without `after`,
   # it returns the current view. `missed` counts the requested views that are no longer kept.
+  # If a restore has lost the view `after`, `restored` is true and `missed` is at least 1.
 
   assignment @3 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
                  member :Text $Recipe.jsonRequired, incarnation :UInt64 $Recipe.jsonRequired,

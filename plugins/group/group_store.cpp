@@ -7,6 +7,9 @@
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 
+#include "view_history.hpp"
+#include <troupe/sdk/idle_objects.hpp>
+
 namespace groups {
 namespace {
 
@@ -153,6 +156,7 @@ group_store::group_store(sdk::txn& txn, const settings& options, std::string_vie
     : group_reader(txn, name), options_(options) {
   corrupt_ =
       !read_header(txn, header_, [this](api::StoredGroup::Reader stored) { return load(stored); });
+  if (!exists_ && !corrupt_) view_ = sdk::next_number(txn, root_) - 1;
 }
 
 bool group_store::load(api::StoredGroup::Reader stored) {
@@ -310,11 +314,11 @@ void group_store::end_settle_period() {
 }
 
 void group_store::renew_tokens() {
-  for (auto& partition : partitions_) {
-    if (partition.owner == no_member) continue;
-    partition.token = txn_.id().value;
-    dirty_ = true;
-  }
+  if (!exists_) return;
+  for (auto& partition : partitions_)
+    if (partition.owner != no_member) partition.token = txn_.id().value;
+  store_view(members_, {});
+  dirty_ = true;
   save();
 }
 
@@ -418,9 +422,12 @@ void group_store::reassign(const std::vector<group_member>& next) {
 
 void group_store::store_view(const std::vector<group_member>& next,
                              const std::vector<group_member>& joined) {
+  const auto gap = std::max<std::int64_t>(restored_view_floor(txn_) - view_, 0);
+  view_ += gap;
   const auto node = views_ / sdk::sortable_name(static_cast<std::uint64_t>(++view_));
   sdk::write_record<api::View>(txn_, node, [&](api::View::Builder view) {
     view.setNumber(view_);
+    view.setGap(gap);
     view.setTimeMs(txn_.now().ms);
     view.setPartitions(static_cast<std::uint32_t>(partitions_.size()));
     auto members = view.initMembers(static_cast<unsigned>(next.size()));
@@ -445,12 +452,7 @@ void group_store::store_view(const std::vector<group_member>& next,
   });
   txn_.count(options_.views);
   txn_.count(options_.joined, joined.size());
-  // Only the age counts, so that stray znodes cannot displace the latest views.
-  if (std::cmp_less_equal(view_, options_.max_views)) return;
-  const auto last = sdk::sortable_name(static_cast<std::uint64_t>(view_) - options_.max_views);
-  for (auto oldest = txn_.children(views_, 1); oldest.front() <= last;
-       oldest = txn_.children(views_, 1))
-    if (!txn_.remove_some(sdk::znode{views_.path() + "/" + oldest.front()})) return;
+  trim_views(txn_, views_, view_, options_.max_views);
 }
 
 void group_store::grant_unowned() {

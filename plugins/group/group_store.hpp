@@ -146,7 +146,7 @@ public:
   void refresh();
   /// Publishes the collected changes, and starts another period if a departed member may return.
   void end_settle_period();
-  /// Gives each owner a new token, above those that a restore has lost.
+  /// Gives each owner a new token, and the group a new view, above those that a restore has lost.
   void renew_tokens();
   /// Deletes some of the group's znodes. Returns true when all are gone.
   [[nodiscard]] bool erase();

@@ -5,6 +5,8 @@
 
 #include <troupe/sdk/idle_objects.hpp>
 
+#include "view_history.hpp"
+
 namespace groups {
 namespace {
 
@@ -15,7 +17,6 @@ using troupe::error_code;
 constexpr std::size_t max_data_bytes = 1024;
 constexpr std::uint32_t max_weight = 1000;
 constexpr std::int64_t max_settle_ms = 600'000;
-constexpr std::size_t page_views = 100, page_bytes = std::size_t{512} << 10U;
 constexpr std::size_t page_groups = 20;
 
 group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Reader name,
@@ -85,51 +86,27 @@ void remove_member(sdk::txn& txn, const settings& options, Groups::RemoveParams:
   group.depart(member, api::State::REMOVED);
 }
 
-/// Returns nothing if the view is no longer kept, or corrupt.
-std::optional<sdk::record<api::View>> find_view(sdk::txn& txn, const group_reader& group,
-                                                std::int64_t number) {
-  try {
-    auto view = sdk::read_record<api::View>(
-        txn, group.views() / sdk::sortable_name(static_cast<std::uint64_t>(number)));
-    if (view && (*view)->getNumber() != number) view.reset();
-    return view;
-  } catch (const troupe::decision_refused&) {
-    return std::nullopt;
-  }
-}
-
 void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Reader params,
                 Groups::ViewsResults::Builder results) {
   const group_reader group{txn, view_of(params.getGroup())};
   txn.require(group.root(), troupe::permission_read);
-  const auto current = group.stored_view();
-  if (current == 0) group_store{txn, options, group.name()}.require_slot();
-  if (current != 0) options.watched->add(txn, group.name());
+  auto current = group.stored_view();
+  if (current == 0) {
+    const group_store missing{txn, options, group.name()};
+    missing.require_slot();
+    current = missing.view();  // That of an expired group.
+  } else {
+    options.watched->add(txn, group.name());
+  }
   const auto after =
       params.getAfter() == -1 ? std::max<std::int64_t>(current - 1, 0) : params.getAfter();
-  if (after < 0 || after > current) {
-    sdk::txn::refuse(
-        error_code::bad_arguments,
-        "the group " + group.name() + " has no view " + std::to_string(after) +
-            "; its current view is " + std::to_string(current) +
-            ". If the group was deleted or restored, start again without the parameter `after`");
+  if (after < 0 || (after > current && after > restored_view_floor(txn))) {
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the group " + group.name() + " has no view " + std::to_string(after) +
+                         "; its current view is " + std::to_string(current) +
+                         ". If the group was deleted, start again without the parameter `after`");
   }
-  std::vector<sdk::record<api::View>> found;
-  std::size_t bytes = 0;
-  const auto kept = static_cast<std::int64_t>(txn.child_count(group.views()));
-  for (auto number = std::max(after, current - kept);
-       number < current && found.size() < page_views && bytes <= page_bytes;) {
-    auto view = find_view(txn, group, ++number);
-    if (!view && found.empty()) continue;
-    if (!view) break;  // A page has no holes; the next one reports this view as missed.
-    if (number < current) bytes += (*view)->totalSize().wordCount * sizeof(capnp::word);
-    found.push_back(*std::move(view));
-  }
-  if (found.empty()) return txn.wait_for(group.views());
-  results.setMissed(found.front()->getNumber() - after - 1);
-  auto views = results.initViews(static_cast<unsigned>(found.size()));
-  for (unsigned i = 0; i < views.size(); ++i)
-    views.setWithCaveats(i, *found[i]);
+  if (!write_view_page(txn, group, after, current, results)) txn.wait_for(group.views());
 }
 
 // ---------------------------------------------------------------- partitions

@@ -142,7 +142,10 @@ int print_views(recipe_client& client, const arguments& given) {
   for (;;) {
     const auto page = sessions.call(client.mount(), "views", params);
     if (page.at("views").empty()) return cli::exit_ok;
-    if (page.at("missed") != 0)
+    if (page.value("restored", false))
+      client.at.err << "troupe: a restore has lost the view " << params.at("after")
+                    << " of the group " << given.group << "; the restored members follow\n";
+    else if (page.at("missed") != 0)
       client.at.err << "troupe: " << page.at("missed")
                     << (page.at("missed") == 1 ? " earlier view is" : " earlier views are")
                     << " no longer kept; raise the server option max_views to keep more\n";
