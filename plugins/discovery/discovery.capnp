@@ -56,16 +56,21 @@ interface Services {
   register @0 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired,
                address :Text $Recipe.jsonRequired, port :UInt16 $Recipe.jsonRequired, id :Text,
                weight :UInt32 = 1, zone :Text, tags :List(Text), ttlMs :Int64, check :Text,
-               intervalMs :Int64 = 5000) -> (id :Text, token :UInt64) $Recipe.sessionless;
+               intervalMs :Int64 = 5000, resumes :UInt64 $Recipe.addedIn(6))
+           -> (id :Text, token :UInt64) $Recipe.sessionless;
   # Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that long.
   # It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is `tcp`,
   # `http:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister` ends that, and a
   # healthy instance stays healthy if its address, port and check are unchanged.
+  # To register again, pass the last token as `resumes`. The call then replaces no other
+  # registration: while one has the id, it changes nothing and returns `resumes` as the token. It
+  # fails with `no_node` after a recent `deregister` without a token. Needs feature level 6.
 
   deregister @1 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired,
                  id :Text $Recipe.jsonRequired, token :UInt64)
              -> (removed :Bool) $Recipe.sessionless;
   # Removes an instance. With `token`, it leaves a later registration of the same id alone.
+  # Without it, the id's running registrants stay unregistered.
 
   heartbeat @2 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired)
             -> () $Recipe.sessionless;
@@ -88,7 +93,8 @@ interface Services {
            canaryTag :Text, canaryPercent :UInt8, exclude :List(Text))
        -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless;
   # Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably in
-  # `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
+  # `zone`. The strategy `hash` needs a `key`; the others use it only to choose the canary side and
+  # the zone. Fails with `no_node` if there is no such instance.
 
   list @7 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired, version :UInt64,
            max :UInt32, after :Text)
@@ -101,8 +107,9 @@ interface Services {
   # `next` is empty on the last page.
 
   get @8 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired)
-      -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless;
-  # Returns one instance.
+      -> (instance :Instance $Recipe.jsonInline, token :UInt64 $Recipe.addedIn(6))
+      $Recipe.sessionless;
+  # Returns one instance. `token` identifies its registration, and is 0 below feature level 6.
 
   services @9 (after :Text) -> (services :List(Service), next :Text) $Recipe.sessionless;
   # Returns up to 100 services that the caller may read, following the name `after`.

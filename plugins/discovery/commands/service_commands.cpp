@@ -47,7 +47,7 @@ json_value registration_of(const arguments& given) {
   return params;
 }
 
-/// An instance that stays registered, in a new session if the first one is lost.
+/// An instance that stays registered, also after a lost session or a replacement.
 class registration {
 public:
   registration(recipe_client& client, cli::lifecycle& life, const arguments& given)
@@ -60,24 +60,15 @@ public:
   void maintain() {
     if (is_removed_) return;
     try {
-      if (is_in_current_session()) {
-        if (const auto found = life_.try_call("get", subject())) report_check(*found);
-      } else if (auto results = life_.try_call("register", request_)) {
-        // The old session's znode may still have existed. The registration has replaced it.
-        registered_ = *std::move(results);
-        registered_in_ = life_.sessions().session_number();
-        last_refusal_.clear();
-        err_ << "troupe: the instance is registered again\n";
-      }
+      if (!is_in_current_session() || is_missing()) resume();
     } catch (const cli::recipe_refusal& refusal) {
-      if (!is_in_current_session()) {
-        if (std::exchange(last_refusal_, refusal.what()) != refusal.what())
-          err_ << "troupe: cannot register the instance, and will retry: "
-               << cli::harmless(refusal.what()) << '\n';
-      } else if (refusal.error == troupe::error_code::no_node) {
+      if (refusal.error == troupe::error_code::no_node) {
         is_removed_ = true;
         err_ << "troupe: the instance has been deregistered, but the command keeps running; to "
                 "register the instance again, restart `troupe service register`\n";
+      } else {
+        report_once("cannot register the instance, and will retry: " +
+                    cli::harmless(refusal.what()));
       }
     }
   }
@@ -96,6 +87,54 @@ public:
   }
 
 private:
+  /// Whether the id is known to be vacant, or to have another registration.
+  bool is_missing() {
+    try {
+      const auto found = life_.try_call("get", subject());
+      if (!found) return false;
+      const auto token = found->value("token", json_value("0"));
+      if (token != "0" && token != registered_.at("token")) return true;
+      report_check(*found);
+      return false;
+    } catch (const cli::recipe_refusal& refusal) {
+      return refusal.error == troupe::error_code::no_node;
+    }
+  }
+
+  void resume() {
+    const auto results = try_resume();
+    if (!results) return;
+    if (results->at("token") == registered_.at("token"))
+      return report_once("another registration has the id " + cli::harmless(id()) +
+                         "; this instance returns when that one ends");
+    registered_ = *results;
+    registered_in_ = life_.sessions().session_number();
+    last_problem_.clear();
+    err_ << "troupe: the instance is registered again\n";
+  }
+
+  std::optional<json_value> try_resume() {
+    auto params = request_;
+    params["resumes"] = registered_.at("token");
+    try {
+      return life_.try_call("register", params);
+    } catch (const cli::recipe_refusal& refusal) {
+      // An older server's schema lacks the parameter.
+      const bool is_unknown =
+          refusal.error == troupe::error_code::bad_arguments &&
+          std::string_view{refusal.what()}.find("resumes") != std::string_view::npos;
+      if (!is_unknown && refusal.error != troupe::error_code::unimplemented) throw;
+    }
+    // Below feature level 6, only a lost session tells a vacancy from a deregistration.
+    if (is_in_current_session())
+      throw cli::recipe_refusal{troupe::error_code::no_node, "the instance has been deregistered"};
+    return life_.try_call("register", request_);
+  }
+
+  void report_once(const std::string& problem) {
+    if (std::exchange(last_problem_, problem) != problem) err_ << "troupe: " << problem << '\n';
+  }
+
   /// A ttl check proves that the command works, so this process sends no heartbeat in its place.
   void report_check(const json_value& instance) {
     const bool is_silent = request_.at("check") == "ttl" && instance.at("state") == "failing";
@@ -120,7 +159,7 @@ private:
   std::uint64_t registered_in_ = 1;  ///< The number of the session that made it.
   bool is_removed_ = false;          ///< Another client has deregistered the instance.
   bool is_silent_ = false;           ///< The instance fails its ttl check.
-  std::string last_refusal_;         ///< Why registering again has failed.
+  std::string last_problem_;         ///< Why registering again has failed.
 };
 
 int run_registered(recipe_client& client, const arguments& given) {
@@ -226,7 +265,9 @@ int list_command(recipe_client& client, const arguments& given) {
 
 int show_command(recipe_client& client, const arguments& given) {
   if (given.id.empty()) return list_command(client, given);
-  return client.print_fields(client.call("get", {{"service", given.service}, {"id", given.id}}));
+  auto fields = client.call("get", subject_of(given));
+  fields.erase("token");  // Only a registrant needs it.
+  return client.print_fields(fields);
 }
 
 int watch_command(recipe_client& client, const arguments& given) {
