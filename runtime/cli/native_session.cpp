@@ -30,6 +30,12 @@ public:
     changes_.push_back({one.kind, one.path, one.zxid});
     came_.notify();
   }
+  /// A reconnect is an event with an empty path.
+  void put_reconnect() {
+    const std::lock_guard hold{mutex_};
+    if (changes_.empty() || !changes_.back().path.empty()) changes_.emplace_back();
+    came_.notify();
+  }
   /// There will be no more.
   void end() {
     const std::lock_guard hold{mutex_};
@@ -155,8 +161,14 @@ public:
 
   std::optional<change_seen> next_change(std::optional<milliseconds> at_most) override {
     auto one = changes_.take(at_most);
+    while (one && one->path.empty())
+      one = changes_.take(at_most);
     if (!one && changes_.ended()) throw not_connected(lost_words);
     return one;
+  }
+  std::optional<change_seen> next_change_or_reconnect() override {
+    if (auto event = changes_.take(std::nullopt)) return event;
+    throw not_connected(lost_words);
   }
 
   std::vector<std::pair<std::string, std::string>> server_facts() override {
@@ -213,6 +225,8 @@ private:
       "`troupe doctor`";
 
   void state_changed(client::session_state now) {
+    if (now == client::session_state::connected && std::exchange(has_connected_, true))
+      changes_.put_reconnect();
     if (now == client::session_state::lost || now == client::session_state::closed) changes_.end();
   }
 
@@ -233,6 +247,7 @@ private:
 
   const client::settings settings_;
   std::string why_refused_;
+  bool has_connected_ = false;  ///< Of the client's thread.
   change_queue changes_;  // before the client, which tells it
   json_caller recipes_;
   std::vector<client::mount> mounts_;  ///< For which the schemas in `recipes_` are valid.

@@ -8,6 +8,7 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/interrupt.hpp"
 #include "runtime/cli/shell/verbs.hpp"
+#include "runtime/cli/shell/watched_znode.hpp"
 #include "runtime/cli/shell/words.hpp"
 
 namespace troupe::cli {
@@ -60,23 +61,38 @@ int follow(const watching& wish, workplace& at) {
   return exit_ok;
 }
 
-/// Says changes as they come, until there were `count` of `path`; for ever, if that is zero.
-void say_changes(const std::string& path, std::size_t count, std::size_t& printed, workplace& at) {
-  while ((count == 0 || printed < count) && !at.show.failed()) {
-    const auto seen = at.with.next_change(std::nullopt);
+/// Prints the events of the current session, and the changes that its watch has missed.
+void print_changes(const watching& wish, watched_znode& znode, std::size_t& printed,
+                   workplace& at) {
+  const auto goes_on = [&] {
+    return (wish.count == 0 || printed < wish.count) && !at.show.failed();
+  };
+  const auto print = [&](const change_seen& event) {
+    at.show.change(event);
+    if (event.path == wish.path) ++printed;  // a shell may have left other watches
+  };
+  const auto catch_up = [&] {
+    for (const auto& missed : znode.catch_up(at.with.read(exists_op{wish.path, false})))
+      if (goes_on()) print(missed);
+  };
+  catch_up();
+  while (goes_on()) {
+    const auto seen = at.with.next_change_or_reconnect();
     if (!seen) break;
-    at.show.change(*seen);
-    if (seen->path == path) ++printed;  // a shell may have left other watches
+    if (seen->path.empty())
+      catch_up();
+    else if (seen->path != wish.path || znode.note(*seen))
+      print(*seen);
   }
 }
 
 /// Sets a watch in the current session, and prints its events.
-int watch_node(const watching& wish, std::size_t& printed, workplace& at) {
+int watch_node(const watching& wish, watched_znode& znode, std::size_t& printed, workplace& at) {
   const auto answer = at.with.read(add_watch_op{wish.path, watch_mode::persistent});
   if (answer.error != error_code::ok) return refused(at, wish.path, answer.error);
   int code = exit_ok;
   try {
-    say_changes(wish.path, wish.count, printed, at);
+    print_changes(wish, znode, printed, at);
   } catch (const interrupted&) {
     code = exit_interrupted;
   }
@@ -88,20 +104,39 @@ int watch_node(const watching& wish, std::size_t& printed, workplace& at) {
 int watch(const watching& wish, workplace& at) {
   if (wish.recursive) return follow(wish, at);
   std::size_t printed = 0;
+  watched_znode znode{wish.path};
   int code = exit_ok;
   reconnector{at, wish.max_outage_s}.persist(
-      [&](workplace& here) { code = watch_node(wish, printed, here); });
+      [&](workplace& here) { code = watch_node(wish, znode, printed, here); });
   return code;
+}
+
+void print_subtree_events(const std::string& path, workplace& at) {
+  while (!at.show.failed()) {
+    const auto seen = at.with.next_change_or_reconnect();
+    if (!seen) break;
+    if (seen->path.empty())
+      at.err << "troupe: reconnected, and may have missed changes below " << path
+             << "; `troupe watch -r` continues without a gap\n";
+    else
+      at.show.change(*seen);
+  }
 }
 
 int leave_watch(const std::string& path, watch_mode mode, workplace& at) {
   const auto answer = at.with.read(add_watch_op{path, mode});
   if (answer.error != error_code::ok) return refused(at, path, answer.error);
-  std::size_t printed = 0;
-  if (at.in_shell)
+  if (at.in_shell) {
     at.show.done();
-  else
-    say_changes(path, 0, printed, at);
+  } else if (mode == watch_mode::persistent) {
+    watching wish;
+    wish.path = path;
+    watched_znode znode{path};
+    std::size_t printed = 0;
+    print_changes(wish, znode, printed, at);
+  } else {
+    print_subtree_events(path, at);
+  }
   return exit_ok;
 }
 

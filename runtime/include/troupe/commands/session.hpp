@@ -133,6 +133,11 @@ public:
       results.push_back(read(op));
     return results;
   }
+  /// Like `next_change` without a limit. It also returns an event with an empty path after a
+  /// reconnect, because a persistent watch misses the changes between two connections.
+  virtual std::optional<change_seen> next_change_or_reconnect() {
+    return next_change(std::nullopt);
+  }
 };
 
 }  // namespace troupe::cli
