@@ -149,10 +149,29 @@ std::optional<refusal> plan_replacement(troupe::decision_tree& tree, dialect how
   return std::nullopt;
 }
 
+/// For a request that has had its claim since before a restore, which may have lost a transfer past
+/// that claim. Only the renewal of a lease, which does not wait, knows the old token and keeps it.
+std::optional<refusal> plan_retry(troupe::decision_tree& tree, dialect how, const acquire_ask& ask,
+                                  plan& next) {
+  const auto& path = next.now.path;
+  if (!cannot_pass(tree, path, claims::among_others(tree, how, path))) {
+    next.renews_waiters = !next.now.held;
+    if (!next.now.held || !(ask.wait || ask.detached)) return std::nullopt;
+    return plan_replacement(tree, how, next);
+  }
+  // The other waiters cannot get new tokens, so this one goes behind them.
+  if (!ask.wait || parse_claim(how, next.now.name)->id != claim_id(ask.who, ask.request) ||
+      is_shared(*tree.node(below(path, next.now.name))))
+    return std::nullopt;
+  next.now.held = false;
+  next.now.token = {};
+  return plan_replacement(tree, how, next);
+}
+
 /// Changes the plans that would grant a token from before the newest restore.
 /// @param used the id of the claim that earlier attempts of the request have used, for each lock.
 std::optional<refusal> plan_new_tokens(troupe::decision_tree& tree, dialect how,
-                                       const std::vector<std::string>& used,
+                                       const acquire_ask& ask, const std::vector<std::string>& used,
                                        std::vector<plan>& plans) {
   const auto listed = tree.node(troupe::restores_path);
   const auto restores = troupe::decode_restores(listed ? listed->data.view() : "");
@@ -162,18 +181,12 @@ std::optional<refusal> plan_new_tokens(troupe::decision_tree& tree, dialect how,
     if (next.make || next.now.stale || (!next.now.held && is_ranked(tree, next.now.path))) continue;
     const auto created = tree.node(below(next.now.path, next.now.name))->stat.czxid;
     if (created.value > restores.back().token_floor()) continue;
-    if (parse_claim(how, next.now.name)->id == used[i])
-      next.renews_waiters = !next.now.held;
-    else if (auto wrong = plan_replacement(tree, how, next))
+    const bool is_retry = parse_claim(how, next.now.name)->id == used[i];
+    if (auto wrong =
+            is_retry ? plan_retry(tree, how, ask, next) : plan_replacement(tree, how, next))
       return wrong;
   }
   return std::nullopt;
-}
-
-/// A lost transfer may have overtaken the waiters. Returns whether they have become stale.
-bool outdate_waiters(troupe::decision_tree& tree, dialect how, const std::string& path) {
-  const auto queue = claims::among_others(tree, how, path);
-  return !cannot_pass(tree, path, queue) && raise_floor(tree, path, queue);
 }
 
 /// Names the first lock that is not free, and its holder. At least one plan must be blocked.
@@ -402,7 +415,7 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
   if (has_released_claim(tree, ask, id, ids, shared)) return remaining_claims(ask, id, ids, plans);
   if (!ask.takes_back && !std::ranges::all_of(plans, &plan::make)) {
     const auto used = shared.size() == ids.size() ? shared : std::vector(ids.size(), id);
-    if (auto wrong = plan_new_tokens(tree, rules.how, used, plans)) return *std::move(wrong);
+    if (auto wrong = plan_new_tokens(tree, rules.how, ask, used, plans)) return *std::move(wrong);
     ids = present_ids(rules, plans);
   }
   std::vector<taken> all;
@@ -420,8 +433,8 @@ answer_or_refusal<std::vector<taken>> acquire(troupe::decision_tree& tree, const
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (plans[i].make) carry_out(tree, rules, ask, ask.locks[i], plans[i]);
     if (!plans[i].make) note_sharing(tree, ask, ids[i] != id, plans[i].now);
-    if (plans[i].renews_waiters)
-      plans[i].now.stale = outdate_waiters(tree, rules.how, ask.locks[i].path);
+    if (const auto& path = ask.locks[i].path; plans[i].renews_waiters)
+      plans[i].now.stale = raise_floor(tree, path, claims::among_others(tree, rules.how, path));
     if (!plans[i].now.held && !ask.takes_back)
       preempt(tree, rules.how, ask.locks[i].path, ask.locks[i].as);
     all.push_back(std::move(plans[i].now));

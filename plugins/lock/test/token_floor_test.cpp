@@ -58,7 +58,7 @@ TEST_CASE("the record of a token is written as it always was", "[tokens]") {
     CHECK_FALSE(parse_floor(text));
 }
 
-TEST_CASE("after a restore, only a holder's own request keeps its token", "[tokens]") {
+TEST_CASE("after a restore, only the renewal of a lease keeps its token", "[tokens]") {
   floor_world w{GENERATE(dialect::curator, dialect::kazoo, dialect::native)};
   const auto one = w.tree.open(), two = w.tree.open();
   auto request = w.ask(one, "/locks/a", claim_kind::leader);
@@ -66,6 +66,7 @@ TEST_CASE("after a restore, only a holder's own request keeps its token", "[toke
   const auto old = w.take(request);
   w.take(w.ask(two, "/locks/a", claim_kind::leader));
   const auto lost = w.restore();
+  request.wait = false;
   CHECK(w.take(request).token == old.token);
   request.request = ++w.requests;
   const auto renewed = w.take(request);
@@ -90,6 +91,40 @@ TEST_CASE("after a restore, a waiter gets a token above the lost ones", "[tokens
   CHECK(w.turns().at(0).token == first.token);
   REQUIRE(w.release(one, first));
   CHECK(w.turns().at(0).token > lost);
+}
+
+TEST_CASE("after a restore, a waiter whose turn has come gets a new token", "[tokens]") {
+  floor_world w{GENERATE(dialect::curator, dialect::kazoo, dialect::native)};
+  const auto one = w.tree.open(), two = w.tree.open();
+  const auto first = w.mutex(one);
+  const auto request = w.ask(two, "/locks/a", claim_kind::mutex);
+  w.take(request);
+  w.mutex(w.tree.open());
+  const auto lost = w.restore();
+  REQUIRE(w.release(one, first));
+  const auto second = w.take(request);
+  CHECK((second.held && second.token > lost));
+  CHECK(w.take(request).token == second.token);
+  REQUIRE(w.release(two, second));
+  CHECK(w.turns().at(0).token > second.token);
+}
+
+TEST_CASE("after a restore, a waiter goes behind a ZooKeeper client", "[tokens]") {
+  floor_world w;
+  const auto one = w.tree.open(), two = w.tree.open(), three = w.tree.open();
+  const auto first = w.mutex(one);
+  const auto request = w.ask(two, "/locks/a", claim_kind::mutex);
+  w.take(request);
+  const auto foreign = w.tree.run([&](auto& t) {
+    return make_claim(t, std::string{"/locks/a/"} + stranger + "-lock-", true, three, "");
+  });
+  const auto lost = w.restore();
+  if (GENERATE(false, true)) CHECK_FALSE(w.take(request).held);
+  REQUIRE(w.release(one, first));
+  CHECK_FALSE(w.take(request).held);
+  CHECK(w.turns().at(0).session == three);
+  w.tree.run([&](auto& t) { return t.remove(foreign, troupe::any_version); });
+  CHECK(w.take(request).token > lost);
 }
 
 TEST_CASE("after a restore, a new token does not overtake a ZooKeeper client", "[tokens]") {
