@@ -6,9 +6,9 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 
 #include "view_history.hpp"
-#include <troupe/sdk/idle_objects.hpp>
 
 namespace groups {
 namespace {
