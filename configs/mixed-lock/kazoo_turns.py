@@ -11,7 +11,7 @@ import sys
 import uuid
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import KazooException
+from kazoo.exceptions import KazooException, NoNodeError
 from kazoo.recipe.lock import Lock
 from kazoo.retry import KazooRetry
 
@@ -28,6 +28,13 @@ class CuratorLock(Lock):
         super().__init__(client, path)
         self.prefix = f"_c_{uuid.uuid4()}{self._NODE_NAME}"
         self.create_path = f"{self.path}/{self.prefix}"
+
+    def acquire(self, *args, **kwargs):
+        while True:
+            try:
+                return super().acquire(*args, **kwargs)
+            except NoNodeError:  # The server has removed the free lock's znode.
+                self.assured_path = False
 
 
 class Turns:

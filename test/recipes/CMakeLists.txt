@@ -63,12 +63,14 @@ troupe_process_test(recipes:abandoned_calls test_abandoned_calls.py 120)
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120
                     SPLIT integration test_curator_and_native_clients_see_each_other)
+troupe_process_test(recipes:registrants test_registrants.py 120 SPLIT long Expiry)
 troupe_process_test(recipes:expensive_handlers test_expensive_handlers.py 120 SERIAL TIER long
                     ENVIRONMENT ${unstable_plugins})
 troupe_process_test(recipes:groups test_groups.py 120
                     SPLIT integration test_curator_in_both_directions)
 troupe_process_test(recipes:handler_faults test_handler_faults.py 120 TIER long
                     ENVIRONMENT ${unstable_plugins})
+troupe_process_test(recipes:lock_reuse test_lock_reuse.py 120)
 troupe_process_test(recipes:locks test_locks.py 120)
 troupe_process_test(recipes:messaging_failover test_messaging_failover.py 240 BUSY)
 troupe_process_test(recipes:mixed_http_locks test_mixed_http_locks.py 180 BUSY TIER integration)

@@ -2,7 +2,7 @@
 
 import contextlib
 
-from driver import Driver, selected_languages
+from driver import DEADLINE_S, Driver, selected_languages
 from support.case import Worker
 from support.python_package import CuttingProxy, PythonCase
 
@@ -12,13 +12,16 @@ SESSION_S = 6
 class ProxiedCase(PythonCase):
     """All tests share one driver for each language, behind a proxy of its own."""
 
+    timeout_s = DEADLINE_S / 2
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.drivers = [cls.enterClassContext(Driver(name)) for name in selected_languages()]
         for driver in cls.drivers:
             driver.proxy = cls.enterClassContext(contextlib.closing(CuttingProxy(cls.http.port)))
-            driver.connect([driver.proxy.url], session_timeout_s=SESSION_S).result()
+            driver.connect([driver.proxy.url], session_timeout_s=SESSION_S,
+                           timeout_s=cls.timeout_s).result()
 
     def play(self, scenario):
         """`scenario` takes a driver, and a name that no other scenario or driver uses."""

@@ -107,11 +107,11 @@ class Waiters(FailoverCase):
                 for lock in self.cluster.call("locks", "list", path=path)["locks"]
                 for claim in lock["claims"]]
 
-    def queue_up(self, client):
+    def queue_up(self, client, wait_ms=3_600_000):
         waiters = [client.send("lock", path=client.lock_path),
                    client.send("elect", path=client.election_path, data=""),
                    client.send("permits", path=f"{client.lock_path}-pool", permits=1, count=1,
-                               data="", wait_ms=3_600_000)]
+                               data="", wait_ms=wait_ms)]
         wait_until(lambda: len(self.places(client)) == 6, "the claims of the waiters")
         return waiters, self.places(client)
 
@@ -122,7 +122,7 @@ class Waiters(FailoverCase):
             waiter.next("held")
 
     def test_a_long_wait_keeps_its_place_on_new_connections(self):
-        """A library renews a wait beyond five minutes after three timeouts."""
+        """A library renews a long wait after three timeouts."""
         def scenario(client):
             def waits():
                 return [int(found[1]) for chunk in proxy.requests.copy() if b'"owner"' in chunk
@@ -135,6 +135,21 @@ class Waiters(FailoverCase):
             waiters, places = self.queue_up(client)
             wait_until(lambda: len(waits()) >= 9, "two renewals of each wait")
             self.assertEqual([each for each in waits() if 0 <= each <= MAX_WAIT_MS], [])
+            self.hand_over(client, rival, waiters, places)
+
+        self.play(scenario)
+
+    def test_an_idle_limit_of_30_s_costs_no_place(self):
+        forward(self, "127.0.0.1", self.port, self.cluster.ports()[0],
+                "  mode http\n  timeout client 30s\n  timeout server 30s\n")
+
+        def scenario(client):
+            self.connect(client, f"http://127.0.0.1:{self.port}")
+            rival = self.hold(client)
+            waiters, places = self.queue_up(client, wait_ms=200_000)
+            for _ in range(4):
+                self.assertRaises(queue.Empty, waiters[-1].events.get, timeout=15)
+                rival.post("/sessions/keepalive").ok()
             self.hand_over(client, rival, waiters, places)
 
         self.play(scenario)

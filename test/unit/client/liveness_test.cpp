@@ -38,6 +38,13 @@ TEST_CASE("client liveness: it is lost a timeout after the sending of what was a
   CHECK(one.look(at(20s)) == advice::lost);
 }
 
+TEST_CASE("client liveness: a long session timeout does not leave the connection idle") {
+  liveness session;
+  session.begins(600s, at(0s), at(0s));
+  CHECK(session.next() == at(24s));
+  CHECK(session.look(at(24s)) == advice::ping);
+}
+
 TEST_CASE("client liveness: an answer to one thing excuses the others") {
   liveness one;
   one.begins(8s, at(10s), at(10s));
