@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include <troupe/base/health.hpp>
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/removable_metrics.hpp>
 
 #include "actors/tree/core/state/largest_subtree.hpp"
 
@@ -90,6 +92,23 @@ void size_monitor::report(const tree& of,
   set("troupe_tree_retry_max_bytes", "Limit of troupe_tree_retry_bytes.", retries.max_bytes());
   set("troupe_tree_change_bytes",
       "Memory of the recent changes that are kept for watches and triggers.", of.changes().bytes());
+}
+
+void add_room_finding(const tree& of, wall_time now,
+                      std::vector<std::pair<std::string, std::string>>& facts) {
+  constexpr std::size_t max_named = 10;
+  const auto limits = of.preparing().room().recent_limits(now);
+  health::add_finding(
+      facts,
+      {"idle_data_removed", "half-full limits that remove idle objects or consumed messages",
+       "no action is needed, unless ZooKeeper clients watch idle objects or new consumer groups "
+       "need old messages; then raise the limit"},
+      limits.size());
+  std::string names;
+  for (std::size_t i = 0; i < limits.size() && i < max_named; ++i)
+    names += (i == 0 ? "" : ", ") + limits[i];
+  if (!names.empty())
+    facts.emplace_back(std::string{sdk::finding_detail_prefix} + "idle_data_removed", names);
 }
 
 }  // namespace troupe::tree

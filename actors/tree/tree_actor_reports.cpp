@@ -224,6 +224,7 @@ void tree_actor::report_status(std::uint64_t token) {
   add_quota_findings(state.quotas(), tree_.options().enforce_quota, preparing.leading(),
                      report.facts);
   add_acl_finding(state, tree_.options(), preparing.leading(), report.facts);
+  add_room_finding(tree_, time_.now(), report.facts);
   time_.report(report.facts);
   if (preparing.leading()) add_backup_facts(state, time_.now(), report.facts);
   watch_monitor_.report(report.facts);

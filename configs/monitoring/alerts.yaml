@@ -591,11 +591,12 @@ groups:
           summary: "{{ $labels.job }} has the finding {{ $labels.finding }}{{ with $labels.quota }}: {{ . }}{{ end }}."
           description: Run `troupe quota`, which shows each quota's usage and warnings.
 
-      # The findings of recipes that have no rule above.
+      # The findings of recipes that have no rule above. Removing idle data is normal operation.
       - alert: TroupeRecipeFinding
         expr: >-
           max by (job, component, finding) (troupe_health_finding{component!="",
-          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|discovery_service_down|restore_hook_failed"}) == 1
+          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|discovery_service_down|restore_hook_failed",
+          finding!="idle_data_removed"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

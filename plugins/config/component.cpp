@@ -12,29 +12,30 @@
 namespace configuration {
 namespace {
 
+constexpr std::chrono::minutes min_idle{10};
+
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
-  return {
-      option_spec::integer("max_keys",
-                           "Maximum number of keys in this mount, including deleted ones.")
-          .must_agree()
-          .by_default(10'000)
-          .between(1, 1'000'000),
-      option_spec::bytes("max_value_bytes", "Maximum size of one value.")
-          .must_agree()
-          .by_default(std::int64_t{256} << 10U)
-          .between(1, std::int64_t{512} << 10U),
-      option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps. "
-                                            "A lowered limit takes effect over the next "
-                                            "changes of a key.")
-          .must_agree()
-          .by_default(100)
-          .between(2, revisions_limit),
-      option_spec::integer("max_subscribers", "Maximum number of subscribers of one key.")
-          .must_agree()
-          .by_default(1000)
-          .between(1, subscribers_limit),
-      sdk::keep_idle_option("the empty parent znode of a purged key", std::chrono::minutes{10})};
+  return {option_spec::integer("max_keys",
+                               "Maximum number of keys in this mount, including deleted ones.")
+              .must_agree()
+              .by_default(10'000)
+              .between(1, 1'000'000),
+          option_spec::bytes("max_value_bytes", "Maximum size of one value.")
+              .must_agree()
+              .by_default(std::int64_t{256} << 10U)
+              .between(1, std::int64_t{512} << 10U),
+          option_spec::integer("max_revisions", "Maximum number of revisions that each key keeps. "
+                                                "A lowered limit takes effect over the next "
+                                                "changes of a key.")
+              .must_agree()
+              .by_default(100)
+              .between(2, revisions_limit),
+          option_spec::integer("max_subscribers", "Maximum number of subscribers of one key.")
+              .must_agree()
+              .by_default(1000)
+              .between(1, subscribers_limit),
+          sdk::idle_policy_option("the empty parent znode of a purged key", min_idle)};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -54,7 +55,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .aborted = events("aborted"),
                .adopted = events("adopted"),
                .reverted = events("reverted"),
-               .keep_idle = given.milliseconds("keep_idle")});
+               .idle = sdk::idle_policy_of(given, min_idle)});
 }
 
 /// Reconciles a page of keys. It ends at the first change, to stay within a transaction's budget.
@@ -72,7 +73,7 @@ void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.support_quotas({{.parent = ".sdk/data/*", .slash = '|'}});
   serve_methods(recipe, options);
-  define_pruning(recipe);
+  define_pruning(recipe, options);
   sdk::report_limits(recipe, "reached max_keys",
                      [options](sdk::txn& txn) { return std::vector{key_limit(txn, *options)}; });
   recipe.on_change(

@@ -5,8 +5,10 @@
 
 namespace configuration {
 
-/// Starts a timer if the parent of the purged key is empty now.
-void prune_parents_later(sdk::txn& txn, const settings& options, const sdk::znode& purged);
-void define_pruning(sdk::recipe& recipe);
+/// Lets the parent of the purged key go once it is empty and idle. `created` is the czxid that the
+/// key's znode had, or zero.
+void note_purge(sdk::txn& txn, const settings& options, const sdk::znode& purged,
+                troupe::zxid created);
+void define_pruning(sdk::recipe& recipe, const shared_settings& options);
 
 }  // namespace configuration

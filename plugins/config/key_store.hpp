@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -26,7 +27,7 @@ inline constexpr std::int64_t revisions_limit = 1000, subscribers_limit = 5000;
 struct settings {
   std::uint64_t max_keys, max_value_bytes, max_revisions, max_subscribers;
   sdk::counter revised, trimmed, promoted, aborted, adopted, reverted;
-  troupe::milliseconds keep_idle{0};
+  sdk::idle_policy idle = {};
   /// The ACL that a key's znode had when a client last tried to delete it, until `reconcile` has
   /// stored it. Used only inside transactions, which share one thread.
   mutable std::map<std::string, troupe::acl> deleted_acls = {};

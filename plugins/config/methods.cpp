@@ -164,10 +164,11 @@ void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Re
   require_known(txn, key);
   require_current(key, params.getExpectedRevision());
   if (!params.getPurge()) require_value(key);
+  const auto node = txn.find(key.node());
   if (key.state().current != 0) key.erase(checked_message(txn, params.getMessage()));
   if (!params.getPurge()) return;
   key.purge();
-  prune_parents_later(txn, options, key.node());
+  note_purge(txn, options, key.node(), node ? node->stat.czxid : troupe::zxid{});
 }
 
 void set_schema(sdk::txn& txn, const settings& options, Config::SetSchemaParams::Reader params,

@@ -9,6 +9,7 @@
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
+#include "idle_services.hpp"
 #include "methods.hpp"
 #include "upkeep.hpp"
 
@@ -61,7 +62,7 @@ std::vector<sdk::option_spec> option_specs() {
           .must_agree()
           .by_default(30s)
           .between(100ms, 1h),
-      sdk::keep_idle_option("a service without instances", 24h)};
+      sdk::idle_policy_option("a service without instances", min_idle)};
 }
 
 std::vector<sdk::option_problem> check_options(const sdk::option_values& options) {
@@ -102,7 +103,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .recovered = events("recovered"),
                .ejected = events("ejected"),
                .picked = events("picked"),
-               .expires_services = given.milliseconds("keep_idle").count() != 0});
+               .idle = sdk::idle_policy_of(given, min_idle)});
 }
 
 void define_gauges(sdk::recipe& recipe, const shared_registry& shared) {
@@ -130,7 +131,7 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
   const auto service = existing_child(txn.mount(), name);
   const auto found = txn.find(service);
   if (!found || found->stat.cversion == 0) return std::nullopt;  // It has never had an instance.
-  if (is_retired(*found)) return std::nullopt;
+  if (is_retired(*found) || is_abandoned(txn, service)) return std::nullopt;
   if (found->stat.num_children == 0)
     return sdk::object_trouble{.note = "no instances", .grace = 1min};
   const auto* view = shared.cache->peek(service);
@@ -149,10 +150,7 @@ void bound_services(sdk::recipe& recipe, const shared_settings& options) {
   sdk::report_limits(recipe, "reached max_services", [options](sdk::txn& txn) {
     return std::vector{service_limit(txn, *options)};
   });
-  sdk::expire_idle_objects(recipe, recipe.options().milliseconds("keep_idle"),
-                           [](sdk::txn& txn, const sdk::znode& service, sdk::idle_clock&) {
-                             if (is_vacant(txn.find(service).value())) expire_service(txn, service);
-                           });
+  remove_idle_services(recipe, options);
 }
 
 void define(sdk::recipe& recipe) {

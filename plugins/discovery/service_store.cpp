@@ -4,8 +4,9 @@
 #include <vector>
 
 #include <troupe/sdk/foreign_znodes.hpp>
-#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/log.hpp>
+
+#include "idle_services.hpp"
 
 namespace services {
 namespace {
@@ -32,24 +33,6 @@ ejection_census census_of(const service_view& view) {
   return counted;
 }
 
-/// Removes the caller's service that has been vacant for the longest time, if there is one.
-bool evict_service(sdk::txn& txn) {
-  if (!txn.has_level(troupe::feature_level::v0_5)) return false;
-  std::optional<std::pair<troupe::zxid, sdk::znode>> oldest;
-  for (const auto& name : txn.children(txn.mount(), max_listed_services)) {
-    const auto service = existing_child(txn.mount(), name);
-    const auto found = txn.find(service).value();
-    if (is_vacant(found) && (!oldest || found.stat.pzxid < oldest->first) &&
-        txn.allows(service, troupe::permission_delete, txn.caller()) &&
-        !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service))
-      oldest.emplace(found.stat.pzxid, service);
-  }
-  if (!oldest) return false;
-  expire_service(txn, oldest->second);
-  sdk::record_expired(txn, {oldest->second});
-  return true;
-}
-
 }  // namespace
 
 sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options) {
@@ -59,19 +42,6 @@ sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options) {
 bool is_vacant(const troupe::tree_view::node_facts& service) {
   return service.stat.num_children == 0 && service.stat.cversion != 0 &&
          (service.data.view() == encode_unavailable({}) || service.data.view() == retired_data);
-}
-
-void expire_service(sdk::txn& txn, const sdk::znode& service) {
-  if (!is_retired(txn.find(service).value())) {
-    txn.after_commit([name = service.name()] {
-      sdk::log::warning("service_expired",
-                        {{"service", name},
-                         {"reason", "its last instance was lost, and none has returned"},
-                         {"do", "start an instance if the service is still needed; the finding "
-                                "discovery_service_down no longer covers it"}});
-    });
-  }
-  txn.remove(service);
 }
 
 bool is_retired(const troupe::tree_view::node_facts& service) {
@@ -117,12 +87,7 @@ void service_store::inherit_state(instance& added) {
 void service_store::add(instance added) {
   inherit_state(added);
   const auto node = root_ / added.endpoint.id;
-  if (!txn_.find(root_)) {
-    const auto limit = service_limit(txn_, options_);
-    if (!sdk::has_share(txn_, limit) && !(options_.expires_services && evict_service(txn_)))
-      sdk::require_share(txn_, limit);
-    txn_.ensure(root_);
-  }
+  if (!txn_.find(root_)) create_service(txn_, options_, root_);
   sdk::remove_leaf(txn_, node);
   sdk::txn::check_limit("max_instances", txn_.child_count(root_) + 1, options_.max_instances,
                         root_);

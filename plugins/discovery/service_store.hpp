@@ -50,8 +50,6 @@ using shared_registry = std::shared_ptr<const registry>;
 [[nodiscard]] sdk::shared_limit service_limit(const sdk::txn& txn, const settings& options);
 /// Whether the recipe has served this znode, and its last instance is gone.
 [[nodiscard]] bool is_vacant(const troupe::tree_view::node_facts& service);
-/// Removes a vacant service. Unless it was retired, that ends an outage's finding, and is logged.
-void expire_service(sdk::txn& txn, const sdk::znode& service);
 /// Whether the service's last instance was deregistered, rather than lost.
 [[nodiscard]] bool is_retired(const troupe::tree_view::node_facts& service);
 

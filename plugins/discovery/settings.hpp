@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/metrics.hpp>
 
 #include "address_range.hpp"
@@ -21,7 +22,7 @@ struct settings {
   std::uint32_t check_fall = 0, check_rise = 0, eject_after = 0;
   troupe::milliseconds eject_time{0};
   sdk::counter registered, expired, failed, recovered, ejected, picked;
-  bool expires_services = false;  ///< `keep_idle` is not zero.
+  sdk::idle_policy idle = {};
 };
 using shared_settings = std::shared_ptr<const settings>;
 

@@ -15,6 +15,7 @@ namespace {
 
 /// Its key is the last group that the scan has refreshed.
 constexpr const char* scan_batch = "scan";
+constexpr std::chrono::hours min_idle{24};
 
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
@@ -34,8 +35,7 @@ std::vector<sdk::option_spec> option_specs() {
               .must_agree()
               .by_default(100)
               .between(1, 1000),
-          sdk::keep_idle_option("a group without members, watchers and settings",
-                                std::chrono::hours{24})};
+          sdk::idle_policy_option("a group without members, watchers and settings", min_idle)};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -138,30 +138,39 @@ std::optional<sdk::object_trouble> unreleased_partition(const group_store& group
                              .state = number + "/" + std::to_string(oldest->token)};
 }
 
-/// A watcher's view number is a cursor, so a watched group stays.
-void expire_group(sdk::txn& txn, const settings& options, const sdk::znode& root,
-                  sdk::idle_clock& idle) {
+/// A watcher would miss the removed views, so a watched group stays.
+std::optional<troupe::reclaimable> inspect_group(sdk::txn& txn, const settings& options,
+                                                 const sdk::znode& root, sdk::idle_clock& idle) {
+  if (!sdk::may_expire(txn, root, idle)) return std::nullopt;
   const auto stat = txn.find(root).value().stat;
-  if (stat.num_children > 0 || stat.version != 0) return;
-  group_store group{txn, options, root.name()};
+  if (stat.num_children > 0 || stat.version != 0) return std::nullopt;
+  const group_store group{txn, options, root.name()};
   if (!group.exists() || !group.partitions().empty() || group.settle_ms() != 0 ||
       txn.find(group.header()).value().stat.czxid != stat.czxid)
-    return;
+    return std::nullopt;
   const auto views = txn.find(group.views());
-  if (!views || !views->data.view().empty() || !idle.is_idle(txn, group.views())) return;
+  if (!views || !views->data.view().empty() || !idle.is_idle(txn, group.views()))
+    return std::nullopt;
+  if (!options.watched->was_read_after(group.name(), views->stat.mzxid))
+    return sdk::measure_object(txn, {root, group.header(), group.views()});
   // The write starts another idle period, and wakes the waiting calls, which then register again.
-  if (options.watched->was_read_after(group.name(), views->stat.mzxid))
-    return txn.put(group.views(), {});
-  static_cast<void>(group.erase());  // A later pass continues with a long history.
+  txn.put(group.views(), {});
+  return std::nullopt;
 }
 
 void bound_groups(sdk::recipe& recipe, const shared_settings& options) {
   sdk::report_limits(recipe, "reached max_groups",
                      [options](sdk::txn& txn) { return std::vector{group_limit(txn, *options)}; });
-  sdk::expire_idle_objects(recipe, recipe.options().milliseconds("keep_idle"),
-                           [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
-                             expire_group(txn, *options, root, idle);
-                           });
+  const auto inspect = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
+    return inspect_group(txn, *options, root, idle);
+  };
+  const auto remove = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
+    group_store group{txn, *options, root.name()};
+    return group.erase() ? group.view() + 1 : 0;  // A later pass continues with a long history.
+  };
+  sdk::remove_idle_objects(
+      recipe, sdk::idle_policy_of(recipe.options(), min_idle),
+      {inspect, remove, [options](sdk::txn& txn) { return group_limit(txn, *options); }});
 }
 
 void define(sdk::recipe& recipe) {

@@ -86,7 +86,8 @@ troupe::sdk::component_type component_type() {
           .for_example("/etc/troupe/lock.key")
           .reloadable());
   options.push_back(
-      troupe::sdk::keep_idle_option("a free semaphore that `acquire_permits` has created", 10min));
+      troupe::sdk::idle_policy_option("a free semaphore that `acquire_permits` has created",
+                                      min_idle));
   return {.name = "recipe.lock",
           .summary = "Locks, semaphores and elections that native and ZooKeeper clients share.",
           .gives = {troupe::role::recipe::name, troupe::role::recipe::version},

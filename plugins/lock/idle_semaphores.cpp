@@ -1,11 +1,9 @@
 #include "idle_semaphores.hpp"
 
-#include <cstdint>
-#include <map>
+#include <string>
+#include <vector>
 
-#include <troupe/base/expired_names.hpp>
 #include <troupe/base/znode_path.hpp>
-#include <troupe/sdk/idle_objects.hpp>
 
 #include "core/semaphore.hpp"
 
@@ -14,8 +12,10 @@ namespace {
 
 /// kazoo keeps its queue beside the semaphore, and expects both znodes to stay.
 bool can_expire(troupe::sdk::txn& in, const mount_rules& rules, troupe::sdk::idle_clock& idle,
-                const troupe::sdk::znode& node) {
-  if (!idle.is_idle(in, node) || troupe::sdk::has_own_quota(in, node) ||
+                const troupe::sdk::znode& node, std::int32_t children) {
+  const auto found = in.find(node);
+  if (!found || found->stat.num_children != children || !is_implicit(*found) ||
+      !idle.is_idle(in, node) || troupe::sdk::has_own_quota(in, node) ||
       in.find(troupe::sdk::znode{layout_of(rules.how, node.path()).queue}))
     return false;
   // Without `inherit_acl`, the recipe's znodes are open whatever the ACL of their parent is.
@@ -23,50 +23,69 @@ bool can_expire(troupe::sdk::txn& in, const mount_rules& rules, troupe::sdk::idl
   return in.acl_of(node) == open || !troupe::sdk::has_own_acl(in, node);
 }
 
-void record_sizes(troupe::sdk::txn& in, const mount_rules& rules,
-                  const std::map<std::string, std::int32_t>& sizes) {
-  if (sizes.empty()) return;
-  const troupe::sdk::znode record{expired_sizes_path(rules)};
-  const auto stored = in.find(record);
-  troupe::expired_names names{stored ? stored->data.view() : ""};
-  for (const auto& [path, size] : sizes)
-    names.add(path, size);
-  if (const auto text = names.encode(); !stored || text != stored->data.view())
-    in.put(record, text);
+/// Returns the highest parent that was created for the semaphore and holds nothing else. Such
+/// parents go with it, because their room would otherwise stay taken for another idle period.
+troupe::sdk::znode highest_expiring(troupe::sdk::txn& in, const mount_rules& rules,
+                                    troupe::sdk::idle_clock& idle, troupe::sdk::znode node) {
+  for (;;) {
+    const troupe::sdk::znode parent{std::string{troupe::parent_path(node.path())}};
+    if (!is_below(rules, parent.path()) || !can_expire(in, rules, idle, parent, 1) ||
+        !in.find(parent).value().data.view().empty())
+      return node;
+    node = parent;
+  }
 }
 
-sweep_position position_behind(const mount_rules& rules, const std::string& finished) {
-  if (finished == rules.path) return {};
-  return {std::string{troupe::parent_path(finished)}, std::string{troupe::base_name(finished)}};
+/// Walks the mount depth first. The position is a parent, a slash, and the last visited child.
+std::vector<troupe::sdk::znode> list_implicit_leaves(troupe::sdk::txn& in, const mount_rules& rules,
+                                                     std::string& position) {
+  constexpr int znodes_per_step = 200;
+  if (position.empty() && in.has_level(troupe::feature_level::v0_5)) position = rules.path + "/";
+  std::vector<troupe::sdk::znode> leaves;
+  for (int visited = 0; visited < znodes_per_step && !position.empty(); ++visited) {
+    const auto parent = position.substr(0, position.rfind('/'));
+    const auto names =
+        in.children(troupe::sdk::znode{parent}, 1, position.substr(parent.size() + 1));
+    // A lock in use contains only claims.
+    if (names.empty() || (parent != rules.path && parse_claim(rules.how, names.front()))) {
+      position = parent == rules.path ? "" : parent;
+      continue;
+    }
+    position = below(parent, names.front());
+    const auto node = in.find(troupe::sdk::znode{position}).value();
+    if (node.stat.num_children > 0)
+      position += '/';
+    else if (is_implicit(node))
+      leaves.emplace_back(position);
+  }
+  return leaves;
 }
 
 }  // namespace
 
-sweep_position sweep_semaphores(troupe::decision_tree& tree, const mount_rules& rules,
-                                troupe::sdk::idle_clock& idle, sweep_position at) {
-  constexpr int znodes_per_step = 200;
-  troupe::sdk::txn in{tree, rules.path};
-  if (at.parent.empty() && idle.begin_pass(in)) at.parent = rules.path;
-  std::map<std::string, std::int32_t> removed;
-  for (int visited = 0; visited < znodes_per_step && !at.parent.empty(); ++visited) {
-    const auto names = tree.children_after(at.parent, at.after, 1);
-    // A lock in use contains only claims.
-    if (names.empty() || (at.parent != rules.path && parse_claim(rules.how, names.front()))) {
-      at = position_behind(rules, at.parent);
-      continue;
-    }
-    at.after = names.front();
-    const auto path = below(at.parent, at.after);
-    const auto node = tree.node(path).value();
-    if (node.stat.num_children > 0) {
-      at = {path};
-    } else if (is_implicit(node) && can_expire(in, rules, idle, troupe::sdk::znode{path})) {
-      if (const auto size = permits_of(tree, path); size != 0) removed.emplace(path, size);
-      in.remove(troupe::sdk::znode{path});
-    }
-  }
-  record_sizes(in, rules, removed);
-  return at;
+std::shared_ptr<troupe::sdk::idle_sweeper>
+make_semaphore_sweeper(const troupe::sdk::option_values& options, const mount_rules& rules) {
+  using troupe::sdk::idle_clock, troupe::sdk::txn, troupe::sdk::znode;
+  const auto policy = troupe::sdk::idle_policy_of(options, min_idle);
+  if (policy.period.count() == 0) return nullptr;
+  const auto top = [rules, policy](txn& in, const znode& leaf, idle_clock& idle) {
+    return policy.is_timed ? leaf : highest_expiring(in, rules, idle, leaf);
+  };
+  troupe::sdk::idle_kind kind;
+  kind.inspect = [rules, top](txn& in, const znode& leaf, idle_clock& idle) {
+    if (!can_expire(in, rules, idle, leaf, 0)) return std::optional<troupe::reclaimable>{};
+    return std::optional{troupe::sdk::measure_object(in, {top(in, leaf, idle)})};
+  };
+  kind.remove = [top](txn& in, const znode& leaf, idle_clock& idle) {
+    const auto size = parse_permits(in.find(leaf).value().data.view());
+    in.remove_some(top(in, leaf, idle));
+    return size;
+  };
+  kind.list = [rules](txn& in, std::string& position) {
+    return list_implicit_leaves(in, rules, position);
+  };
+  kind.record = troupe::base_name(expired_sizes_path(rules));
+  return std::make_shared<troupe::sdk::idle_sweeper>(policy, std::move(kind));
 }
 
 }  // namespace locks

@@ -79,8 +79,7 @@ lock_actor::lock_actor(caf::actor_config& config, troupe::sdk::reactor_unit& hom
                                         "although the client had cancelled the request.")),
       waits_(context.metrics->gauge("lock_calls_waiting",
                                     "Calls that wait for a lock or for permits.")) {
-  if (const auto period = context.options.milliseconds("keep_idle"); period.count() != 0)
-    idle_ = std::make_shared<troupe::sdk::idle_clock>(period);
+  sweeper_ = make_semaphore_sweeper(context.options, rules_);
   serve_all();
   never_quarantine({"release", "release_permits", "withdraw"});
   repeat_stalled_calls();
@@ -128,7 +127,7 @@ void lock_actor::on_leader(bool leading) {
   revoking_.clear();
   releasing_now_.clear();
   sweep_ = nullptr;
-  if (leading && idle_) sweep_later({});
+  if (leading && sweeper_) sweep_later(troupe::sdk::idle_sweeper::poll_pause);
   if (!leading || !context().options.boolean("inherit_acl")) return;
   // An operator can set the mount's ACL before the first lock. If this decision fails, the first
   // lock or the next leader creates the mount.
@@ -141,15 +140,14 @@ void lock_actor::on_leader(bool leading) {
       [](const troupe::sdk::decided<bool>&) {});
 }
 
-void lock_actor::sweep_later(sweep_position at) {
-  const auto pause = at.parent.empty() ? idle_->pause() : troupe::milliseconds{10};
-  const auto step = [rules = rules_, idle = idle_,
-                     at = std::move(at)](troupe::decision_tree& tree) {
-    return sweep_semaphores(tree, rules, *idle, at);
+void lock_actor::sweep_later(troupe::milliseconds pause) {
+  const auto step = [mount = rules_.path, sweeper = sweeper_](troupe::decision_tree& tree) {
+    troupe::sdk::txn in{tree, mount};
+    return sweeper->step(in);
   };
   sweep_ = after(pause, [this, step] {
-    transact("sweep", step, [this](const troupe::sdk::decided<sweep_position>& next) {
-      if (sweep_) sweep_later(next.value != nullptr ? *next.value : sweep_position{});
+    transact("sweep", step, [this](const troupe::sdk::decided<troupe::milliseconds>& next) {
+      if (sweep_) sweep_later(next.value ? *next.value : troupe::sdk::idle_sweeper::poll_pause);
     });
   });
 }

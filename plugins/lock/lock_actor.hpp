@@ -70,7 +70,7 @@ private:
                       const refusal& error);
   void submit_decision(call_tracker::decision decision);
   void look_for_plain_waits();
-  void sweep_later(sweep_position at);
+  void sweep_later(troupe::milliseconds pause);
 
   // lock_calls.cpp: the others.
   void serve_all();
@@ -130,7 +130,7 @@ private:
   std::map<std::uint64_t, troupe::sdk::timer> retries_;  ///< by ticket
   std::map<std::string, troupe::sdk::timer> pauses_;     ///< by lock
   troupe::sdk::timer plain_waits_;                       ///< until somebody looks for them
-  std::shared_ptr<troupe::sdk::idle_clock> idle_;        ///< Null without `keep_idle`.
+  std::shared_ptr<troupe::sdk::idle_sweeper> sweeper_;   ///< Null with `keep_idle: 0s`.
   troupe::sdk::timer sweep_;
   const troupe::sdk::counter granted_, refused_, deadlocks_, orphans_;
   const troupe::sdk::gauge waits_;

@@ -55,7 +55,7 @@ std::vector<sdk::option_spec> option_specs() {
               .must_agree()
               .by_default(5min)
               .between(1s, 168h),
-          sdk::keep_idle_option("an empty queue that `put` has created", 24h)};
+          sdk::idle_policy_option("an empty queue that `put` has created", min_idle)};
 }
 
 void define(sdk::recipe& recipe, const layout_choice& writes_leases) {

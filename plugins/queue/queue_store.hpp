@@ -38,6 +38,7 @@ public:
   [[nodiscard]] sdk::znode parent(state of) const;
   /// kazoo's consumers mark the ready messages that they handle with a znode here.
   [[nodiscard]] sdk::znode claims() const { return existing_child(root_, "taken"); }
+  [[nodiscard]] const sdk::znode& private_root() const noexcept { return private_; }
   /// Holds what the format of a ready message cannot: its group, TTL and deliveries.
   [[nodiscard]] sdk::znode details() const { return existing_child(private_, "details"); }
   [[nodiscard]] sdk::znode leases() const { return existing_child(private_, "leases"); }

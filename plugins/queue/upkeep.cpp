@@ -149,27 +149,35 @@ bool is_implicit_queue(sdk::txn& txn, const queue_store& queue) {
          !sdk::has_own_acl(txn, queue.claims());
 }
 
-void expire_queue(sdk::txn& txn, queue_store& queue, sdk::idle_clock& idle) {
+std::optional<troupe::reclaimable> inspect_queue(sdk::txn& txn, queue_store queue,
+                                                 sdk::idle_clock& idle) {
+  if (!sdk::may_expire(txn, queue.root(), idle)) return std::nullopt;
   for (const auto of :
        {state::ready, state::in_flight, state::delayed, state::blocked, state::dead})
-    if (!idle.is_idle(txn, queue.parent(of))) return;
-  if (idle.is_idle(txn, queue.leases()) && queue.size() == 0 &&
-      txn.child_count(queue.details()) == 0 && is_implicit_queue(txn, queue))
-    static_cast<void>(queue.erase());
+    if (!idle.is_idle(txn, queue.parent(of))) return std::nullopt;
+  if (!idle.is_idle(txn, queue.leases()) || queue.size() != 0 ||
+      txn.child_count(queue.details()) != 0 || !is_implicit_queue(txn, queue))
+    return std::nullopt;
+  return sdk::measure_object(txn, {queue.root(), queue.private_root()});
 }
 
 void bound_queues(sdk::recipe& recipe, const shared_settings& options) {
   sdk::report_limits(recipe, "reached max_queues",
                      [options](sdk::txn& txn) { return std::vector{queue_limit(txn, *options)}; });
-  const auto period = recipe.options().milliseconds("keep_idle");
+  auto policy = sdk::idle_policy_of(recipe.options(), min_idle);
   // Curator's consumers leave no trace, and fail without the queue's znode.
-  if (options->curator || period.count() == 0) return;
+  if (options->curator || policy.period.count() == 0) return;
   // A queue that is created again remembers no dedup ids.
-  sdk::expire_idle_objects(recipe, std::max(period, options->dedup_window),
-                           [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
-                             queue_store queue{txn, *options, root.name()};
-                             expire_queue(txn, queue, idle);
-                           });
+  policy.period = std::max(policy.period, options->dedup_window);
+  const auto inspect = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
+    return inspect_queue(txn, {txn, *options, root.name()}, idle);
+  };
+  const auto remove = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
+    return queue_store{txn, *options, root.name()}.erase() ? 1 : 0;
+  };
+  sdk::remove_idle_objects(recipe, policy, {inspect, remove, [options](sdk::txn& txn) {
+                                              return queue_limit(txn, *options);
+                                            }});
 }
 
 // ---------------------------------------------------------------- gauges

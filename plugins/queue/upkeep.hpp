@@ -2,6 +2,8 @@
 /// leave behind, and gauges.
 #pragma once
 
+#include <chrono>
+
 #include <cstdint>
 
 #include <troupe/sdk/typed_recipe.hpp>
@@ -9,6 +11,9 @@
 #include "queue_store.hpp"
 
 namespace queues {
+
+/// An empty queue stays at least so long, unless `keep_idle` is set.
+inline constexpr std::chrono::hours min_idle{24};
 
 void define_upkeep(sdk::recipe& recipe, const shared_settings& options);
 

@@ -16,6 +16,8 @@ namespace {
 constexpr std::array kinds{barriers_znode, double_barriers_znode, latches_znode, counters_znode,
                            rate_limits_znode};
 
+constexpr std::chrono::hours min_idle{24};
+
 std::vector<sdk::option_spec> option_specs() {
   using sdk::option_spec;
   return {option_spec::integer("max_objects",
@@ -29,7 +31,7 @@ std::vector<sdk::option_spec> option_specs() {
               .must_agree()
               .by_default(500)
               .between(1, std::int64_t{double_barrier::max_members / 2}),
-          sdk::keep_idle_option("a double barrier without members", std::chrono::hours{24})};
+          sdk::idle_policy_option("a double barrier without members", min_idle)};
 }
 
 shared_settings settings_of(sdk::recipe& recipe) {
@@ -91,12 +93,21 @@ void bound_objects(sdk::recipe& recipe, const shared_settings& options) {
     }
     return limits;
   });
-  sdk::expire_idle_objects(
-      recipe, recipe.options().milliseconds("keep_idle"),
-      [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
-        double_barrier{txn, *options, root}.expire();
-      },
-      [](sdk::txn& txn) { return txn.mount() / double_barriers_znode; });
+  const auto inspect = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
+    return sdk::may_expire(txn, root, idle) ? double_barrier{txn, *options, root}.measure_unused()
+                                            : std::nullopt;
+  };
+  const auto remove = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
+    double_barrier barrier{txn, *options, root};
+    barrier.erase();
+    return barrier.generation() + 1;
+  };
+  const auto limit = [options](sdk::txn& txn) {
+    return object_limit(txn, *options, txn.private_data() / double_barriers_znode);
+  };
+  const auto parent = [](sdk::txn& txn) { return txn.mount() / double_barriers_znode; };
+  sdk::remove_idle_objects(recipe, sdk::idle_policy_of(recipe.options(), min_idle),
+                           {inspect, remove, limit, sdk::list_children(parent)});
 }
 
 void define(sdk::recipe& recipe) {

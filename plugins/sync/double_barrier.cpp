@@ -31,6 +31,7 @@ double_barrier::double_barrier(sdk::txn& txn, const settings& options, sdk::znod
     broken_ = stored.getBroken();
     return true;
   });
+  if (!stored_ && !corrupt_) generation_ = sdk::next_number(txn_, root_) - 1;
 }
 
 void double_barrier::require_valid() const {
@@ -142,14 +143,16 @@ void double_barrier::erase() {
                                               "; `troupe barrier list` lists them");
 }
 
-void double_barrier::expire() {
-  if (!stored_ || corrupt_) return;
+std::optional<troupe::reclaimable> double_barrier::measure_unused() {
+  if (!stored_ || corrupt_) return std::nullopt;
   const auto root = txn_.find(root_).value().stat;
   const auto roster = txn_.find(roster_);
   if (root.czxid != txn_.find(record_).value().stat.czxid || (roster && roster->stat.version != 0))
-    return;
-  settle();
-  if (txn_.child_count(root_) == 0) erase();
+    return std::nullopt;
+  // A generation whose members have all failed leaves `ready` behind.
+  if (member_count() != 0 || (txn_.find(ready_) && (!running_ || txn_.child_count(ready_) != 0)))
+    return std::nullopt;
+  return sdk::measure_object(txn_, {root_, record_, roster_});
 }
 
 sdk::znode double_barrier::own_znode(std::string_view member) const {
@@ -205,7 +208,7 @@ void double_barrier::start_generation() {
     txn_.ensure(listed_child(roster_, name));
     is_shared = is_shared || !name.starts_with(native_prefix);
   }
-  // kazoo creates the barrier's znode only once, so the roster's version tells `expire` to keep it.
+  // kazoo creates the barrier's znode only once, so the roster's version keeps it from expiring.
   if (is_shared) txn_.put(roster_, {});
   ++generation_;
   running_ = true;

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/room.hpp>
+
 #include "settings.hpp"
 
 namespace synchronization {
@@ -47,8 +49,8 @@ public:
   std::optional<bool> leave(std::string_view member, std::int64_t generation);
   void withdraw(std::string_view member);
   void erase();
-  /// Erases an empty barrier that `enter` has created, unless a ZooKeeper client has passed it.
-  void expire();
+  /// Measures an empty barrier that `enter` has created, unless a ZooKeeper client has passed it.
+  [[nodiscard]] std::optional<troupe::reclaimable> measure_unused();
 
 private:
   [[nodiscard]] sdk::znode own_znode(std::string_view member) const;

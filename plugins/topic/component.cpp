@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 
+#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "methods.hpp"
@@ -104,12 +105,35 @@ std::string restore_topics(sdk::txn& txn, const settings& options, std::uint32_t
   return after;
 }
 
+void offer_consumed_messages(sdk::recipe& recipe, const shared_settings& options) {
+  const auto inspect = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
+    return topic_store{txn, *options, root.name()}.consumed();
+  };
+  const auto remove = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
+    topic_store{txn, *options, root.name()}.trim_consumed(troupe::room_access::fill::half);
+    return 0;
+  };
+  // Deleting messages does not lower the number of topics.
+  const auto no_limit = [](sdk::txn& txn) {
+    return sdk::shared_limit{"", UINT64_MAX, txn.private_data(), txn.mount()};
+  };
+  constexpr std::size_t page = 16;  // A topic can have 500 cursors.
+  // Consumed messages need no idle time, so the period only sets the pause between passes.
+  sdk::remove_idle_objects(recipe, {.period = 20s},
+                           {.inspect = inspect,
+                            .remove = remove,
+                            .limit = no_limit,
+                            .list = sdk::list_children({}, page),
+                            .record = {}});
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.hold_bulk_data();
   recipe.support_quotas(
       {{".sdk/data/topics"}, {.parent = ".sdk/data/contents", .named_by_data = true}});
   serve_methods(recipe, options);
+  offer_consumed_messages(recipe, options);
   sdk::report_limits(recipe, "reached max_topics",
                      [options](sdk::txn& txn) { return std::vector{topic_limit(txn, *options)}; });
   recipe.on_restore(

@@ -28,7 +28,7 @@ std::optional<std::int64_t> parse_cursor(std::string_view text) {
   return offset;
 }
 
-/// A topic keeps consumed messages, so it must leave room for its team's other objects.
+/// The part of its quota that a topic keeps even when room is short.
 retention retention_within(const troupe::quota_capacity& quota) {
   constexpr std::int64_t message_overhead_bytes = 256;
   const auto quarter = [](std::optional<std::int64_t> limit) -> std::int64_t {
@@ -195,6 +195,7 @@ bool topic_store::erase() {
   if (!timer_.empty()) txn_.cancel_timer(timer_);
   if (exists()) txn_.start_batch(erase_batch, generation());
   txn_.remove(root_);
+  if (txn_.room() != nullptr) txn_.room()->withdraw(root_.path());
   return true;
 }
 
@@ -223,23 +224,59 @@ std::int64_t topic_store::disposable_end() {
   return end;
 }
 
-void topic_store::trim_consumed() {
-  if (first_ < disposable_end()) save();
+std::optional<troupe::reclaimable> topic_store::consumed_below(std::int64_t end) {
+  const auto kept = consumed_limits();
+  if (first_ >= end || !exceeds(kept)) return std::nullopt;
+  const auto average = bytes_ / (next_ - first_);
+  auto count = next_ - first_ - kept.max_messages;
+  if (bytes_ > kept.max_bytes)
+    count = std::max(count, (bytes_ - kept.max_bytes - 1) / std::max<std::int64_t>(average, 1) + 1);
+  count = std::min(count, end - first_);
+  troupe::reclaimable messages{.last_used = message(first_).stat.czxid};
+  messages.size.add(message_node(first_).path(), count * average, count);
+  return messages;
+}
+
+void topic_store::remove_oldest(const troupe::stat& oldest) {
+  txn_.remove_some(message_node(first_++));
+  txn_.count(options_.trimmed);
+  bytes_ -= oldest.data_length;
+}
+
+bool topic_store::make_room(troupe::room_access::fill level) {
+  auto* const room = txn_.room();
+  if (room == nullptr || defaults_ == retention{}) return false;
+  const auto end = disposable_end(), last = std::min(end, first_ + max_trimmed);
+  const auto offer = [&] {
+    room->offer(root_.path(), consumed_below(end).value_or(troupe::reclaimable{}));
+  };
+  offer();
+  const auto limit = room->limit_above(root_.path(), level);
+  if (limit.empty()) return false;
+  TROUPE_CHECK(first_ < end, "only consumed messages go early");
+  do {
+    remove_oldest(message(first_).stat);
+  } while (first_ < last && exceeds(consumed_limits()) &&
+           !room->limit_above(root_.path(), troupe::room_access::fill::half).empty());
+  offer();
+  room->note_removal(limit, txn_.elapsed());
+  return true;
+}
+
+void topic_store::trim_consumed(troupe::room_access::fill level) {
+  if (make_room(level)) store_header();
 }
 
 std::optional<troupe::wall_time> topic_store::trim() {
-  const auto disposable = disposable_end();
+  const auto allowed = limits();
   const auto now = txn_.elapsed();
   for (int trimmed = 0; first_ < next_; ++trimmed) {
     if (trimmed == max_trimmed) return now;
-    const auto allowed = first_ < disposable ? consumed_limits() : limits();
     const auto oldest = message(first_).stat;
     const auto expiry = txn_.elapsed_at(oldest.czxid, {oldest.ctime_ms}).ms + allowed.max_age_ms;
     if (!exceeds(allowed) && expiry > now.ms)
       return troupe::wall_time{std::max(expiry, now.ms + trim_period_ms)};
-    txn_.remove_some(message_node(first_++));
-    txn_.count(options_.trimmed);
-    bytes_ -= oldest.data_length;
+    remove_oldest(oldest);
   }
   return std::nullopt;
 }
@@ -247,6 +284,7 @@ std::optional<troupe::wall_time> topic_store::trim() {
 void topic_store::save() {
   TROUPE_CHECK(!corrupt_, "a corrupt topic must not be saved");
   const auto due = trim();
+  make_room(troupe::room_access::fill::three_quarters);
   TROUPE_CHECK(first_ <= next_, "a topic's first offset must not exceed its next offset");
   // A timer that fires too early only sets the next one, so it need not move at every publish.
   if (due && (timer_at_ms_ <= txn_.elapsed().ms || due->ms < timer_at_ms_)) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/room.hpp>
 #include <troupe/sdk/shared_limit.hpp>
 #include <troupe/sdk/txn.hpp>
 
@@ -60,7 +61,7 @@ public:
   [[nodiscard]] std::int64_t bytes() const noexcept { return bytes_; }
   /// The topic's own limits, but at most the mount's.
   [[nodiscard]] retention limits() const noexcept { return limits_with({}); }
-  /// The same with the topic's defaults, for the messages that all its groups have committed.
+  /// Beyond these, the messages that all groups have committed go when room is short.
   [[nodiscard]] retention consumed_limits() const noexcept { return limits_with(defaults_); }
 
   [[nodiscard]] bool is_restored() const noexcept { return !restores_.empty(); }
@@ -89,8 +90,14 @@ public:
   std::int64_t append(std::string_view data);
   /// Applies the retention, and stores the header.
   void save();
-  /// Call it after a cursor has moved forward or gone.
-  void trim_consumed();
+  /// Describes the consumed messages that may go, if there are any. Their size is an estimate.
+  [[nodiscard]] std::optional<troupe::reclaimable> consumed() {
+    return consumed_below(disposable_end());
+  }
+  /// Call it after a cursor has moved or gone. Once a limit is fuller than `level`, consumed
+  /// messages go until it is half full. By default that is later than in the SDK's sweep, so that
+  /// older data of other objects can go first.
+  void trim_consumed(troupe::room_access::fill level = troupe::room_access::fill::three_quarters);
 
   /// `offset` must be that of a message.
   [[nodiscard]] troupe::tree_view::node_facts message(std::int64_t offset);
@@ -129,6 +136,10 @@ private:
   /// Returns the offset below which the defaults may delete messages. Readers without a group leave
   /// no trace, so nothing counts as consumed in a topic without groups.
   [[nodiscard]] std::int64_t disposable_end();
+  [[nodiscard]] std::optional<troupe::reclaimable> consumed_below(std::int64_t end);
+  /// Does the work of `trim_consumed`, but leaves the header. Returns whether a message has gone.
+  bool make_room(troupe::room_access::fill level);
+  void remove_oldest(const troupe::stat& oldest);
   /// Returns when the next message must be deleted, if there is one.
   std::optional<troupe::wall_time> trim();
 

@@ -26,22 +26,26 @@ expired_names::expired_names(std::string_view stored) {
     stored.remove_prefix(std::min(line.size() + 1, stored.size()));
     const auto key = line.substr(0, line.find(' '));
     const auto digits = line.substr(std::min(key.size() + 1, line.size()));
-    std::int32_t number = 0;
+    std::int64_t number = 0;
     if (std::from_chars(digits.begin(), digits.end(), number).ptr != digits.end() || number < 1)
       continue;
     if (key == "*") lower_bound_ = number;
+    if (key == "*" || key == "^") upper_bound_ = std::max(upper_bound_, number);
+    if (key == "<") idle_before_ = number;
     if (key.size() == expired_hash_digits) entries_.push_back({std::string{key}, number});
   }
 }
 
 std::string expired_names::encode() const {
   auto text = lower_bound_ ? "* " + std::to_string(*lower_bound_) + "\n" : std::string{};
+  if (upper_bound_ > lower_bound_.value_or(0)) text += "^ " + std::to_string(upper_bound_) + "\n";
+  if (idle_before_ > 0) text += "< " + std::to_string(idle_before_) + "\n";
   for (const auto& [hash, number] : entries_)
     text.append(hash).append(" ").append(std::to_string(number)).append("\n");
   return text;
 }
 
-void expired_names::add(std::string_view name, std::int32_t number) {
+void expired_names::add(std::string_view name, std::int64_t number) {
   TROUPE_CHECK(number > 0, "the number of an expired name must be positive");
   remove(name);
   if (entries_.size() == capacity) make_room();
@@ -55,18 +59,28 @@ bool expired_names::remove(std::string_view name) {
 
 std::optional<expired_names::match> expired_names::find(std::string_view name) const {
   const auto known = std::ranges::find(entries_, expired_hash(name), &entry::hash);
-  if (known != entries_.end()) return match{known->number, true};
-  if (lower_bound_) return match{*lower_bound_, false};
+  if (known != entries_.end()) return match{known->number, true, known->number};
+  if (lower_bound_) return match{*lower_bound_, false, upper_bound_};
   return std::nullopt;
 }
 
+std::optional<expired_names::match> expired_names::find_in(std::string_view stored,
+                                                           std::string_view name) {
+  const auto key = expired_hash(name) + " ";
+  if (const auto at = stored.find(key); at != std::string_view::npos)
+    return expired_names{stored.substr(at, stored.find('\n', at) - at)}.find(name);
+  // The bounds are in the first two lines.
+  return expired_names{stored.substr(0, stored.find('\n', stored.find('\n') + 1))}.find(name);
+}
+
 void expired_names::make_room() {
-  std::map<std::int32_t, std::size_t> counts;
+  std::map<std::int64_t, std::size_t> counts;
   for (const auto& known : entries_)
     ++counts[known.number];
   const auto common =
       *std::ranges::max_element(counts, {}, [](const auto& count) { return count.second; });
   lower_bound_ = std::min(lower_bound_.value_or(common.first), common.first);
+  upper_bound_ = std::max(upper_bound_, common.first);
   // Entries that equal the bound add nothing. Of others, the newer half stays exact.
   const auto dropped = lower_bound_ == common.first ? common.second : (common.second + 1) / 2;
   std::size_t seen = 0;

@@ -49,8 +49,9 @@ role::overview::values agreed_options_of(const planned_component& from) {
   role::overview::values agreed;
   for (const auto& spec : sdk::expand_entries(from.type->options, from.options)) {
     if (!spec.is_agreed || spec.is_secret) continue;
-    const bool is_set = from.options.has(spec.name);
-    agreed.emplace_back(spec.name, is_set ? text_of(from.options.all().at(spec.name)) : "not set");
+    auto value = spec.former_default;
+    if (from.options.has(spec.name)) value = from.options.all().at(spec.name);
+    agreed.emplace_back(spec.name, value ? text_of(*value) : "not set");
   }
   // Members compare only the options that both have, which would hide a missing entry.
   for (const auto& spec : from.type->options) {

@@ -57,6 +57,7 @@ public:
   bool has_room(std::string_view path, std::size_t bytes) override {
     return tree_.has_room(path, bytes);
   }
+  room_access* room() noexcept override { return tree_.room(); }
   retry_access* retries() noexcept override { return tree_.retries(); }
   level_status levels() override { return tree_.levels(); }
 

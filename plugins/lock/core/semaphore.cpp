@@ -12,6 +12,7 @@
 #include "core/folders.hpp"
 #include "core/request_records.hpp"
 #include "core/token_floor.hpp"
+#include "core/unused_containers.hpp"
 
 namespace locks {
 
@@ -79,16 +80,35 @@ void keep_semaphore(troupe::decision_tree& tree, const std::string& path) {
     set_content(tree, path, node->data.view());
 }
 
-using expired_size = std::optional<troupe::expired_names::match>;
+struct remembered_size {
+  std::int32_t number = 0;
+  bool is_exact = false;
+};
+using expired_size = std::optional<remembered_size>;
+
+expired_size find_expired_size(troupe::decision_tree& tree, const mount_rules& rules,
+                               const std::string& path) {
+  const auto record = tree.node(expired_sizes_path(rules));
+  const auto found = troupe::expired_names::find_in(record ? record->data.view() : "", path);
+  if (!found || !std::in_range<std::int32_t>(found->number)) return std::nullopt;
+  return remembered_size{static_cast<std::int32_t>(found->number), found->is_exact};
+}
+
+/// The semaphore holds its size again. If a client deletes it later, any size is accepted.
+void forget_size(troupe::decision_tree& tree, const mount_rules& rules, const std::string& path) {
+  if (const auto size = find_expired_size(tree, rules, path); !size || !size->is_exact) return;
+  troupe::expired_names names{tree.node(expired_sizes_path(rules)).value().data.view()};
+  names.remove(path);
+  set_content(tree, expired_sizes_path(rules), names.encode());
+}
 
 /// Returns the size that the semaphore had before it expired, if the call depends on that.
 expired_size recall_size(troupe::decision_tree& tree, const mount_rules& rules,
                          const permits_ask& ask) {
-  if (ask.permits != 0 || permits_of(tree, ask.path) != 0) return std::nullopt;
-  const auto record = tree.node(expired_sizes_path(rules));
-  if (!record) return std::nullopt;
-  auto size = troupe::expired_names{record->data.view()}.find(ask.path);
+  if (permits_of(tree, ask.path) != 0) return std::nullopt;
+  auto size = find_expired_size(tree, rules, ask.path);
   if (!size || size->is_exact) return size;
+  if (ask.permits != 0) return std::nullopt;
   // The lower bound says nothing about a semaphore that ZooKeeper clients have created.
   if (const auto node = tree.node(ask.path); node && !is_implicit(*node)) return std::nullopt;
   size->number = std::max(size->number, ask.count);
@@ -105,7 +125,8 @@ std::optional<refusal> store_size(troupe::decision_tree& tree, const mount_rules
   } else if (permits_of(tree, ask.path) == 0) {
     if (auto wrong = cannot_set(tree, rules, ask.path, ask.rights)) return wrong;
     set_permits(tree, ask.path, recalled ? recalled->number : ask.permits);
-    if (!recalled) mark_implicit(tree, rules, ask.path);
+    if (recalled) forget_size(tree, rules, ask.path);
+    if (ask.permits != 0) mark_implicit(tree, rules, ask.path);
   } else if (ask.permits == 0) {
     keep_semaphore(tree, ask.path);
   }
@@ -204,8 +225,10 @@ std::optional<refusal> check_not_reserved(const mount_rules& rules, std::string_
 
 std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path) {
   const auto node = tree.node(path);
-  if (!node) return 0;
-  const auto text = node->data.view();
+  return node ? parse_permits(node->data.view()) : 0;
+}
+
+std::int32_t parse_permits(std::string_view text) {
   std::int32_t number = 0;
   const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc{} && rest == text.data() + text.size() && number > 0 ? number : 0;
@@ -233,7 +256,7 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
     return refusal{refusal_kind::session_lost, "the caller's session has ended: open a new one"};
   if (auto earlier = recorded_refusal(tree, ask.who.session, claim_id(ask.who, ask.request)))
     return *std::move(earlier);
-  const auto all = read_leases(tree, rules, ask, true);
+  auto all = read_leases(tree, rules, ask, true);
   if (all && !all.value().own.empty())
     return permits_taken{true, all.value().token, all.value().own, {}, 0, {}};
   if (has_released_permits(tree, rules, ask)) return released_request();
@@ -245,6 +268,8 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   site_check sites{tree, rules, ask.rights, ask.path};
   if (own == nullptr)
     if (auto wrong = cannot_take(sites, ask.path, where)) return *std::move(wrong);
+  if (!all && remove_unused_containers(tree, rules.how, where.leases))
+    all = read_leases(tree, rules, ask, true);
   if (!all) return all.error();
   if (!line) return line.error();
   const auto recalled = recall_size(tree, rules, ask);
@@ -341,6 +366,7 @@ std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& ru
                                                  " permits (max_permits)"};
   if (auto wrong = cannot_set(tree, rules, path, rights)) return wrong;
   set_permits(tree, path, permits);
+  forget_size(tree, rules, path);
   return std::nullopt;
 }
 

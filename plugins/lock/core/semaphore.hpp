@@ -67,6 +67,8 @@ answer_or_refusal<permits_taken> withdraw_permits(troupe::decision_tree& tree,
 
 /// The number of permits that is set; zero if there is none.
 std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path);
+/// The same for the data of a semaphore's znode.
+std::int32_t parse_permits(std::string_view text);
 
 /// Sets how many permits there are. Those that are taken stay so, even if they are too many.
 /// Refuses a node with other content than a number of permits.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 
 #include <troupe/base/expired_names.hpp>
 #include <troupe/base/znode_path.hpp>
@@ -10,9 +9,14 @@
 namespace troupe::sdk {
 namespace {
 
-bool may_expire(txn& in, const znode& object, idle_clock& idle) {
-  return in.find(object).value().kind == node_kind::persistent && idle.is_idle(in, object) &&
-         !has_own_acl(in, object) && !has_own_quota(in, object);
+option_spec keep_idle_spec(const std::string& object, const std::string& more_help) {
+  return option_spec::duration(
+             "keep_idle", "Removes " + object +
+                              " this long after its last use, which ends the watches and waits "
+                              "of ZooKeeper clients on it. 0s keeps it for ever." +
+                              more_help)
+      .must_agree()
+      .between(std::chrono::seconds{0}, std::chrono::hours{8760});
 }
 
 znode expired_znode(txn& in) { return in.private_root(false) / "expired"; }
@@ -47,12 +51,21 @@ bool idle_clock::is_idle(txn& in, const znode& node) {
   return std::max(modified, found->stat.pzxid) < horizon_;
 }
 
+option_spec idle_policy_option(const std::string& object, milliseconds min_idle) {
+  auto spec = keep_idle_spec(object, " Without this option, it stays until a limit is half full.")
+                  .not_required()
+                  .for_example("1h");
+  spec.former_default = std::chrono::nanoseconds{min_idle};
+  return spec;
+}
+
+idle_policy idle_policy_of(const option_values& options, milliseconds min_idle) {
+  if (!options.has("keep_idle")) return {min_idle};
+  return {.period = options.milliseconds("keep_idle"), .is_timed = true};
+}
+
 option_spec keep_idle_option(const std::string& object, milliseconds by_default) {
-  return option_spec::duration("keep_idle", "How long " + object +
-                                                " stays after its last use. 0s keeps it for ever.")
-      .must_agree()
-      .by_default(by_default)
-      .between(std::chrono::seconds{0}, std::chrono::hours{8760});
+  return keep_idle_spec(object, {}).by_default(by_default);
 }
 
 bool has_own_acl(txn& in, const znode& node) {
@@ -65,38 +78,63 @@ bool has_own_quota(txn& in, const znode& node) {
   return in.child_count(znode{"/zookeeper/quota" + node.path()}) > 0;
 }
 
+bool may_expire(txn& in, const znode& object, idle_clock& idle) {
+  const auto found = in.find(object);
+  return found && found->kind == node_kind::persistent && in.has_level(feature_level::v0_5) &&
+         idle.is_idle(in, object) && !has_own_acl(in, object) && !has_own_quota(in, object);
+}
+
+reclaimable measure_object(txn& in, std::vector<znode> subtrees) {
+  constexpr std::size_t max_znodes = 1500;
+  reclaimable object;
+  for (std::size_t i = 0; i < subtrees.size(); ++i) {
+    const auto node = subtrees[i];
+    const auto found = in.find(node);
+    if (!found) continue;
+    object.size.add(node.path(), found->stat.data_length);
+    object.last_used = std::max({object.last_used, found->stat.mzxid, found->stat.pzxid});
+    if (found->stat.num_children == 0 || subtrees.size() >= max_znodes) continue;
+    for (const auto& name : in.children(node, max_znodes - subtrees.size()))
+      subtrees.emplace_back(node.path() + "/" + name);
+  }
+  return object;
+}
+
+object_lister list_children(std::function<znode(txn&)> parent, std::size_t page) {
+  return [parent = std::move(parent), page](txn& in, std::string& position) {
+    const auto top = parent ? parent(in) : in.mount();
+    const auto names = in.children(top, page, position);
+    position = names.size() < page ? "" : names.back();
+    std::vector<znode> objects;
+    for (const auto& name : names)
+      if (name.size() <= znode::max_name_bytes && name != ".sdk")
+        objects.emplace_back(top.path() + "/" + name);
+    return objects;
+  };
+}
+
 void expire_idle_objects(recipe& owner, milliseconds period,
                          std::function<void(txn&, const znode&, idle_clock&)> expire,
                          std::function<znode(txn&)> parent) {
-  if (period == milliseconds{0}) return;
-  const auto idle = std::make_shared<idle_clock>(period);
-  const auto step = [idle, expire = std::move(expire),
-                     parent = std::move(parent)](txn& in, const std::string& after) -> std::string {
-    constexpr std::size_t page = 32, max_writes = 500;
-    if (after.empty() && !idle->begin_pass(in)) return {};
-    const auto objects = parent ? parent(in) : in.mount();
-    const auto names = in.children(objects, page, after);
-    std::string next = names.size() < page ? "" : names.back();
-    std::vector<znode> removed;
-    for (const auto& name : names) {
-      if (name.size() > znode::max_name_bytes || name == ".sdk") continue;
-      const znode object{objects.path() + "/" + name};
-      if (!may_expire(in, object, *idle)) continue;
-      expire(in, object, *idle);
-      if (!in.find(object)) removed.push_back(object);
-      if (in.writes() > max_writes) {
-        next = name;
-        break;
-      }
-    }
-    record_expired(in, removed);
-    return next;
+  const auto inspect = [](txn& in, const znode& object, idle_clock& idle) {
+    return may_expire(in, object, idle) ? std::optional{reclaimable{}} : std::nullopt;
   };
-  owner.patrol(idle->pause(), step);
+  const auto remove = [expire = std::move(expire)](txn& in, const znode& object, idle_clock& idle) {
+    expire(in, object, idle);
+    return 1;
+  };
+  remove_idle_objects(
+      owner, {.period = period, .is_timed = true},
+      {.inspect = inspect, .remove = remove, .list = list_children(std::move(parent))});
 }
 
 bool has_expired(txn& in, const znode& object) {
-  return expired_names{stored_expired_names(in).view()}.find(object.path()).has_value();
+  return expired_names::find_in(stored_expired_names(in).view(), object.path()).has_value();
+}
+
+std::int64_t next_number(txn& in, const znode& object) {
+  const auto found = expired_names::find_in(stored_expired_names(in).view(), object.path());
+  return found ? found->upper_bound : 1;
 }
 
 bool forget_expired(txn& in, const znode& object) {

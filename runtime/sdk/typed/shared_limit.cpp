@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/room.hpp>
+
 #include "runtime/sdk/typed/patrol.hpp"
 
 namespace troupe::sdk {
@@ -15,10 +17,11 @@ namespace {
 /// Bounds the names that one call reads to count its caller's objects.
 constexpr std::uint64_t max_small_holding = 1000;
 
-std::uint64_t count_objects(txn& in, const shared_limit& limit) {
-  const bool has_private_child =
-      limit.counted.path() == in.mount().path() && in.find(in.private_root(false));
-  return in.child_count(limit.counted) - (has_private_child ? 1 : 0);
+/// Idle objects go as soon as the limit is half full, so they refuse no call.
+std::uint64_t count_needed_objects(txn& in, const shared_limit& limit) {
+  const auto count = count_objects(in, limit);
+  if (in.room() == nullptr) return count;
+  return count - std::min(count, in.room()->offers_counted_at(limit.counted.path()));
 }
 
 /// Collects the objects that a user's grants cover, until it has enough.
@@ -78,14 +81,20 @@ bool may_use_reserve(txn& in, const shared_limit& limit, std::uint64_t used) {
 
 }  // namespace
 
+std::uint64_t count_objects(txn& in, const shared_limit& limit) {
+  const bool has_private_child =
+      limit.counted.path() == in.mount().path() && in.find(in.private_root(false));
+  return in.child_count(limit.counted) - (has_private_child ? 1 : 0);
+}
+
 bool has_share(txn& in, const shared_limit& limit) {
-  const auto count = count_objects(in, limit);
+  const auto count = count_needed_objects(in, limit);
   return count < limit.max || may_use_reserve(in, limit, count - limit.max);
 }
 
 void require_share(txn& in, const shared_limit& limit) {
   if (!has_share(in, limit))
-    txn::check_limit(limit.name, count_objects(in, limit) + 1, limit.max, limit.objects);
+    txn::check_limit(limit.name, count_needed_objects(in, limit) + 1, limit.max, limit.objects);
 }
 
 void report_limits(recipe& owner, std::string_view subject,
@@ -97,7 +106,7 @@ void report_limits(recipe& owner, std::string_view subject,
                        objects);
   const auto step = [limits = std::move(limits)](txn& in, typed::patrol::pass& state) {
     for (const auto& limit : limits(in))
-      if (const auto count = count_objects(in, limit); count >= limit.max)
+      if (const auto count = count_needed_objects(in, limit); count >= limit.max)
         state.values[0] += static_cast<double>(count);
   };
   owner.while_leading([step, objects](leader_context& context) {

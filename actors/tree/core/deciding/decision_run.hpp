@@ -26,6 +26,7 @@ struct decision_services {
   const size_budget& budget;
   retry_access& retries;
   const pending_level& level;
+  room_access& room;
 };
 
 /// What a creation adds to a transaction, about: its path, data and access control list.
@@ -70,6 +71,7 @@ public:
   bool is_quota_full(std::string_view path) override { return !fits_quotas(path, 1); }
   quota_capacity quota_at(std::string_view path) override;
   bool has_room(std::string_view path, std::size_t bytes) override;
+  room_access* room() noexcept override { return services_ ? &services_->room : nullptr; }
   retry_access* retries() noexcept override { return services_ ? &services_->retries : nullptr; }
   level_status levels() override {
     return services_ ? services_->level.status() : level_status{committed_.level().current()};

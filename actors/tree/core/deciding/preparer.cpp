@@ -60,6 +60,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
   TROUPE_CHECK(epoch > committed_.applied().epoch(), "a new leader has a higher epoch");
   overlay_.clear();
   budget_.clear();
+  room_.clear();
   level_.clear();
   retries_.clear();
   owners_.begin(ensemble);
@@ -74,6 +75,7 @@ void preparer::lead(std::uint32_t epoch, std::string secret, bool ensemble) {
 void preparer::stop() {
   overlay_.clear();
   budget_.clear();
+  room_.clear();
   level_.clear();
   retries_.clear();
   owners_.begin(false);

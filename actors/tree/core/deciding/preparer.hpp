@@ -17,6 +17,7 @@
 #include "actors/tree/core/deciding/pending_retries.hpp"
 #include "actors/tree/core/deciding/prepare_deadline.hpp"
 #include "actors/tree/core/deciding/revert_tracker.hpp"
+#include "actors/tree/core/deciding/room_ledger.hpp"
 #include "actors/tree/core/deciding/session_owners.hpp"
 #include "actors/tree/core/deciding/size_budget.hpp"
 #include "actors/tree/core/options.hpp"
@@ -92,6 +93,8 @@ public:
   [[nodiscard]] const pending_level& level() const noexcept { return level_; }
   [[nodiscard]] size_budget& budget() noexcept { return budget_; }
   [[nodiscard]] const size_budget& budget() const noexcept { return budget_; }
+  [[nodiscard]] room_ledger& room() noexcept { return room_; }
+  [[nodiscard]] const room_ledger& room() const noexcept { return room_; }
 
   /// A transaction that only records the feature level, if that has changed. An empty history
   /// leaves it to its first transaction.
@@ -182,6 +185,7 @@ private:
   overlay overlay_;
   mount_guards guards_;
   size_budget budget_;
+  room_ledger room_{committed_, options_, overlay_, budget_};
   pending_level level_;
   pending_retries retries_;
   prepare_deadline deadline_;

@@ -35,7 +35,7 @@ std::variant<txn, verdict> preparer::decide(const write_request& request, const 
 }
 
 preparer::outcome preparer::run(const write_request& request, const decision& what, txn& into) {
-  const decision_services services{guards_, budget_, retries_, level_};
+  const decision_services services{guards_, budget_, retries_, level_, room_};
   decision_run view{committed_, options_, overlay_, into.changes, &services};
   (void)retries_.take_draft();  // A decision that was refused may have left one.
   const auto failed = [&](error_code error, const char* why, const char* client_advice = "") {

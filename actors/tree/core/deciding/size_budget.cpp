@@ -101,29 +101,42 @@ std::int64_t size_budget::mount_bytes(const mount_table::mount& mount) const {
   return mount.bytes + (mount.index + 1 < in_flight_.size() ? in_flight_[mount.index + 1] : 0);
 }
 
-size_budget::bulk_usage size_budget::bulk() const {
+void size_budget::set_reclaimable(const mount_table::mount* mount, std::int64_t bytes) {
+  const auto slot = mount == nullptr ? 0 : mount->index + 1;
+  if (reclaimable_.size() <= slot) reclaimable_.resize(slot + 1);
+  reclaimable_[slot] = bytes;
+}
+
+std::int64_t size_budget::reclaimable_in(const mount_table::mount& mount) const {
+  return mount.index + 1 < reclaimable_.size() ? reclaimable_[mount.index + 1] : 0;
+}
+
+size_budget::bulk_usage size_budget::bulk(bool counts_reclaimable) const {
   bulk_usage usage;
   for (const auto& mount : committed_.mounts().all())
-    if (mount.limits.bulk) usage.bytes += mount_bytes(mount);
-  const auto room = static_cast<std::int64_t>(limit_) - (tree_bytes() - usage.bytes);
+    if (mount.limits.bulk)
+      usage.bytes += mount_bytes(mount) - (counts_reclaimable ? 0 : reclaimable_in(mount));
+  const auto all = tree_bytes() - (counts_reclaimable ? 0 : reclaimable_.front());
+  const auto room = static_cast<std::int64_t>(limit_) - (all - usage.bytes);
   if (limit_ != 0) usage.limit = std::max<std::int64_t>(room / 4 * 3, 1);
   return usage;
 }
 
 std::optional<size_budget::excess> size_budget::check(const tree_growth& growth, writer by) const {
-  if (growth.total > 0 && exceeds_budget(tree_bytes() + growth.total, limit_, by))
+  if (growth.total > 0 &&
+      exceeds_budget(tree_bytes() - reclaimable_.front() + growth.total, limit_, by))
     return excess{excess::kind::tree, limit_};
   for (const auto& [mount, more] : growth.by_mount) {
     // Consuming and deleting work even in a mount whose limit was lowered.
     const bool consumes =
         mount->limits.bulk ? by != writer::client : by == writer::recipe && growth.deletes;
     if (more <= 0 || consumes) continue;
-    const auto bytes = mount_bytes(*mount) + more;
+    const auto bytes = mount_bytes(*mount) - reclaimable_in(*mount) + more;
     if (exceeds_budget(bytes, mount->limits.max_bytes, by))
       return excess{excess::kind::mount, mount->limits.max_bytes, mount->path};
     // A message that moves between mounts needs no room.
     if (!mount->limits.bulk || limit_ == 0 || growth.total <= 0) continue;
-    const auto all = bulk();
+    const auto all = bulk(false);
     if (all.bytes + more > all.limit && bytes > all.limit / guaranteed_bulk_divisor)
       return excess{excess::kind::bulk, static_cast<std::uint64_t>(all.limit), mount->path};
   }

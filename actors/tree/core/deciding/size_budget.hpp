@@ -41,6 +41,7 @@ struct quota_excess {
 find_quota_excess(const quota_table::entry& quota, quota_usage more, quota_usage free = {}) {
   auto size = quota.shared->usage;
   size += quota.shared->in_flight;
+  size += -quota.shared->reclaimable;
   size += more;
   const auto& limits = quota.limits;
   if (limits.bytes_hard > -1 && more.bytes > free.bytes && size.bytes > limits.bytes_hard)
@@ -105,10 +106,15 @@ public:
   size_budget(const state& committed, std::uint64_t limit) : committed_(committed), limit_(limit) {}
 
   void set_limit(std::uint64_t limit) noexcept { limit_ = limit; }
+  [[nodiscard]] std::uint64_t limit() const noexcept { return limit_; }
+  /// `check` does not count these bytes of the mount, or of the tree if `mount` is null.
+  void set_reclaimable(const mount_table::mount* mount, std::int64_t bytes);
 
   [[nodiscard]] std::optional<excess> check(const tree_growth& growth, writer by) const;
   /// With the transactions in flight.
-  [[nodiscard]] bulk_usage bulk() const;
+  [[nodiscard]] bulk_usage bulk() const { return bulk(true); }
+  [[nodiscard]] std::int64_t tree_bytes() const;
+  [[nodiscard]] std::int64_t mount_bytes(const mount_table::mount& mount) const;
 
   void proposed(zxid at, const tree_growth& growth);
   void applied(zxid at);
@@ -128,8 +134,8 @@ private:
   };
 
   void apply_usage(zxid at);
-  [[nodiscard]] std::int64_t tree_bytes() const;
-  [[nodiscard]] std::int64_t mount_bytes(const mount_table::mount& mount) const;
+  [[nodiscard]] std::int64_t reclaimable_in(const mount_table::mount& mount) const;
+  [[nodiscard]] bulk_usage bulk(bool counts_reclaimable) const;
   void add(pending_growth growth);
 
   const state& committed_;
@@ -138,6 +144,7 @@ private:
   std::deque<pending_usage> pending_usage_;
   /// The sums of `pending_`: first the tree's, then one for each mount.
   std::vector<std::int64_t> in_flight_ = std::vector<std::int64_t>(1);
+  std::vector<std::int64_t> reclaimable_ = std::vector<std::int64_t>(1);  ///< In the same order.
 };
 
 }  // namespace troupe::tree

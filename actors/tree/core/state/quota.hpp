@@ -78,6 +78,7 @@ public:
     std::string largest = {};
     std::optional<wall_time> largest_at = {};
     std::int64_t acl_bytes = 0;  ///< The sum of its quotas' `acl_bytes`.
+    quota_usage reclaimable = {};  ///< Refuses no write. Only the `room_ledger` changes it.
   };
   struct entry {
     quota_usage usage;

@@ -31,6 +31,8 @@ bool can_afford_eviction(const book& with);
 
 /// Renews the estimate of the job's past, from samples.
 void measure_past(book& with, const std::string& job);
+/// For a deleted job.
+void forget_past(book& with, const std::string& job);
 
 /// Whether `enforce_budget` has work to do. Reads no znode.
 bool is_over_budget(book& with, const std::string& job);

@@ -197,7 +197,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
   const auto* what = with.job(job);
   if (what == nullptr || what->revision == 0) return reply;
   if (what->deleted) {
-    with.common().retention->forget(job);
+    forget_past(with, job);
     reply.more = delete_some(with, job, most / 8);
     return reply;
   }

@@ -17,6 +17,8 @@
 
 namespace troupe {
 
+class room_access;
+
 /// The fields of an error that programs read. Each is empty or 0 if the error has no such value.
 struct refusal_facts {
   std::string path = {};    ///< The znode or mount that the error is about.
@@ -225,6 +227,9 @@ public:
   [[nodiscard]] virtual bool is_quota_full(std::string_view /*path*/) { return false; }
   /// For defaults that must fit the quotas of `path`. A wrapping view must forward it.
   [[nodiscard]] virtual quota_capacity quota_at(std::string_view /*path*/) { return {}; }
+  /// The list of data that may go when room is short. Null on a tree for tests. A wrapping view
+  /// must forward it.
+  [[nodiscard]] virtual room_access* room() noexcept { return nullptr; }
   /// The retry store. Null on a tree for tests.
   [[nodiscard]] virtual retry_access* retries() noexcept { return nullptr; }
   /// A wrapper that forwards only `retries`, as in release 0.3.0, reports at most that level.

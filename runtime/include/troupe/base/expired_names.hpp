@@ -12,15 +12,16 @@
 namespace troupe {
 
 /// Maps any number of names to numbers, in bounded space. A full record replaces old entries of its
-/// most common number by one lower bound. So a series of generated names displaces only its like,
-/// and `find` never misses an added name or overstates its number.
+/// most common number by a lower and an upper bound. So a series of generated names displaces only
+/// its like, and `find` never misses an added name.
 class expired_names {
 public:
   static constexpr std::size_t capacity = 4096;
 
   struct match {
-    std::int32_t number = 0;
-    bool is_exact = false;  ///< Otherwise it is the lower bound, which matches every name.
+    std::int64_t number = 0;
+    bool is_exact = false;         ///< Otherwise it is the lower bound, which matches every name.
+    std::int64_t upper_bound = 0;  ///< Equals `number` in an exact match.
   };
 
   /// Skips invalid lines (docs/internals/formats.md).
@@ -28,21 +29,28 @@ public:
   [[nodiscard]] std::string encode() const;
 
   /// `number` must be positive.
-  void add(std::string_view name, std::int32_t number = 1);
+  void add(std::string_view name, std::int64_t number = 1);
   /// Returns false if the name has no exact entry.
   bool remove(std::string_view name);
   [[nodiscard]] std::optional<match> find(std::string_view name) const;
+  /// The same as `expired_names{stored}.find(name)`, without decoding all entries.
+  [[nodiscard]] static std::optional<match> find_in(std::string_view stored, std::string_view name);
+
+  /// All earlier transactions are old enough for their objects to be idle. Zero if unknown.
+  [[nodiscard]] std::int64_t idle_before() const noexcept { return idle_before_; }
+  void set_idle_before(std::int64_t transaction) noexcept { idle_before_ = transaction; }
 
 private:
   struct entry {
     std::string hash;
-    std::int32_t number = 0;
+    std::int64_t number = 0;
   };
 
   void make_room();
 
   std::vector<entry> entries_;  ///< Oldest first.
-  std::optional<std::int32_t> lower_bound_;
+  std::optional<std::int64_t> lower_bound_;
+  std::int64_t upper_bound_ = 0, idle_before_ = 0;
 };
 
 }  // namespace troupe

@@ -304,6 +304,7 @@ public:
   bool has_room(std::string_view path, std::size_t bytes) override {
     return whole_.has_room(path, bytes);
   }
+  room_access* room() noexcept override { return whole_.room(); }
   retry_access* retries() noexcept override { return whole_.retries(); }
   level_status levels() override { return whole_.levels(); }
 

@@ -21,6 +21,7 @@ struct shared_limit {
 /// The number of objects that may exist beyond `max`.
 [[nodiscard]] constexpr std::uint64_t reserve_of(std::uint64_t max) { return (max + 4) / 5; }
 
+[[nodiscard]] std::uint64_t count_objects(txn& in, const shared_limit& limit);
 /// Whether the caller may add an object. With access control, a user that holds few objects may use
 /// the reserve. The less of it is free, the fewer objects that user may hold.
 [[nodiscard]] bool has_share(txn& in, const shared_limit& limit);

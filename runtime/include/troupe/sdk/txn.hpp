@@ -265,6 +265,7 @@ public:
   void set_previous_note(std::string note) { previous_note_ = std::move(note); }
   using actions = std::vector<std::function<void()>>;
   [[nodiscard]] actions take_after_commit() { return std::move(after_commit_); }
+  [[nodiscard]] room_access* room() noexcept { return tree_.room(); }
   [[nodiscard]] bool has_changes() const noexcept { return writes_ > 0; }
   [[nodiscard]] bool keeps_results() const noexcept { return keeps_results_; }
   [[nodiscard]] std::size_t writes() const noexcept { return writes_; }
