@@ -33,6 +33,7 @@ type Session struct {
 
 	client   *Client
 	token    string
+	mark     uint64 // Of seenZxids, when the session was opened.
 	ctx      context.Context
 	cancel   context.CancelFunc
 	deletion sync.Once
@@ -64,6 +65,7 @@ func (c *Client) openSession(ctx context.Context) (*Session, error) {
 	}
 	s := &Session{ID: opened.ID, Timeout: time.Duration(opened.TimeoutMs) * time.Millisecond,
 		client: c, token: opened.Token, confirmed: answer.sent, deleted: make(chan struct{})}
+	s.mark = c.transport.seen.mark()
 	s.ctx, s.cancel = context.WithCancel(c.ctx)
 	if c.sessions.Store(s, nil); c.ctx.Err() != nil {
 		s.close()
@@ -135,7 +137,7 @@ func (s *Session) mayIdle() bool {
 func (s *Session) send(parent context.Context, r request) (*response, error) {
 	ctx, cancel := join(parent, s.Context())
 	defer cancel()
-	r.session = s.token
+	r.session, r.seenSince = s.token, s.mark
 	answer, err := s.client.transport.send(ctx, r)
 	var problem *Error
 	if isAny(err, ErrSessionExpired, ErrAuthFailed) && errors.As(err, &problem) {
@@ -177,7 +179,7 @@ func (s *Session) extend(sent time.Time) {
 // startSpares overlaps a late keepalive with others, as a balancer may pick a silent member again.
 func (s *Session) startSpares() {
 	half := s.Timeout / 2
-	r := request{Call: keepaliveCall, session: s.token, idempotent: true, limit: half}
+	r := request{Call: keepaliveCall, session: s.token, seenSince: s.mark, idempotent: true, limit: half}
 	for number := 0; sleep(s.ctx, s.remaining()-half); {
 		if s.remaining() > half {
 			continue

@@ -31,6 +31,7 @@ const (
 type request struct {
 	api.Call
 	session    string        // The session's token, if any.
+	seenSince  uint64        // The mark of seenZxids at which the session was opened.
 	limit      time.Duration // For all attempts, beside the wait. 0 stands for the client's timeout.
 	idempotent bool          // It may be repeated without a key, and its outcome does not matter.
 	silence    time.Duration // If set, the response is a stream that may pause for this long.
@@ -82,6 +83,7 @@ type response struct {
 type transport struct {
 	members      members
 	login        login
+	seen         seenZxids
 	http         http.Transport
 	timeout      time.Duration
 	userAgent    string
@@ -230,6 +232,9 @@ func (t *transport) exchange(ctx context.Context, pool *http.Transport, member r
 			out.Header.Set(name, value)
 		}
 	}
+	if zxids := t.seen.since(r.seenSince); r.session != "" && zxids != "" {
+		out.Header.Set("Troupe-Last-Zxid", zxids)
+	}
 	if r.isRetry {
 		out.Header.Set("Troupe-Retry", "1")
 	}
@@ -239,6 +244,7 @@ func (t *transport) exchange(ctx context.Context, pool *http.Transport, member r
 	}
 	t.hasConnected.Store(true)
 	t.members.answered(member)
+	t.seen.note(in.Header.Get("Troupe-Zxid"))
 	if in.StatusCode < 300 {
 		t.confirmed.Store(&sent)
 		if r.silence != 0 {

@@ -28,6 +28,7 @@ class View:
     joined: list[str]  #: A restarted member is also in `departed`.
     departed: dict[str, str]  #: The reason by member: left, failed, removed or gone.
     missed: int  #: The requested views before this one that are no longer kept.
+    restored: bool = False  #: A restore has lost the reader's last view; rely on `members`.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,7 +61,8 @@ def _views_from(page: Json) -> list[View]:
     return [View(view["number"], view["time_ms"], view["partitions"],
                  [member["member"] for member in view["members"]], view["joined"],
                  {departure["member"]: departure["reason"] for departure in view["departed"]},
-                 0 if index else page["missed"]) for index, view in enumerate(page["views"])]
+                 0 if index else page["missed"], not index and page.get("restored", False))
+            for index, view in enumerate(page["views"])]
 
 
 class Membership:
@@ -205,7 +207,7 @@ class Group:
 
     def watch(self, after: int | None = None, *,
               stop: threading.Event | None = None) -> Iterator[View]:
-        """Yields the views in order, also across outages, until `stop` is set."""
+        """Yields the views in order, also across outages and restores, until `stop` is set."""
         with (Runner(self._sessions, f"the watch of the group {self.name}",
                      is_set(stop)) as runner, contextlib.suppress(Stopped)):
             while not runner.should_stop():

@@ -46,6 +46,7 @@ class Session:
         self.id = int(opened["id"])
         self.timeout: float = opened["timeout_ms"] / 1000  #: In seconds, as the server granted it.
         self._header = {"Troupe-Session": opened["token"]}
+        self._mark = transport.seen.mark
         self._ended = self._port.event()
         self._rejection: AuthFailed | None = None  # The error that has ended the session.
         self._write_mutex = self._port.mutex()
@@ -150,8 +151,9 @@ class Session:
         headers = request.headers | self._header | ({"Idempotency-Key": key} if key else {})
         try:
             if not self.lost:
-                return await self._transport.send(dataclasses.replace(request, headers=headers),
-                                                  self._ended, timeout)
+                return await self._transport.send(
+                    dataclasses.replace(request, headers=headers, session_mark=self._mark),
+                    self._ended, timeout)
         except SessionExpired:
             self._end()
             raise
@@ -193,8 +195,9 @@ class Session:
     async def _send_spare(self, number: int) -> None:
         sent = now()
         with contextlib.suppress(*FAILURES):  # The regular keepalive reports errors.
-            await self._transport.send_spare(dataclasses.replace(KEEPALIVE, headers=self._header),
-                                             number, self._ended, self.timeout / 2)
+            await self._transport.send_spare(
+                dataclasses.replace(KEEPALIVE, headers=self._header, session_mark=self._mark),
+                number, self._ended, self.timeout / 2)
             if not self.lost:
                 self._deadline = max(self._deadline, sent + self.timeout)
 

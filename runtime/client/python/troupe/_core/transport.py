@@ -20,6 +20,7 @@ from .._user_agent import user_agent
 from .._values import Json, encode_json
 from .connections import Connections
 from .port import Connection, Event, Head, Member, Port
+from .seen_zxids import SeenZxids
 
 #: The errors of an attempt, which `Attempts.failed` judges.
 FAILURES = (OSError, http.client.HTTPException, Error)
@@ -56,6 +57,7 @@ class Request:
     # Set for an idle poll, of which only the first attempt waits. When this returns true, a second
     # attempt ends the wait. An abort could lose a result that the server has just sent.
     stop: Callable[[], bool] | None = None
+    session_mark: int | None = None  # The `SeenZxids.mark` at which its session was opened.
 
     def waiting_only(self, seconds: float) -> "Request":
         """Returns the retry of a waiting call, which would otherwise wait again from the start."""
@@ -188,6 +190,7 @@ class Transport:
         self.port = port
         self.connections = Connections(port, urls, tls, timeout)
         self.login = login
+        self.seen = SeenZxids()
         self.timeout = timeout
         self._slots = port.mutex(port.max_calls) if port.max_calls else None
         self._served_at: float | None = None  # The last success. It proves the TLS settings.
@@ -384,8 +387,9 @@ class Exchange:
             else self._connections.take(self.member, timeout, self._cancel, is_stream))
         self._connection, self.was_sent = connection, True
         connection.set_timeout(timeout)
+        seen = self._transport.seen.header(request.session_mark)
         await connection.send(request.method, self.member.prefix + request.target, request.body,
-                              {"User-Agent": user_agent()} | login | request.headers)
+                              {"User-Agent": user_agent()} | login | seen | request.headers)
 
     async def responds_within(self, seconds: float) -> bool:
         assert self._connection is not None
@@ -401,6 +405,7 @@ class Exchange:
         assert connection is not None
         head = await connection.head()
         self._connections.answered(self.member)
+        self._transport.seen.note(head.headers.get("Troupe-Zxid"))
         if head.status < 300:
             return connection, head
         body = await connection.read()

@@ -12,9 +12,12 @@ import java.util.UUID;
 import troupe.api.Call;
 import troupe.api.Codec;
 
-/** An HTTP request. {@code waitTime} is how long the server may delay the response on purpose. */
+/**
+ * An HTTP request. {@code waitTime} is how long the server may delay the response on purpose, and
+ * {@code sessionMark} is the {@link SeenZxids#mark} at which its session was opened.
+ */
 record Request(String method, String target, byte[] body, Map<String, String> headers,
-    Duration waitTime, Effect effect) {
+    Duration waitTime, Effect effect, long sessionMark) {
   /** The server's limit for a call, except for those of the lock recipe. */
   static final Duration MAX_WAIT = Duration.ofMinutes(5);
 
@@ -25,6 +28,11 @@ record Request(String method, String target, byte[] body, Map<String, String> he
     KEYED,
     /** The request must not be repeated once it may have arrived. */
     UNREPEATABLE
+  }
+
+  Request(String method, String target, byte[] body, Map<String, String> headers,
+      Duration waitTime, Effect effect) {
+    this(method, target, body, headers, waitTime, effect, Long.MAX_VALUE);
   }
 
   static Request harmless(String method, String target, byte[] json) {
@@ -53,7 +61,12 @@ record Request(String method, String target, byte[] body, Map<String, String> he
   Request with(String header, String value) {
     var extended = new HashMap<>(headers);
     extended.put(header, value);
-    return new Request(method, target, body, extended, waitTime, effect);
+    return new Request(method, target, body, extended, waitTime, effect, sessionMark);
+  }
+
+  Request inSession(String token, long mark) {
+    return new Request(method, target, body, headers, waitTime, effect, mark)
+        .with("Troupe-Session", token);
   }
 
   /** Returns the retry of a waiting call, which would otherwise wait again from the start. */
@@ -62,7 +75,8 @@ record Request(String method, String target, byte[] body, Map<String, String> he
     var fields = (ObjectNode) Codec.decode(body, JsonNode.class);
     if (fields.path("wait_ms").asLong() < 0) return this;
     fields.put("wait_ms", remaining.toMillis());
-    return new Request(method, target, Codec.encode(fields), headers, remaining, effect);
+    return new Request(method, target, Codec.encode(fields), headers, remaining, effect,
+        sessionMark);
   }
 
   /** Omits the headers, which have the session's secret. */

@@ -28,6 +28,7 @@ public final class Session implements Caller {
   final Signal deleted = new Signal();
   private final Transport transport;
   private final Opened opened;
+  private final long mark; // Of SeenZxids, when the session was opened.
   private final Duration timeout;
   /** The error that requests get after the end. Null before it. */
   private final AtomicReference<Map<String, Object>> reason = new AtomicReference<>();
@@ -45,6 +46,7 @@ public final class Session implements Caller {
     var response =
         transport.send(Request.harmless("POST", "/v1/sessions", body), cancel, transport.timeout);
     opened = Codec.decode(response.body(), Opened.class);
+    mark = transport.seen.mark();
     timeout = Duration.ofMillis(opened.timeoutMs());
     deadline = response.sent().plus(timeout);
     transport.threads.execute(this::keepAlive);
@@ -151,7 +153,7 @@ public final class Session implements Caller {
   private Transport.Response send(Request request, Duration limit, BooleanSupplier stop) {
     try {
       if (!isLost()) {
-        return transport.send(request.with("Troupe-Session", opened.token()), ended, limit, stop);
+        return transport.send(request.inSession(opened.token(), mark), ended, limit, stop);
       }
     } catch (TroupeException.SessionExpired | TroupeException.AuthFailed error) {
       end(error.problem());
@@ -204,7 +206,7 @@ public final class Session implements Caller {
 
   private void sendSpare(int number, Duration limit) {
     try {
-      var request = KEEPALIVE.with("Troupe-Session", opened.token());
+      var request = KEEPALIVE.inSession(opened.token(), mark);
       extend(transport.sendSpare(request, number, ended, limit));
     } catch (IOException | TroupeException error) { // The regular keepalive acts on errors.
       Transport.LOG.log(DEBUG, "a spare keepalive of session " + id() + " failed: " + error);

@@ -60,6 +60,7 @@ final class Transport {
   final Signal closed = new Signal();
   final Duration timeout;
   final Components components = new Components(this);
+  final SeenZxids seen = new SeenZxids();
   private final Members members;
   private final Supplier<String> login;
   private final Set<Exchange> streams = ConcurrentHashMap.newKeySet();
@@ -297,6 +298,8 @@ final class Transport {
           .method(request.method(), request.body() == null
               ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(request.body()));
       request.headers().forEach(builder::header);
+      String zxids = seen.since(request.sessionMark());
+      if (!zxids.isEmpty()) builder.header("Troupe-Last-Zxid", zxids);
       if (credentials != null) builder.header("Authorization", credentials);
       // sendAsync completes in the common pool, where the application could starve the keepalives.
       var sender = threads.submit(() -> {
@@ -336,6 +339,7 @@ final class Transport {
         if (!response.isDone()) abort();
       }
       hasConnected = true;
+      received.headers().firstValueAsLong("Troupe-Zxid").ifPresent(seen::note);
       int status = received.statusCode();
       members.answered(status < 300);
       if (status < 300) {
