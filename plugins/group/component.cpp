@@ -9,6 +9,7 @@
 #include <troupe/sdk/plugin.hpp>
 
 #include "methods.hpp"
+#include "view_history.hpp"
 
 namespace groups {
 namespace {
@@ -180,7 +181,8 @@ void define(sdk::recipe& recipe) {
   follow_members(recipe, options);
   bound_groups(recipe, options);
   recipe.on_restore(
-      [options](sdk::txn& txn, const troupe::restore_info&, const std::string& after) {
+      [options](sdk::txn& txn, const troupe::restore_info& restore, const std::string& after) {
+        if (after.empty()) raise_view_floor(txn, restore.epoch);
         return renew_group_tokens(txn, *options, after);
       });
   recipe.on_timer(settle_timer, [options](sdk::txn& txn, const std::string& name) {
