@@ -20,7 +20,7 @@ endif()
 # All recipes together, for a long time.
 if(TARGET plugin_scheduler)
   troupe_small_test_program(growth_tests growth growth/growth_test.cpp growth/retention_test.cpp
-                            growth/shared_site.cpp growth/team.cpp
+                            growth/room_test.cpp growth/shared_site.cpp growth/team.cpp
                             ../simulation/accidents/status_probe.cpp)
   if(NOT TROUPE_TEST_OBJECTS)
     add_dependencies(growth_tests program_and_plugins)

@@ -10,6 +10,7 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
+#include "test/recipes/growth/bystander.hpp"
 #include "test/recipes/growth/mix.hpp"
 #include "test/recipes/growth/team.hpp"
 
@@ -26,16 +27,20 @@ constexpr std::size_t team_quota_bytes = std::size_t{384} << 10U;
 
 const char* only_seed() { return std::getenv("TROUPE_SEED"); }
 
+bool is_of_bystander(const std::string& path) { return path.starts_with("/troupe/bystander"); }
+
 class growth_scenario {
 public:
   /// The careful team runs the step `leak` once in each shift, with a new name.
   growth_scenario(std::uint64_t seed, std::size_t shifts, std::string leak = {})
-      : site_(seed), shifts_(shifts), leak_(std::move(leak)) {}
+      : site_(seed, bystander::mounts()), shifts_(shifts), leak_(std::move(leak)) {}
 
   std::vector<std::string> run() {
     try {
       site_.add_team("careful", team_quota_bytes);
       site_.add_team("careless", team_quota_bytes);
+      with_defaults_.set_up();
+      without_expiry_.set_up();
       warm_up();
       const auto start = site_.read_status();
       const auto start_paths = site_.all_paths();
@@ -162,9 +167,7 @@ private:
   }
 
   void let_days_pass() {
-    for (std::uint32_t member = 1; member <= ensemble_.size(); ++member)
-      ensemble_.pause(member);
-    ensemble_.run_for(time_between_shifts);
+    site_.skip(time_between_shifts);
     if (random_below(2) == 0) ensemble_.crash(1 + static_cast<std::uint32_t>(random_below(3)));
     site_.heal();
     rotate_tokens();
@@ -189,6 +192,15 @@ private:
     if (!leak_.empty()) expect(careful_.run(leak_, careful_.new_name()));
     check_findings();
     check_survivors();
+    check_bystanders();
+  }
+
+  void check_bystanders() {
+    const auto seen = with_defaults_.visit(), expected = without_expiry_.visit();
+    if (seen != expected)
+      problems_.insert("the bystander sees " + seen + " instead of " + expected);
+    if (expected.find("events=4") == std::string::npos)
+      problems_.insert("the bystander's watches do not fire: " + expected);
   }
 
   /// The sizes vary too much to show a slow leak, and the final deletions hide one that is inside a
@@ -200,6 +212,7 @@ private:
     std::map<std::string, zxid> added;
     for (const auto& path : paths) {
       if (first_paths_.contains(path) || path.find("careless") != std::string::npos) continue;
+      if (is_of_bystander(path)) continue;
       const auto created = site_.creation_of(path);
       if (!created) continue;
       added.emplace(path, *created);
@@ -259,7 +272,7 @@ private:
       problems_.insert("the finding " + finding + " outlasts its cause");
     for (const auto& path : site_.all_paths())
       if (start_paths.contains(path) ? path.find("careful-") != std::string::npos
-                                     : !path.ends_with("/.sdk/timers"))
+                                     : !path.ends_with("/.sdk/timers") && !is_of_bystander(path))
         problems_.insert(path + " is left over");
     for (const auto& [name, size] : end.sizes) {
       if (size > start.sizes.at(name) + start.sizes.at(name) / 20)
@@ -273,6 +286,7 @@ private:
   const std::string leak_;
   testing::sim_ensemble& ensemble_ = site_.ensemble();
   team careful_{site_, "careful", 1}, careless_{site_, "careless", 2};
+  bystander with_defaults_{site_, false}, without_expiry_{site_, true};
   const std::vector<mix_section> lives_ = read_mix("life"), hoards_ = read_mix("hoard");
   std::vector<std::pair<std::string, std::string>> undo_;    ///< Steps, each with its name.
   std::vector<std::map<std::string, std::uint64_t>> sizes_;  ///< At the end of each shift.

@@ -6,62 +6,14 @@
 #include <utility>
 
 #include <troupe/base/expired_names.hpp>
-#include <troupe/sdk/log.hpp>
 #include <troupe/testing/recipe_contract.hpp>
 
-#include "test/recipes/growth/team.hpp"
+#include "test/recipes/growth/two_teams.hpp"
 
 namespace troupe::test::growth {
 namespace {
 
 using namespace std::chrono_literals;
-
-struct quiet_log {
-  quiet_log() { sdk::log::set_level(sdk::log::level::none); }
-  ~quiet_log() { sdk::log::set_level(sdk::log::level::info); }
-};
-
-struct two_teams : quiet_log {
-  two_teams() {
-    site.add_team("a", 1'000'000);
-    site.add_team("b", 1'000'000);
-    first.rotate_token(1h);
-    second.rotate_token(1h);
-    first.client().open();
-  }
-
-  void run(const std::string& step, const std::vector<std::string>& names) {
-    for (const auto& name : names) {
-      const auto result = first.run(step, name);
-      INFO(result.text);
-      REQUIRE(result.error == error_code::ok);
-    }
-  }
-
-  /// Returns how often the step succeeds.
-  static int fill(team& caller, const std::string& step) {
-    int count = 0;
-    while (count < 200 && caller.run(step, caller.new_name()).error == error_code::ok)
-      ++count;
-    return count;
-  }
-
-  void set_acl(const std::string& path) {
-    REQUIRE(admin.write(set_acl_op{path, {{permission_all, {"user", "a"}}}})->at(0).error ==
-            error_code::ok);
-  }
-
-  std::string children(const std::string& component) {
-    std::string text;
-    for (const auto& name : admin.children("/troupe/" + component))
-      if (!name.starts_with('.')) text += (text.empty() ? "" : " ") + name;
-    return text;
-  }
-
-  shared_site site{1};
-  team first{site, "a", 1}, second{site, "b", 2};
-  testing::sim_client& admin = site.ensemble().client(3);
-};
 
 // In these cases, the team's quota names the object `a` itself.
 
@@ -145,6 +97,8 @@ TEST_CASE("the record of expired names is bounded, and never misses or overstate
   for (int i = count; written.find("1").value().is_exact; ++i)
     written.add(std::to_string(i), 5);
   CHECK(written.find("1").value().number == 2);
+  CHECK(expired_names::find_in(written.encode(), "1").value().upper_bound == 5);
+  CHECK(expired_names::find_in(written.encode(), "fixed").value().upper_bound == 9);
   CHECK(written.find("fixed").value().number == 9);
 }
 
@@ -152,7 +106,42 @@ TEST_CASE("expired names of release 0.5.0 stay readable") {
   const std::string frozen = "* 2\nf63dc4c8601ec8c 7\n";
   CHECK(expired_names{frozen}.find("a").value().number == 7);
   CHECK(expired_names{frozen}.find("b").value().number == 2);
-  CHECK(expired_names{frozen + "\n*\n* 0\n* 99999999999\nshort 1\n* 1x"}.encode() == frozen);
+  CHECK(expired_names{frozen + "\n*\n* 0\n* 99999999999999999999\nshort 1\n* 1x"}.encode() ==
+        frozen);
+}
+
+TEST_CASE("expired names of release 0.6.0 stay readable") {
+  const std::string frozen = "* 2\n^ 5000000000\n< 4294967300\nf63dc4c8601ec8c 7\n";
+  CHECK(expired_names{frozen}.encode() == frozen);
+  CHECK(expired_names{frozen}.idle_before() == 4294967300);
+  CHECK(expired_names::find_in(frozen, "a").value().upper_bound == 7);
+  CHECK(expired_names::find_in(frozen, "b").value().upper_bound == 5000000000);
+  CHECK_FALSE(expired_names::find_in("< 4294967300\nf63dc4c8601ec8c 7\n", "b"));
+}
+
+TEST_CASE_METHOD(two_teams, "an expired object keeps its size and continues its numbers") {
+  const std::string take = R"(locks acquire_permits {"path": "/troupe/locks/${name}", "count": 1)";
+  const auto use_all = [&] {
+    run(take + R"(, "permits": 1})", {"a-old"});
+    run(R"(groups join {"group": "${name}", "member": "m"})", {"a-old"});
+    run(R"(sync enter {"name": "${name}", "parties": 1})", {"a-old"});
+  };
+  use_all();
+  first.client().close();
+  site.ensemble().run_for(8s);
+  for (const auto* parent : {"locks", "groups", "sync/double-barriers"})
+    REQUIRE(children(parent).empty());
+  first.client().open();
+  CHECK_THAT(first.run(take + R"(, "permits": 10})", "a-old").text,
+             Catch::Matchers::Contains("has 1 permit, not 10"));
+  run(R"(groups views {"group": "${name}", "after": 2})", {"a-old"});
+  use_all();
+  CHECK(first.results_of("enter").at("generation") == 2);
+  run(R"(groups views {"group": "${name}", "after": 1})", {"a-old"});
+  CHECK(first.results_of("views").at("missed") == 1);
+  CHECK(first.results_of("views").at("views").at(0).at("number") == 3);
+  // A client that deletes the semaphore may then choose another size.
+  CHECK(admin.get("/troupe/locks/.expired") == "");
 }
 
 TEST_CASE_METHOD(two_teams, "a queue stays while it has messages, traffic or kazoo clients") {

@@ -21,7 +21,8 @@ std::string yaml_options(std::string_view words) {
   return text;
 }
 
-testing::sim_ensemble_options site_options(const std::array<accidents::status_probe, 3>& probes) {
+testing::sim_ensemble_options site_options(const std::array<accidents::status_probe, 3>& probes,
+                                           std::map<std::string, std::string> components) {
   const std::map<std::string, std::string> plugins{
       {"locks", "lock"},    {"tasks", "scheduler"},  {"queues", "queue"},
       {"topics", "topic"},  {"triggers", "trigger"}, {"services", "discovery"},
@@ -29,17 +30,21 @@ testing::sim_ensemble_options site_options(const std::array<accidents::status_pr
   testing::sim_ensemble_options options{.components = "  probe: { type: test.status }\n",
                                         .host = true};
   const auto section = read_mix("options").at(0);
-  for (const auto& line : section.lines) {
-    const auto name = line.substr(0, line.find(' '));
-    const auto values = yaml_options(line.substr(name.size() + 1));
+  for (const auto& line : section.lines)
+    components.emplace(line.substr(0, line.find(' ')), line.substr(line.find(' ') + 1));
+  for (const auto& [name, plugin] : plugins) {
+    options.plugins += options.plugins.empty() ? "" : ", ";
+    options.plugins += "{ path: \"" TROUPE_PLUGINS "/libtroupe_" + plugin + ".so\" }";
+  }
+  for (const auto& [name, words] : components) {
+    const auto values = yaml_options(words);
     if (name == "tree") {
       options.tree_options = values;
       continue;
     }
-    options.plugins += options.plugins.empty() ? "" : ", ";
-    options.plugins += "{ path: \"" TROUPE_PLUGINS "/libtroupe_" + plugins.at(name) + ".so\" }";
-    options.components += "  " + name + ": { type: recipe." + plugins.at(name) +
-                          ", mount: /troupe/" + name + ", " + values + " }\n";
+    options.components += "  " + name + ": { type: recipe." +
+                          plugins.at(name.substr(name.find('_') + 1)) + ", mount: /troupe/" + name +
+                          ", " + values + " }\n";
   }
   options.add = [&probes](sdk::catalog& types) {
     auto type = probes.front().type();
@@ -72,7 +77,8 @@ bool is_size_fact(const std::string& name) {
 
 }  // namespace
 
-shared_site::shared_site(std::uint64_t seed) : ensemble_(seed, site_options(probes_)) {
+shared_site::shared_site(std::uint64_t seed, const std::map<std::string, std::string>& changed)
+    : ensemble_(seed, site_options(probes_, changed)) {
   heal();
   admin().act_as({{"super", ""}});
   administer({.what = access_op::action::set_mode, .mode = access_mode::on});
@@ -96,6 +102,12 @@ void shared_site::replace_leader() {
   ensemble_.isolate(old);
   ensemble_.run_until([&] { return !ensemble_.client(old).connected() && ensemble_.leader(); });
   heal();
+}
+
+void shared_site::skip(nanoseconds time) {
+  for (std::uint32_t member = 1; member <= ensemble_.size(); ++member)
+    ensemble_.pause(member);
+  ensemble_.run_for(time);
 }
 
 std::string shared_site::administer(const access_op& op) {

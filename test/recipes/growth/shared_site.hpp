@@ -22,7 +22,9 @@ public:
     std::map<std::string, std::uint64_t> sizes;  ///< Of the leader's tree and tables.
   };
 
-  explicit shared_site(std::uint64_t seed);
+  /// `changed` has options as in mix.txt, by component. They replace that file's line, or add a
+  /// mount: `PREFIX_queues` is another one of queues.
+  explicit shared_site(std::uint64_t seed, const std::map<std::string, std::string>& changed = {});
 
   [[nodiscard]] testing::sim_ensemble& ensemble() noexcept { return ensemble_; }
   [[nodiscard]] const sdk::recipe_schema& schema(const std::string& component);
@@ -30,6 +32,8 @@ public:
   void heal();
   /// Lets another member lead. Sessions survive.
   void replace_leader();
+  /// Pauses all members meanwhile, so that days pass quickly. Call `heal` next.
+  void skip(nanoseconds time);
 
   /// Does what `troupe auth apply` does for a team.
   void add_team(const std::string& name, std::size_t quota_bytes);

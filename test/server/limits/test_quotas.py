@@ -377,20 +377,28 @@ class Teams(QuotaCase):
             for topic in ("shop-large", "shop-small"):
                 self.consume(topic, "g")
         self.api.acquire("/troupe/locks/shop-l").ok()
-        self.assertEqual(self.call("topics", "stats", topic="shop-small")["messages"], 64)
+        wait_until(lambda: self.call("topics", "stats", topic="shop-small")["messages"] == 64,
+                   "the removal of consumed messages")
+        wait_until(lambda: "idle_data_removed" in self.findings(), "the finding")
+
+    def test_a_late_group_gets_the_consumed_messages_while_there_is_room(self):
+        self.call("topics", "publish", topic="shop-log", messages=[{"data": "x" * 4000}] * 6)
+        self.consume("shop-log", "first")
+        late = self.call("topics", "join", topic="shop-log", group="late", **{"from": "earliest"})
+        self.assertEqual(late["offset"], 0)
 
     def test_a_quota_deletes_no_unread_message(self):
         def kept():
             return self.call("topics", "stats", topic="shop-log")["messages"]
 
-        for _ in range(5):
+        for _ in range(7):
             self.call("topics", "publish", topic="shop-log", data="x" * 8000)
-        self.assertEqual(kept(), 5)
+        self.assertEqual(kept(), 7)
         self.call("topics", "seek", topic="shop-log", group="slow", to="1")
         self.consume("shop-log", "fast")
-        self.assertEqual(kept(), 4)
+        self.assertEqual(kept(), 6)
         self.call("topics", "delete_group", topic="shop-log", group="slow")
-        self.assertEqual(kept(), 2)
+        self.assertEqual(kept(), 3)
 
     def test_a_refusal_names_the_largest_object_to_its_readers(self):
         self.call("topics", "configure", topic="shop-log", max_bytes=1 << 20)
