@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/client_info.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "codec/job_reader.hpp"
@@ -87,9 +88,15 @@ void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
   results.setKeepsUniqueKeys(true);
 }
 
+/// The user of `world:anyone` counts only for a caller that has no user of its own.
 std::string calling_user(call_context& in) {
   const auto users = in.with.tree().policy().users_of(in.call.who);
-  return users.empty() ? std::string{} : users.front();
+  const auto shown = in.call.who ? troupe::shown_user(*in.call.who) : std::string{};
+  const auto shared = in.with.tree().policy().owner_of({"world", "anyone"});
+  const auto best = std::ranges::min_element(users, {}, [&](const std::string& user) {
+    return std::pair{shown != "user:" + user, user == shared};
+  });
+  return best == users.end() ? std::string{} : *best;
 }
 
 void serve_start_run(call_context& in, calls::StartRunParams::Reader params,

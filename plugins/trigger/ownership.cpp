@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/client_info.hpp>
 #include <troupe/base/delegation.hpp>
 #include <troupe/base/identity_set.hpp>
 
@@ -78,8 +79,8 @@ bool is_owner(sdk::txn& txn, const rule& of) {
 std::string owner_name(const rule& of) {
   const auto lasting = lasting_identities(of);
   if (lasting.empty()) return "anonymous";
-  const auto user = std::ranges::find(lasting, troupe::user_scheme, &troupe::identity::scheme);
-  const auto& [scheme, id] = user != lasting.end() ? *user : lasting.front();
+  if (auto user = troupe::shown_user(of.owner); user.starts_with("user:")) return user;
+  const auto& [scheme, id] = lasting.front();
   if (scheme != "digest") return scheme + ":" + id;
   // A password without a colon becomes the whole user name.
   const auto name = id.substr(0, id.find(':'));

@@ -34,7 +34,12 @@ std::string digest_user(const std::string& id) {
 }
 
 std::string shown_user(const std::vector<identity>& caller) {
-  const auto user = std::ranges::find(caller, user_scheme, &identity::scheme);
+  // A user that precedes the first login is the user of the address, which other callers share.
+  const auto login = std::ranges::find_if(caller, [](const identity& subject) {
+    return subject.scheme != "ip" && subject.scheme != user_scheme;
+  });
+  auto user = std::ranges::find(login, caller.end(), user_scheme, &identity::scheme);
+  if (user == caller.end()) user = std::ranges::find(caller, user_scheme, &identity::scheme);
   if (user != caller.end()) return "user:" + user->id;
   for (const auto& subject : caller) {
     const std::string_view scheme = subject.scheme;

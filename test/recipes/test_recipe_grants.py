@@ -248,6 +248,26 @@ class Grants(RecipeAccessCase):
                         ("127.0.0.1", self.dns_port))
             return link.recv(512)[3] & 15
 
+    def test_a_caller_is_named_by_its_login_before_a_shared_user(self):
+        def started_by(key):
+            run = self.root.call("tasks", "describe_run", job="named", run=f"k-{key}")
+            return run.ok().json["summary"]["started_by"]
+
+        self.define_job(self.root, "named").ok()
+        self.addCleanup(self.access.troupe, "tasks", "delete", "named")
+        token = self.user("zoe")
+        for shared, identity in (("guests", "world:anyone"), ("office", "ip:127.0.0.1")):
+            self.access.add_user(shared, "read,write /troupe/tasks/jobs/named",
+                                 identities=[identity])
+            self.addCleanup(self.access.troupe, "user", "remove", shared)
+            self.access.troupe("tasks", "run", "named", "--key", f"native-{shared}")
+            self.start_job(self.root, "named", f"http-{shared}").ok()
+            self.start_job(self.anonymous, "named", f"anonymous-{shared}").ok()
+            self.assertEqual([started_by(f"{way}-{shared}")
+                              for way in ("native", "http", "anonymous")], ["root", "root", shared])
+            self.assertIn("user zoe lacks",
+                          self.assert_denied(self.define_job(self.access.api(token), "other")))
+
     def test_dns_and_pages_show_what_anonymous_clients_may_read(self):
         for service in ("public", "private"):
             self.root.call("services", "register", service=service, address="10.0.0.1", port=80,

@@ -26,6 +26,14 @@ bool is_super_user(const identities& caller) {
   return std::ranges::count(subjects_of(caller), std::string_view{"super"}, &identity::scheme) > 0;
 }
 
+/// A login names the caller better than an address, which other callers share.
+std::vector<identity> address_last(const identities& caller) {
+  const auto subjects = subjects_of(caller);
+  std::vector<identity> sorted{subjects.begin(), subjects.end()};
+  std::ranges::stable_partition(sorted, [](const identity& own) { return own.scheme != "ip"; });
+  return sorted;
+}
+
 identity identity_of(const access_token& token) {
   return {std::string{token_scheme}, std::string{token_id(token.hash)}};
 }
@@ -202,7 +210,7 @@ std::vector<std::string> access_policy::users_of(const identities& caller) const
 
 std::string access_policy::describe(const identities& caller) const {
   const auto subjects = subjects_of(caller);
-  for (const auto& subject : subjects)
+  for (const auto& subject : address_last(caller))
     if (const auto* const holder = resolve(subject)) return "user " + holder->name;
   for (const auto& [scheme, id] : subjects) {
     if (scheme == token_scheme) return "the revoked or expired token " + shown_text(id);
@@ -247,8 +255,8 @@ identity_set::outcome access_policy::log_in(identity_set& caller, std::string_vi
 }
 
 void access_policy::add_user_identities(identity_set& caller) const {
-  const auto before = caller.current();
-  for (const auto& subject : subjects_of(before))
+  if (owners_.empty()) return;
+  for (const auto& subject : address_last(caller.current()))
     if (const auto* const holder = resolve(subject))
       caller.add({std::string{user_scheme}, holder->name});
 }
