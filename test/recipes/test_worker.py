@@ -74,6 +74,14 @@ class WorkerCase(CommandCase):
 
 class OneServer(WorkerCase):
 
+    def test_a_secret_is_masked_without_its_white_space(self):
+        (self.home / "PW").write_text("hunter2 \n\n")
+        self.job({"name": "a", "command": "echo login $PW now"}, secrets=["PW"])
+        self.worker("--shell", "--secrets-dir", ".")
+        self.start("--wait")
+        self.assertEqual(self.result("a"), "login *** now\n")
+        self.assertIn("login *** now", self.troupe("tasks", "logs", self.label, "1", "a").stdout)
+
     def test_inputs_reach_the_command_as_data(self):
         self.job({"name": "a", "command": 'printf %s "$TROUPE_PARAMETERS"; cat', "payload": "!"},
                  {"name": "b", "depends_on": "a", "command":

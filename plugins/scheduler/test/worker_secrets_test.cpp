@@ -70,6 +70,14 @@ TEST_CASE("worker: a secret is masked before its first byte leaves", "[worker]")
   CHECK(masker.finish() == "hunt");
 }
 
+TEST_CASE("worker: a secret is masked without its white space too", "[worker]") {
+  const std::string value = GENERATE("hunter2\n", " \thunter2 \r\n");
+  CHECK(masked("login hunter2 now", {{"PW", value}}).text == "login *** now");
+  CHECK(masked("<" + value + ">", {{"PW", value}}).text == "<***>");
+  CHECK(masked("<a b c> <a\n b\tc>", {{"KEY", "a\n b\tc\n"}}).text == "<***> <***>");
+  CHECK(masked("a b", {{"BLANK", "\n\n"}}).text == "a b");
+}
+
 TEST_CASE("worker: the masker knows how far it has changed the text", "[worker]") {
   const auto extent = [](const char* text) { return masked(text, {{"USER", "app"}}).extent; };
   CHECK(extent("a***b\n***\nap p") == masking::none);

@@ -31,9 +31,27 @@ void secret_masker::matcher::advance(char byte) {
   if (value[matched] == byte) ++matched;
 }
 
-secret_masker::secret_masker(const variables& secrets) {
+std::set<std::string> printed_forms(const variables& secrets) {
+  constexpr std::string_view white_space = " \t\n\r\v\f";
+  std::set<std::string> forms;
   for (const auto& [name, value] : secrets) {
-    if (value.empty()) continue;
+    auto trimmed = value.substr(0, value.find_last_not_of(white_space) + 1);
+    trimmed.erase(0, trimmed.find_first_not_of(white_space));
+    std::string words;
+    for (const char byte : trimmed) {
+      if (byte != ' ' && byte != '\t' && byte != '\n')
+        words += byte;
+      else if (!words.ends_with(' '))
+        words += ' ';
+    }
+    forms.insert({value, trimmed, words});
+  }
+  forms.erase("");
+  return forms;
+}
+
+secret_masker::secret_masker(const variables& secrets) {
+  for (const auto& value : printed_forms(secrets)) {
     matcher automaton{value, std::vector<std::size_t>(value.size() + 1)};
     for (std::size_t i = 1; i < value.size(); ++i) {
       automaton.advance(value[i]);

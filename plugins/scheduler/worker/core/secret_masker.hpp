@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,10 @@ struct masked_text {
   std::string text;
   masking extent = masking::none;
 };
+
+/// Returns the values to hide: each secret as it is, without the white space around it, and with
+/// single spaces between its words, as `echo $SECRET` prints it. None is empty.
+[[nodiscard]] std::set<std::string> printed_forms(const variables& secrets);
 
 /// Masks one stream. A byte is hidden if it is part of any occurrence of any value, and each run of
 /// hidden bytes becomes `***`. The output does not depend on how the stream is split into chunks,

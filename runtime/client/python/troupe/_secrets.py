@@ -39,12 +39,18 @@ def read_secret(directory: Path | None, name: str) -> str:
                         "bytes, without a zero byte")
 
 
+def _printed_forms(value: str) -> set[str]:
+    """The value as it is, trimmed, and with single spaces, as `echo $SECRET` prints it."""
+    trimmed = value.strip(" \t\n\r\v\f")
+    return {value, trimmed, re.sub(r"[ \t\n]+", " ", trimmed)} - {""}
+
+
 class Mask:
     """Replaces each run of bytes that belong to occurrences of the values by `***`."""
 
     def __init__(self, values: Iterable[str] = ()) -> None:
         # The worker itself escapes a value when it turns a result into JSON.
-        self.values = {form.encode() for value in values if value
+        self.values = {form.encode() for secret in values for value in _printed_forms(secret)
                        for form in (value, json.dumps(value, ensure_ascii=False)[1:-1])}
 
     def apply(self, data: bytes) -> bytes:
