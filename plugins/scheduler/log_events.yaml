@@ -15,6 +15,8 @@ sections:
     scheduler_cannot_begin:
       meaning: The scheduler failed to start on a new leader and retries.
       action: Follow `reason`.
+    scheduler_command_unused:
+      meaning: A pool of actors got a task that has a `command`, and does not run that command.
     scheduler_event_refused:
       meaning: A znode below `events/` was invalid and was removed.
       action: Correct it and create it again.

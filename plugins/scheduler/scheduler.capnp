@@ -259,6 +259,8 @@ struct TaskDetails {
   workerGraceMs @12 :Int64;     # How long a worker keeps the task after the loss of its session.
   masking @13 :Text $Recipe.addedIn(5);
   # How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+  workerKind @14 :Text $Recipe.addedIn(6);
+  # The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
 }
 
 struct EvictionRecord {
@@ -300,7 +302,8 @@ struct WorkerSettings {
   draining @4 :Bool;            # The worker takes no new tasks.
   jobs @5 :List(Text);          # The only jobs to take; empty means all. A name may end in `*`.
   features @6 :List(Text) $Recipe.addedIn(4);
-  # What the worker passes on to tasks: `env`, `secrets`.
+  # What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that has
+  # a command and no labels, and with `only-commands` no task without a command.
 }
 
 struct Assignment {

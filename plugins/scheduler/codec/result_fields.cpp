@@ -97,6 +97,8 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   put_texts(to.initDependsOn(list_size(upstream)), upstream);
   to.setWorkerGraceMs(task.worker_grace);
   if (task.allowed) to.setMasking(masking_name(*task.allowed));
+  to.setWorkerKind(
+      worker_kind_name(needed_kind(task.definition.command, task.definition.needs.labels)));
   to.setItems(record.items);
   to.setProgress(data_of(record.progress));
   to.setResult(data_of(record.result));

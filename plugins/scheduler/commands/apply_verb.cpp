@@ -13,6 +13,7 @@
 #include "commands/job_check.hpp"
 #include "commands/job_set.hpp"
 #include "commands/json_output.hpp"
+#include "commands/missing_workers.hpp"
 #include "commands/task_verbs.hpp"
 #include "core/cron_field.hpp"
 
@@ -298,11 +299,15 @@ int refuse_apply(const std::string& errors, int code, workplace& at) {
   return code;
 }
 
-void warn_of_plan(const apply_plan& plan, workplace& at) {
-  for (const auto& change : plan.changes)
-    if (change.source != nullptr)
-      for (const auto& warning : job_warnings(change.source->job))
-        at.err << harmless(change.source->place(warning) + ": warning: " + warning) << '\n';
+void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& at) {
+  std::vector<scheduler::job_definition> changed;
+  for (const auto& change : plan.changes) {
+    if (change.source == nullptr) continue;
+    changed.push_back(change.source->job);
+    for (const auto& warning : job_warnings(change.source->job))
+      at.err << harmless(change.source->place(warning) + ": warning: " + warning) << '\n';
+  }
+  warn_of_missing_workers(changed, mount, at);
   for (const auto& name : plan.orphans)
     at.err << "troupe: the job " << name << " is no longer in the files; --prune deletes it\n";
 }
@@ -344,7 +349,7 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
         return std::filesystem::is_directory(path, missing);
       }))
     plan.orphans.clear();
-  warn_of_plan(plan, at);
+  warn_of_plan(plan, wish.mount, at);
   if (!lines.empty()) spare_running_commands(plan, files.sets.back(), stored, wish, door);
 
   const auto json = json_line(plan_json(plan, wish.dry_run));

@@ -77,7 +77,7 @@ json_value task_report_row(const json_value& task) {
           {"attempts", task.at("attempt_count")},
           {"worker", last.value("worker", "-")},
           {"duration", report_duration(reported_ms(last, "assigned"), reported_ms(last, "ended"))},
-          {"reason", reason_in_words(task)}};
+          {"reason", task.value("waiting", reason_in_words(task))}};
 }
 
 std::string tasks_report(const std::string& run, json_value::array_t all) {

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
@@ -15,6 +16,7 @@
 #include "codec/record_codec.hpp"
 #include "commands/explanation.hpp"
 #include "commands/log_views.hpp"
+#include "commands/missing_workers.hpp"
 #include "commands/run_reports.hpp"
 #include "commands/task_verbs.hpp"
 #include "commands/wait_reporter.hpp"
@@ -63,6 +65,25 @@ void complete_errors(explanation& lines, const task_wish& wish, workplace& at) {
     for (const auto& attempt : read_task(wish, line.word(1), at).value_or(task_record{}).attempts)
       if (std::to_string(attempt.number) == line.word(2)) error->value = attempt.error;
   }
+}
+
+/// Adds `waiting` to each READY task that lacks a worker, and returns the distinct reasons.
+std::set<std::string> add_missing_workers(json_value& fields, const task_wish& wish,
+                                          workplace& at) {
+  std::set<std::string> reasons;
+  if (!fields.contains("tasks")) return reasons;
+  std::map<std::string, std::string> by_definition;  // The items of a fan-out need the same worker.
+  for (auto& task : fields["tasks"]) {
+    if (task.at("state") != "ready") continue;
+    const auto name = task.value("name", "");
+    const auto [known, is_new] = by_definition.try_emplace(name.substr(0, name.find('~')));
+    if (const auto record = is_new ? read_task(wish, name, at) : std::nullopt)
+      known->second = read_missing_worker(at.with.native(), wish.mount, ready_class_of(*record));
+    if (known->second.empty()) continue;
+    task["waiting"] = known->second;
+    reasons.insert(known->second);
+  }
+  return reasons;
 }
 
 /// Describes a task's state in a few words, with its worker or its last error.
@@ -236,10 +257,14 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   if (!summary.waiting.empty()) object["run"]["waiting"] = summary.waiting;
   if (!summary.started_by.empty()) object["run"]["started_by"] = summary.started_by;
   if (!summary.repaired_by.empty()) object["run"]["repaired_by"] = summary.repaired_by;
+  const auto missing = add_missing_workers(object, wish, at);
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   at.show.record(json_line(object),
                  is_terminal ? explanation_report(wish.on.job, object) : readable_text(lines));
-  if (!is_terminal) report_waiting(wish.on.run, summary.waiting, at);
+  if (is_terminal) return exit_ok;
+  report_waiting(wish.on.run, summary.waiting, at);
+  for (const auto& reason : missing)
+    at.err << "troupe: waiting: " << reason << '\n';
   return exit_ok;
 }
 

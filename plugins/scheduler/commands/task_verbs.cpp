@@ -17,6 +17,7 @@
 #include "commands/job_check.hpp"
 #include "commands/job_source.hpp"
 #include "commands/log_views.hpp"
+#include "commands/missing_workers.hpp"
 #include "commands/task_names.hpp"
 
 namespace troupe::cli {
@@ -27,7 +28,8 @@ int wrong(workplace& at, const std::string& words) {
   return exit_usage;
 }
 
-void define_encoded_job(std::string bytes, const task_wish& wish, task_door& door, workplace& at) {
+scheduler::job_definition define_encoded_job(std::string bytes, const task_wish& wish,
+                                             task_door& door, workplace& at) {
   auto job = scheduler::decode_job(bytes).value_or(scheduler::job_definition{});
   // A copy from `tasks show` names its original's set, whose next `--prune` would delete it.
   if (!job.job_set.empty()) {
@@ -45,6 +47,7 @@ void define_encoded_job(std::string bytes, const task_wish& wish, task_door& doo
   at.show.number("revision", revision);
   tell_terminal(at, "job " + job.name + " is defined as revision " + std::to_string(revision));
   at.err << describe_schedule(bytes);
+  return job;
 }
 
 int define(const task_wish& wish, task_door& door, workplace& at) {
@@ -59,8 +62,11 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   if (file.jobs.empty() && looks_like_crontab(*text))
     return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
   at.err << file.errors;
+  std::vector<scheduler::job_definition> defined;
+  defined.reserve(file.jobs.size());
   for (const auto& entry : file.jobs)
-    define_encoded_job(entry.job, wish, door, at);
+    defined.push_back(define_encoded_job(entry.job, wish, door, at));
+  warn_of_missing_workers(defined, wish.mount, at);
   return file.jobs.empty() ? exit_usage : exit_ok;
 }
 
@@ -287,8 +293,8 @@ void add_views(declarer& to) {
 }
 
 void add_apply(declarer& to) {
-  auto& apply = to.add("apply", "Create and update jobs from job files or a crontab",
-                       apply_jobs, "jobs/ --prune");
+  auto& apply = to.add("apply", "Create and update jobs from job files or a crontab", apply_jobs,
+                       "jobs/ --prune");
   apply.example("tasks apply --crontab /etc/crontab --dry-run");
   apply.add_option("PATH", to.wish().paths, "Job files, or directories that contain them")
       ->check(not_empty_word);

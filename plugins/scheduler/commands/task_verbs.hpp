@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include <troupe/commands/workplace.hpp>
 
 #include "client/tasks.hpp"
+#include "core/records.hpp"
 
 namespace troupe::cli {
 
@@ -31,7 +33,7 @@ struct task_wish {
   bool follow = false;
   double max_outage_s = unlimited_outage;
   std::uint32_t attempt = 0;  ///< Zero means the newest one.
-  double max_wait_s = -1;  ///< Negative if the wait has no limit.
+  double max_wait_s = -1;     ///< Negative if the wait has no limit.
   bool latest = false, now = false, force = false;
   std::vector<std::string> paths;
   std::string crontab, job_set, prefix;
@@ -53,6 +55,9 @@ void report_waiting(const std::string& run, const std::string& reason, workplace
 std::string stored_definition(const std::string& mount, const std::string& name, workplace& at);
 /// Returns the jobs that the caller may read.
 std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door);
+/// Returns the workers that take tasks, or nothing if the caller may not read all workers.
+std::optional<std::vector<scheduler::worker_record>> active_workers(const std::string& mount,
+                                                                    workplace& at);
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);

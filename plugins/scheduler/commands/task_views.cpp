@@ -220,17 +220,23 @@ json_value objects_of_table(const table_line& columns, const std::vector<table_l
 
 /// The labels of the workers that take tasks, or nothing if the caller may not read all workers.
 std::optional<std::set<std::string>> offered_labels(const task_wish& wish, workplace& at) {
-  const auto path = wish.mount + "/workers";
-  const auto workers = at.with.read(get_children_op{path});
-  if (workers.error != error_code::ok) return std::nullopt;
+  const auto workers = active_workers(wish.mount, at);
+  if (!workers) return std::nullopt;
   std::set<std::string> labels;
-  for (const auto& node : read_named(at, path, workers.names.to_vector())) {
-    if (node.error == error_code::no_node) continue;
-    if (node.error != error_code::ok) return std::nullopt;
-    const auto record = scheduler::read_worker(node.data.view());
-    if (record && !record->draining) labels.insert(record->labels.begin(), record->labels.end());
-  }
+  for (const auto& worker : *workers)
+    labels.insert(worker.labels.begin(), worker.labels.end());
   return labels;
+}
+
+/// Names the missing kind of worker on stderr where the released reasons on stdout do not.
+void add_missing_kinds(workplace& at, const std::vector<table_line>& all) {
+  std::set<std::string> notices;
+  for (const auto& line : all) {
+    const auto missing = scheduler::missing_worker(line.front(), line.back());
+    if (!missing.empty() && missing != line.back()) notices.insert(missing);
+  }
+  for (const auto& notice : notices)
+    at.err << "troupe: " << notice << '\n';
 }
 
 /// Prints the table of `tasks waiting`. Its text names the labels that no worker has.
@@ -255,6 +261,7 @@ void print_waiting(const task_wish& wish, workplace& at, const table_line& colum
         joined_by_commas(missing);
   }
   at.show.record(stored, table_text(rows, columns));
+  add_missing_kinds(at, all);
 }
 
 /// Adds what only the scheduler knows to the lines that were read from znodes, and prints them.
@@ -346,6 +353,21 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
   return exit_ok;
 }
 
+std::optional<std::vector<scheduler::worker_record>> active_workers(const std::string& mount,
+                                                                    workplace& at) {
+  const auto path = mount + "/workers";
+  const auto listed = at.with.read(get_children_op{path});
+  if (listed.error != error_code::ok) return std::nullopt;
+  std::vector<scheduler::worker_record> workers;
+  for (const auto& node : read_named(at, path, listed.names.to_vector())) {
+    if (node.error == error_code::no_node) continue;
+    if (node.error != error_code::ok) return std::nullopt;
+    const auto record = scheduler::read_worker(node.data.view());
+    if (record && !record->draining) workers.push_back(*record);
+  }
+  return workers;
+}
+
 int show_workers(const task_wish& wish, task_door&, workplace& at) {
   return show_folder(
       wish, at, "workers", "inbox",
@@ -392,6 +414,7 @@ int show_waiting(const task_wish& wish, task_door&, workplace& at) {
                       utc_text(kind.at("since_ms").get<std::int64_t>()), kind.at("reason")});
     }
     at.show.lines("ready", columns, rows);
+    add_missing_kinds(at, rows);
     return exit_ok;
   }
   auto oldest = waits_since(at, wish.mount + "/ready", kinds.names.to_vector());

@@ -3,20 +3,13 @@
 #include <chrono>
 #include <utility>
 
-#include <troupe/base/znode_path.hpp>
-
 #include "client/codec/task_records.hpp"
+#include "commands/missing_workers.hpp"
 
 namespace troupe::cli {
 namespace {
 
 constexpr std::chrono::milliseconds reason_poll_interval{500};
-
-/// Returns QUEUE for a place QUEUE/PRIORITY/CHUNK/ENTRY.
-std::string queue_of(const std::string& place) {
-  if (place.empty()) return {};
-  return std::string{parent_path(parent_path(parent_path(place)))};
-}
 
 /// Returns why the pool admits no task, or "". An empty name means the pool of all tasks.
 std::string pool_reason(const std::string& name, const blob& data) {
@@ -50,7 +43,7 @@ wait_reporter::~wait_reporter() {
 void wait_reporter::update(const std::string& task, const scheduler::task_record& record) {
   const std::lock_guard lock{mutex_};
   if (record.state == scheduler::task_state::ready)
-    ready_[task] = queue_of(record.place);
+    ready_[task] = ready_class_of(record);
   else
     ready_.erase(task);
 }
@@ -77,6 +70,7 @@ std::set<std::string> wait_reporter::find_reasons(const std::set<std::string>& q
   if (job_state_in(read(paths_.job(job_)).view()).value_or(job_state{}).paused)
     reasons.insert("the job is paused; `troupe tasks resume " + job_ + "` resumes it");
   for (const auto& queue : queues) {
+    reasons.insert(read_missing_worker(session_, paths_.root(), queue));
     const auto kind = queue.empty() ? std::nullopt : waiting_kind_in(read(queue).view());
     if (kind && !kind->pool.empty())
       reasons.insert(pool_reason(kind->pool, read(paths_.pool(kind->pool))));

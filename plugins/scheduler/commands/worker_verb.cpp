@@ -78,6 +78,7 @@ scheduler::worker_record record_of(const worker_options& options) {
   record.slots = options.slots;
   record.features = workers::worker_features(options.secrets_directory);
   record.features.emplace_back(scheduler::processes_feature);
+  if (options.shell) record.features.emplace_back(scheduler::shell_feature);
   for (const auto& list : options.labels)
     for (const auto& label : split_at(',', list)) {
       require_name("--label", label);

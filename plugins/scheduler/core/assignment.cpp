@@ -105,7 +105,11 @@ assignment assign(const std::vector<open_task>& tasks, const std::vector<open_wo
                   const assignment_limits& limits) {
   if (tasks.empty() || workers.empty()) return assignment(tasks.size());
   if (equal_weights(tasks)) {
-    const auto is_limited = [](const open_worker& worker) { return worker.jobs != nullptr; };
+    const auto is_limited = [&](const open_worker& worker) {
+      return worker.jobs != nullptr || std::ranges::any_of(tasks, [&](const open_task& task) {
+               return !can_execute(worker.kind, task.needs->kind);
+             });
+    };
     if (std::all_of(tasks.begin(), tasks.end(), asks_for_nothing) &&
         std::none_of(workers.begin(), workers.end(), is_limited)) {
       return pair_off(tasks, workers);

@@ -9,6 +9,7 @@
 
 #include "core/dependency.hpp"
 #include "core/firing.hpp"
+#include "core/worker_kind.hpp"
 
 namespace scheduler {
 
@@ -28,6 +29,7 @@ struct demand {
   /// "zone": tasks of the job that say so are spread evenly over the workers with the labels
   /// zone-a, zone-b, ..., as far as they fit there. Empty: no matter.
   std::string spread = {};
+  worker_kind kind = worker_kind::any;  ///< Not encoded; see `demand_with_features`.
   bool operator==(const demand&) const = default;
 };
 

@@ -139,6 +139,7 @@ masking allowed_masking(const job_definition& job, const task_definition& task, 
 
 demand demand_with_features(const job_definition& job, const task_definition& task) {
   auto needs = task.needs;
+  needs.kind = needed_kind(task.command, needs.labels);
   const auto require = [&](std::string_view feature) {
     needs.labels.push_back(std::string{feature_label_prefix}.append(feature));
   };

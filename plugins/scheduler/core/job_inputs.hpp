@@ -24,7 +24,7 @@ masking allowed_masking(const job_definition& job, const task_definition& task, 
 
 /// A worker has one internal label for each feature that it announces. No real label has a colon.
 inline constexpr std::string_view feature_label_prefix = "feature:";
-/// The task's demand, followed by the labels of the features that it needs.
+/// The task's demand, with the kind of worker and, as its last labels, the features that it needs.
 demand demand_with_features(const job_definition& job, const task_definition& task);
 
 }  // namespace scheduler

@@ -76,8 +76,7 @@ private:
 };
 
 bool has_labels(const open_task& task, const open_worker& worker) {
-  const auto found = obstacle_to(task, worker);
-  return found != obstacle::label && found != obstacle::feature && found != obstacle::job;
+  return !is_mismatch(obstacle_to(task, worker));
 }
 
 /// The flow knows single tasks only; together they may need more of a resource than there is.

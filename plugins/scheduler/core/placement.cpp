@@ -34,6 +34,10 @@ std::string_view to_string(obstacle what) noexcept {
     return "no worker may take this job";
   case obstacle::label:
     return "a label is missing";
+  case obstacle::needs_shell:
+    return "a task with a command needs `troupe worker --shell`";
+  case obstacle::needs_handler:
+    return "a task without a command needs a library's worker or `troupe worker -- PROGRAM`";
   case obstacle::feature:
     return "the worker has no --secrets-dir, or is too old for the task's keys";
   case obstacle::slots:
@@ -48,12 +52,26 @@ std::string_view to_string(obstacle what) noexcept {
   return "?";
 }
 
+std::string missing_worker(std::string_view ready_class, const std::string& stored_obstacle) {
+  const auto is = [&](obstacle reason) { return stored_obstacle == to_string(reason); };
+  if (is(obstacle::label) || is(obstacle::needs_shell) || is(obstacle::needs_handler) ||
+      is(obstacle::feature))
+    return stored_obstacle;
+  if (!is(obstacle::no_worker) && !is(obstacle::job)) return {};
+  const auto needed = kind_of_class(ready_class).value_or(worker_kind::any);
+  if (needed == worker_kind::any) return stored_obstacle;
+  return stored_obstacle + ": " + std::string{to_string(kind_obstacle(needed))};
+}
+
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept {
   if (worker.jobs && !worker.jobs->admits(task.job)) return obstacle::job;
   const auto& needs = *task.needs;
-  for (const auto& label : needs.labels)
-    if (!worker.labels.contains(label))
-      return label.starts_with(feature_label_prefix) ? obstacle::feature : obstacle::label;
+  const auto missing = std::ranges::find_if(
+      needs.labels, [&](const std::string& label) { return !worker.labels.contains(label); });
+  const bool has_all = missing == needs.labels.end();
+  if (!has_all && !missing->starts_with(feature_label_prefix)) return obstacle::label;
+  if (!can_execute(worker.kind, needs.kind)) return kind_obstacle(needs.kind);
+  if (!has_all) return obstacle::feature;
   if (!needs.apart.empty() && worker.apart.contains(needs.apart)) return obstacle::apart;
   if (worker.slots == 0) return obstacle::slots;
   for (const auto& [name, wanted] : needs.needs)

@@ -48,6 +48,7 @@ struct open_worker {
   std::uint32_t surplus = 0;    ///< tasks that it has above its slots, because it has fewer now
   resources spread;             ///< tasks that it has by their groups (spreading.hpp)
   std::shared_ptr<const job_filter> jobs = {};  ///< Null if the worker takes all jobs.
+  worker_kind kind = worker_kind::any;
 };
 
 /// Why a task cannot be on a worker.
@@ -56,6 +57,8 @@ enum class obstacle : std::uint8_t {
   no_worker,
   job,
   label,
+  needs_shell,
+  needs_handler,
   feature,
   slots,
   resource,
@@ -63,6 +66,19 @@ enum class obstacle : std::uint8_t {
   pool
 };
 std::string_view to_string(obstacle what) noexcept;
+
+constexpr bool is_closer(obstacle left, obstacle right) noexcept {
+  return right != obstacle::none && (left == obstacle::none || left > right);
+}
+/// Whether the obstacle stays even if the worker finishes all its tasks.
+constexpr bool is_mismatch(obstacle reason) noexcept { return is_closer(obstacle::slots, reason); }
+/// The obstacle of a task that needs this kind, on a worker of the other kind.
+constexpr obstacle kind_obstacle(worker_kind needed) noexcept {
+  return needed == worker_kind::shell ? obstacle::needs_shell : obstacle::needs_handler;
+}
+/// Describes the worker that a class of the ready index lacks, given its path and its stored
+/// obstacle. Returns "" unless that obstacle is a mismatch.
+std::string missing_worker(std::string_view ready_class, const std::string& stored_obstacle);
 
 /// What stands in the way of this task on this worker.
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept;

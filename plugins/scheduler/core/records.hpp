@@ -191,7 +191,7 @@ struct worker_record {
   std::vector<std::string> labels;
   bool draining = false;  ///< it takes no new tasks
   std::vector<std::string> jobs = {};  ///< The patterns of `job_filter::named`.
-  std::vector<std::string> features = {};  ///< What it passes on to tasks: `env`, `secrets`.
+  std::vector<std::string> features = {};  ///< Such as `env`, and its `worker_kind`.
   bool operator==(const worker_record&) const = default;
 };
 
@@ -211,7 +211,8 @@ struct holding_record {
   bool operator==(const holding_record&) const = default;
 };
 
-/// ready/<class>: tasks of a job that ask for the same; <class> is the job and a hash of this.
+/// ready/<class>: tasks of a job that ask for the same; <class> is the job, a hash of this, and the
+/// `class_suffix` of `needs.kind`.
 struct class_record {
   std::string job;
   demand needs;

@@ -16,7 +16,8 @@ namespace {
 worker_index::change change_between(const indexed_worker& before, const indexed_worker& after) {
   const bool same_jobs =
       before.jobs && after.jobs ? *before.jobs == *after.jobs : before.jobs == after.jobs;
-  if (!same_jobs || before.labels != after.labels) return worker_index::change::offer;
+  if (!same_jobs || before.labels != after.labels || before.kind != after.kind)
+    return worker_index::change::offer;
   const auto room = [](const indexed_worker& worker) {
     return std::tie(worker.all_slots, worker.tasks, worker.load, worker.capacity, worker.used,
                     worker.apart, worker.spread);
@@ -57,6 +58,8 @@ void worker_index::set_listed(const indexed_worker& worker, bool listed) {
       workers.erase(&worker);
   };
   rank(all_);
+  if (can_execute(worker.kind, worker_kind::shell)) rank(shells_);
+  if (can_execute(worker.kind, worker_kind::handler)) rank(handlers_);
   for (const auto& label : worker.labels) {
     const auto entry = by_label_.try_emplace(label).first;
     rank(entry->second);
@@ -88,8 +91,13 @@ const worker_index::ranking& worker_index::with_label(const std::string& label) 
   return found == by_label_.end() ? empty : found->second;
 }
 
-const worker_index::ranking& worker_index::with_rarest_label(const open_task& task) const {
-  const auto* rarest = &all_;
+const worker_index::ranking& worker_index::able_to_execute(worker_kind needed) const {
+  if (needed == worker_kind::any) return all_;
+  return needed == worker_kind::shell ? shells_ : handlers_;
+}
+
+const worker_index::ranking& worker_index::candidates_for(const open_task& task) const {
+  const auto* rarest = &able_to_execute(task.needs->kind);
   for (const auto& label : task.needs->labels)
     if (const auto& workers = with_label(label); workers.size() < rarest->size()) rarest = &workers;
   return *rarest;
@@ -103,13 +111,16 @@ closest_worker worker_index::closest(const open_task& task, std::size_t enough_s
     if (reason == obstacle::none) best.free_slots += worker.slots;
   };
   const auto best_if_full = task.needs->apart.empty() ? obstacle::slots : obstacle::apart;
-  for (const auto* worker : with_rarest_label(task)) {
+  for (const auto* worker : candidates_for(task)) {
     if (worker->slots == 0 && !is_closer(best_if_full, best.reason)) break;
     consider(*worker);
     if (best.free_slots >= enough_slots) break;
   }
-  // The other workers lack a label, but may still give a more precise reason.
+  // The other workers lack the kind or a label, but may still give a more precise reason.
   auto best_of_others = obstacle::no_worker;
+  if (const auto& able = able_to_execute(task.needs->kind);
+      &able == &candidates_for(task) && able.size() < all_.size())
+    best_of_others = kind_obstacle(task.needs->kind);
   for (const auto& label : task.needs->labels) {
     const bool is_feature = label.starts_with(feature_label_prefix);
     best_of_others = std::max(best_of_others, is_feature ? obstacle::feature : obstacle::label);
@@ -151,7 +162,7 @@ void worker_index::add_emptiest_zones(const open_task& task, std::size_t count, 
   auto counts = tasks_by_zone(task);
   // A zone's next worker is needed only after those before it have got a task each.
   std::multimap<std::int64_t, const open_worker*> best;
-  for (const auto* worker : with_rarest_label(task)) {
+  for (const auto* worker : candidates_for(task)) {
     if (compare(task, *worker) != obstacle::none) continue;
     best.emplace(counts[zone_of(*worker, task.needs->spread)]++, worker);
     if (best.size() > count) best.erase(std::prev(best.end()));
@@ -172,7 +183,7 @@ void worker_index::shortlist(const open_task& task, std::size_t count, id_set& i
     if (const auto* named = find(label)) add_fitting(task, ranking{named}, 1, best);
     add_fitting(task, with_label(label), count, best);
   }
-  if (best.size() < count) add_fitting(task, with_rarest_label(task), count, best);
+  if (best.size() < count) add_fitting(task, candidates_for(task), count, best);
   ids.merge(best);
 }
 

@@ -1,4 +1,4 @@
-/// The workers that take tasks, by label and load.
+/// The workers that take tasks, by kind, label and load.
 #pragma once
 
 #include <cstddef>
@@ -30,16 +30,10 @@ struct closest_worker {
   std::size_t free_slots = 0;  ///< Of the workers that fit, as far as they were counted.
 };
 
-constexpr bool is_closer(obstacle left, obstacle right) noexcept {
-  return right != obstacle::none && (left == obstacle::none || left > right);
-}
-/// Whether the obstacle stays even if the worker finishes all its tasks.
-constexpr bool is_mismatch(obstacle reason) noexcept { return is_closer(obstacle::slots, reason); }
-
 class worker_index {
 public:
   using id_set = std::set<std::string>;
-  /// `offer` means the worker's presence, labels or jobs; `room` means anything else.
+  /// `offer` means the worker's presence, kind, labels or jobs; `room` means anything else.
   enum class change : std::uint8_t { none, room, offer };
 
   worker_index() = default;
@@ -74,13 +68,16 @@ private:
 
   void set_listed(const indexed_worker& worker, bool listed);
   [[nodiscard]] const ranking& with_label(const std::string& label) const;
-  [[nodiscard]] const ranking& with_rarest_label(const open_task& task) const;
+  [[nodiscard]] const ranking& able_to_execute(worker_kind needed) const;
+  /// Returns the smallest ranking that has all workers that match the task.
+  [[nodiscard]] const ranking& candidates_for(const open_task& task) const;
   [[nodiscard]] zone_counts tasks_by_zone(const open_task& task) const;
   void add_fitting(const open_task& task, const ranking& workers, std::size_t count, id_set& ids);
   void add_emptiest_zones(const open_task& task, std::size_t count, id_set& ids);
 
   std::map<std::string, indexed_worker> workers_;
   ranking all_;
+  ranking shells_, handlers_;  ///< A worker of the kind `any` is in both.
   std::map<std::string, ranking> by_label_;
   worker_totals totals_;
 };

@@ -12,6 +12,7 @@
 #include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 #include <troupe/patterns/task_pool.hpp>
+#include <troupe/sdk/log.hpp>
 
 #include "worker/core/attempt_table.hpp"
 #include "worker/core/command_output.hpp"
@@ -31,6 +32,11 @@ using ::scheduler::report_text;
 constexpr milliseconds busy_poll{1'000};
 constexpr milliseconds idle_poll{30'000};
 
+constexpr const char* unused_command =
+    "the task's command is not run, because its labels have sent it to a handler";
+constexpr const char* returned_command =
+    "a handler has returned the task, because its command needs `troupe worker --shell`";
+
 std::string shortened(std::string_view text) {
   return std::string{utf8_prefix(text, ::scheduler::most_words)};
 }
@@ -38,10 +44,10 @@ std::string shortened(std::string_view text) {
 /// Adds each secret as CAF prints it in the context of an error, with escaped characters.
 ::scheduler::variables with_escaped_forms(const ::scheduler::variables& secrets) {
   auto all = secrets;
-  for (const auto& [name, value] : secrets) {
+  for (const auto& value : attempts::printed_forms(secrets)) {
     // CAF does not escape a string that starts with a quote, so this one starts with a letter.
     const auto quoted = caf::deep_to_string("x" + value);
-    if (quoted.starts_with("\"x")) all[name + " escaped"] = quoted.substr(2, quoted.size() - 3);
+    if (quoted.starts_with("\"x")) all["escaped " + value] = quoted.substr(2, quoted.size() - 3);
   }
   return all;
 }
@@ -119,6 +125,18 @@ assignment_text to_entry(const assignment& received) {
           .date = received.date};
 }
 
+attempts::task_inputs inputs_of(const describe_task_result& details) {
+  // A lost attempt may have started in an earlier session, so it must not start again.
+  const bool is_lost = details.state == "lost";
+  return {.command = details.command,
+          .parameters = details.parameters,
+          .upstream = {},
+          .grace = details.worker_grace.count(),
+          .state = is_lost ? ::scheduler::task_state::lost : ::scheduler::task_state::assigned,
+          .was_started = is_lost || details.state == "running",
+          .result_masking = ::scheduler::masking_named(details.masking)};
+}
+
 /// The logs of a pool's attempts, which the actors write from their own threads.
 class shared_outbox {
 public:
@@ -161,6 +179,7 @@ private:
                                       .draining = table_.is_draining(),
                                       .jobs = pool_.jobs,
                                       .features = attempts::worker_features(pool_.secrets_dir)};
+    record.features.emplace_back(::scheduler::handler_feature);
     for (const auto& [name, quantity] : pool_.resources)
       record.capacity[name] = quantity;
     auto text = ::scheduler::write_worker(record);
@@ -260,28 +279,63 @@ private:
     });
   }
 
-  void read_inputs(attempts::attempt_id id, const ::scheduler::task_name& task) {
-    call(describe_task{task.job, task.run, task.task, pool_.mount},
-         [this, id, task](const call_result<describe_task_result>& details) {
-           if (details) {
-             // A lost attempt may have started in an earlier session, so it must not start again.
-             const bool is_lost = details->state == "lost";
-             table_.prepared(id, {.command = {},
-                                  .parameters = details->parameters,
-                                  .upstream = {},
-                                  .grace = details->worker_grace.count(),
-                                  .state = is_lost ? ::scheduler::task_state::lost
-                                                   : ::scheduler::task_state::assigned,
-                                  .was_started = is_lost || details->state == "running",
-                                  .result_masking = ::scheduler::masking_named(details->masking)});
-           } else if (details.error().is(client::fault::no_auth) ||
-                      details.error().is(client::fault::no_node)) {
-             table_.unreadable(id, details.error().message);
-           } else {
-             return retry(details.error(), [this, id, task] { read_inputs(id, task); });
-           }
-           advance();
-         });
+  /// Makes a call for the inputs of an attempt, which fails if they are gone or forbidden.
+  template <class Request>
+  void read_input(attempts::attempt_id id, const Request& message,
+                  const std::function<void(const result_for<Request>&)>& on_success) {
+    call(message, [=, this](const call_result<result_for<Request>>& answer) {
+      if (answer) {
+        on_success(*answer);
+      } else if (answer.error().is(client::fault::no_auth) ||
+                 answer.error().is(client::fault::no_node)) {
+        table_.unreadable(id, answer.error().message);
+      } else {
+        return retry(answer.error(), [=, this] { read_input(id, message, on_success); });
+      }
+      advance();
+    });
+  }
+
+  void read_inputs(attempts::attempt_id id, const ::scheduler::task_name& name) {
+    read_input(id, describe_task{name.job, name.run, name.task, pool_.mount},
+               [=, this](const describe_task_result& details) {
+                 if (details.command.empty()) return table_.prepared(id, inputs_of(details));
+                 if (details.worker_kind.empty() && !pool_.labels.empty())
+                   return read_labels(id, name, inputs_of(details));
+                 prepare_command(id, name, inputs_of(details), details.worker_kind == "any");
+               });
+  }
+
+  /// A leader before 0.6.0 assigns any task to the pool, and does not say which worker it needs.
+  void read_labels(attempts::attempt_id id, const ::scheduler::task_name& name,
+                   const attempts::task_inputs& inputs) {
+    const auto on_job = [=, this](const describe_job_result& described) {
+      const auto all = described.definition.value_or(tasks::job{}).tasks;
+      const auto own =
+          std::ranges::find(all, name.task.substr(0, name.task.find('~')), &tasks::task::name);
+      prepare_command(id, name, inputs, own != all.end() && !own->labels.empty());
+    };
+    read_input(id, describe_run{name.job, name.run, pool_.mount},
+               [=, this](const describe_run_result& described) {
+                 const auto revision = described.summary.value_or(run_facts{}).revision;
+                 read_input(id, describe_job{name.job, revision, pool_.mount}, on_job);
+               });
+  }
+
+  void prepare_command(attempts::attempt_id id, const ::scheduler::task_name& name,
+                       const attempts::task_inputs& inputs, bool has_labels) {
+    if (inputs.was_started) return table_.prepared(id, inputs);
+    const auto* const reason = has_labels ? unused_command : returned_command;
+    if (std::exchange(last_notice_, name.job + reason) != name.job + reason) {
+      sdk::log::warning("scheduler_command_unused",
+                        {{"worker", pool_.worker},
+                         {"task", ::scheduler::entry_of(name)},
+                         {"reason", reason},
+                         {"do", has_labels ? "remove the task's command, or change its labels"
+                                           : "set the pool's `jobs`, or upgrade the servers"}});
+    }
+    if (has_labels) return table_.prepared(id, inputs);
+    table_.decline(id, returned_command);
   }
 
   void start_attempt(attempts::attempt_id id) {
@@ -307,6 +361,8 @@ private:
         remark = attempts::account_for_masking(
             outcome, attempts::masked(answer->output, values).extent,
             table_.inputs(id).result_masking, outcome.items != answer->items);
+      if (!table_.inputs(id).command.empty())
+        outcome.note.append(outcome.note.empty() ? "" : "; ").append(unused_command);
       logs_->locked([&](auto& outbox) {
         if (const auto rest = masker->finish() + remark; !rest.empty())
           outbox.printed(id, rest, now_ms());
@@ -399,6 +455,7 @@ private:
   bool is_registered_ = false;                 ///< In the current session.
   bool is_sending_ = false;  ///< A call other than a poll or a read, or its retry, is pending.
   bool is_drain_announced_ = false;
+  std::string last_notice_;  ///< The job and the reason of the last warning about a command.
 };
 
 }  // namespace

@@ -100,6 +100,7 @@ private:
     if (random_.chance(1, 3)) made.needs.pool = any_name("p", 2);
     if (random_.chance(1, 4)) made.needs.needs["cpu"] = 2;
     if (random_.chance(1, 4)) made.needs.apart = "db";
+    if (random_.chance(1, 2)) made.command = "true";
     if (random_.chance(1, 5)) made.secrets = {"KEY"};
     if (random_.chance(1, 5))
       made.needs.spread = "zone";
@@ -115,7 +116,8 @@ private:
     record += any_name(",zone-", 2);
     record += any_name("\nresource-cpu: ", 5);
     if (random_.chance(1, 4)) record += any_name("\njobs: j", 4);
-    if (random_.chance(1, 2)) record += "\nfeatures: secrets";
+    record += random_.chance(1, 2) ? "\nfeatures: secrets" : "\nfeatures: env";
+    if (random_.chance(1, 2)) record += random_.chance(1, 2) ? ",no-commands" : ",only-commands";
     if (random_.chance(1, 8)) record += "\ndraining: true";
     tree.open({number + 1});
     register_worker(with, "w" + std::to_string(number), record, {number + 1});

@@ -17,9 +17,9 @@ struct task_pool_world : pattern_world {
     run = call(tasks::start_run{"report", "first", "for May"}).run;
     std::ofstream{secrets.path + "/TOKEN"} << "hunter2\n";
     std::ofstream{secrets.path + "/KEY"} << "first\"\\\nlast";
-    pool =
-        keep(tasks::spawn_pool(app.system, servers, {.worker = "ann", .secrets_dir = secrets.path},
-                               workers<tasks::work_result>(started)));
+    pool = keep(tasks::spawn_pool(
+        app.system, servers, {.worker = "ann", .labels = {"actors"}, .secrets_dir = secrets.path},
+        workers<tasks::work_result>(started)));
   }
 
   tasks::describe_task_result await_state(const std::string& task, const std::string& state) {
@@ -47,6 +47,20 @@ TEST_CASE("task pool: it runs tasks by priority within its size, and stores resu
   caf::anon_send(first.worker, tasks::work_result{"output"});
   CHECK(world.await_state("high", "succeeded").result == "output");
   CHECK(world.started->pop().job.task == "low");
+}
+
+TEST_CASE("task pool: it gets a task with a command only through a label", "[embed]") {
+  tasks::task shell{.name = "shell", .priority = 9}, sent{.name = "sent"};
+  shell.command = sent.command = "true";
+  sent.labels = {"actors"};
+  task_pool_world world{std::vector{shell, sent}};
+  const auto first = world.started->pop();
+  CHECK(first.job.task == "sent");
+  caf::anon_send(first.worker, tasks::work_result{});
+  world.await_state("sent", "succeeded");
+  CHECK_THAT(world.call(tasks::describe_run{"report", world.run}).text,
+             Catch::Contains("the task's command is not run"));
+  CHECK(world.await_state("shell", "ready").attempt == 0);
 }
 
 TEST_CASE("task pool: the failure of its deployment is its exit reason", "[embed]") {

@@ -139,7 +139,8 @@ class Waits(FindingsCase):
         self.expect("group_partitions_unreleased", "1; crawlers (ann holds partition 1)")
         self.expect("queue_unconsumed", "1; mail (2 ready)")
         self.expect("discovery_service_down", "1; web (no instances)")
-        self.expect("scheduler_no_worker", "1; etl (there is no worker)")
+        self.expect("scheduler_no_worker", "1; etl (there is no worker: a task with a command "
+                                           "needs `troupe worker --shell`)")
         self.expect("scheduler_sla_missed", "1; etl")
         self.access.troupe("setacl", "/troupe/services/web", "ip:127.0.0.1:cdrwa")
         self.expect("discovery_service_down", ": 1")

@@ -37,11 +37,14 @@ std::string class_for(book& with, const class_record& what) {
   const auto folder = with.paths().folder("ready");
   const auto bytes = encode(what);
   for (auto hash = hash_of(bytes.view());; ++hash) {
-    const auto path = folder + "/" + class_name(what.job, hash);
+    const auto path = folder + "/" + class_name(what.job, hash) + class_suffix(what.needs.kind);
     const auto facts = with.tree().node(path);
     if (facts) {
       auto present = decode_class(facts->data.view());
-      if (present) present->obstacle.clear();
+      if (present) {
+        present->obstacle.clear();
+        present->needs.kind = what.needs.kind;
+      }
       if (present == what) return path;
       continue;  // another class with the same hash
     }
@@ -104,6 +107,7 @@ waiting_class look_into(book& with, const std::string& path) {
   auto what = facts ? decode_class(facts->data.view()) : std::nullopt;
   if (!what) refuse_unreadable(path);
   found.what = std::move(*what);
+  found.what.needs.kind = kind_of_class(path).value_or(worker_kind::any);
   return found;
 }
 

@@ -110,7 +110,7 @@ public:
   std::size_t run() {
     for (const auto& name : cache_.queued_kinds(limits_.classes)) {
       examine(name);
-      if (listed_ >= most_listed || cache_.is_exhausted()) break;
+      if (listed_ >= most_listed || requeued_ >= limits_.tasks || cache_.is_exhausted()) break;
     }
     if (fitting_.empty()) return 0;
     std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
@@ -148,12 +148,43 @@ private:
       listed_ += kind.listed;
       return;
     }
+    if (!kind_of_class(name)) return requeue(name, kind);
     const auto verdict = judge(kind.what, limits_.tasks);
     if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
     cache_.record(name, kind.what, verdict, true);
     list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
     listed_ += kind.listed;
     fitting_.push_back(std::move(kind));
+  }
+
+  /// A leader before 0.6.0 puts tasks with and without a command in one class. This moves its first
+  /// tasks to their own classes, where they keep their age.
+  void requeue(const std::string& name, waiting_class& mixed) {
+    list_heads(with_, mixed, limits_.tasks, limits_.tasks);
+    listed_ += mixed.listed;
+    mixed.first.resize(std::min(mixed.first.size(), limits_.tasks - requeued_));
+    requeued_ += mixed.first.size();
+    cache_.record(name, mixed.what, {kind_state::fitting}, !mixed.first.empty());
+    for (const auto& head : mixed.first) {
+      auto* task = task_at(head);
+      if (task == nullptr) continue;
+      on_behalf_of(mixed.path, [&] {
+        remove_ready(with_, *task);
+        task->place = add_ready(with_, head.name, *task);
+        rearm(with_, head.name, *task);
+      });
+    }
+  }
+
+  /// Removes the entry and returns null if a client has removed the task, or has restored an older
+  /// record.
+  task_record* task_at(const waiting_class::one& head) {
+    with_.subject = head.entry;
+    auto* task = with_.task(head.name);
+    if (task != nullptr && task->place == head.entry) return task;
+    remove_entry(with_.tree(), head.entry, with_.paths().folder("ready"));
+    progressed_ = true;
+    return nullptr;
   }
 
   /// Saves the batch that would only find out that the workers are full now.
@@ -201,15 +232,8 @@ private:
     for (std::size_t i = 0; i < chosen.size() && with_.copied < most_copied; ++i) {
       if (!given[i]) continue;
       const auto& name = chosen[i].which->name;
-      with_.subject = chosen[i].which->entry;
-      auto* task = with_.task(name);
-      if (task == nullptr || task->place != chosen[i].which->entry) {
-        // A client has removed the task, or has restored an older record.
-        remove_entry(with_.tree(), chosen[i].which->entry, with_.paths().folder("ready"));
-        progressed_ = true;
-        continue;
-      }
-      if (is_stopping(with_, name.job, name.run)) continue;
+      auto* task = task_at(*chosen[i].which);
+      if (task == nullptr || is_stopping(with_, name.job, name.run)) continue;
       const auto& worker = workers[*given[i]].id;
       const auto why = explain(tasks, workers, given, i, alternatives_kept);
       on_behalf_of(chosen[i].of->path,
@@ -225,7 +249,7 @@ private:
   match_cache& cache_;
   std::vector<waiting_class> fitting_;
   worker_index::id_set receivers_;
-  std::size_t listed_ = 0, assigned_ = 0;
+  std::size_t listed_ = 0, assigned_ = 0, requeued_ = 0;
   bool progressed_ = false;  ///< If not, another batch with the same kinds would do the same.
 };
 

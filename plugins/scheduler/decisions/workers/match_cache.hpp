@@ -16,7 +16,7 @@ namespace scheduler {
 /// The outcome of a kind's last examination. It decides which change queues the kind again.
 enum class kind_state : std::uint8_t {
   inactive,   ///< Paused, quarantined or not examined yet. Waits for a change of its job.
-  unmatched,  ///< No worker has its labels and takes its job. Waits for a worker's offer.
+  unmatched,  ///< No worker suits its command, labels and job. Waits for a worker's offer.
   crowded,    ///< The matching workers have no room. Waits for a change of one of them.
   pool_full,  ///< Waits for a change of that pool.
   fitting,    ///< Stays queued. If a batch assigns nothing, it waits for any change.

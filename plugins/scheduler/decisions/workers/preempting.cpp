@@ -52,7 +52,7 @@ std::vector<candidate> those_in_need(book& with, const batch_limits& limits) {
   if (classes.size() > limits.classes) classes.resize(limits.classes);
   for (const auto& path : classes) {
     if (listed >= max_running_listed || kinds >= most_kinds) break;
-    if (with.aside().has(path)) continue;
+    if (with.aside().has(path) || !kind_of_class(path)) continue;
     auto of = look_into(with, path);
     if (!lacks_room(of.what) || with.aside().has_job(with.paths(), of.what.job)) continue;
     list_first(with, of, most_of_class);

@@ -27,6 +27,7 @@ std::optional<indexed_worker> available_worker(book& with, const std::string& id
   worker.labels.insert(said->labels.begin(), said->labels.end());
   for (const auto& feature : said->features)
     worker.labels.insert(std::string{feature_label_prefix}.append(feature));
+  worker.kind = announced_kind(said->features);
   worker.jobs = filter_of(with, id, facts->stat.ephemeral_owner, *said);
   if (auto* has = with.holding(id)) {
     has->gone = false;  // it has come back; what it lost it may still reclaim

@@ -42,9 +42,9 @@ private:
 };
 
 /// Returns an empty text if the class only waits for its turn.
-std::string mismatch_of_class(const class_record& kind, capacity_check& capacity) {
-  for (const auto reason : {obstacle::no_worker, obstacle::job, obstacle::label, obstacle::feature})
-    if (kind.obstacle == to_string(reason)) return kind.obstacle;
+std::string mismatch_of_class(const std::string& path, const class_record& kind,
+                              capacity_check& capacity) {
+  if (auto missing = missing_worker(path, kind.obstacle); !missing.empty()) return missing;
   if (kind.obstacle == to_string(obstacle::resource) && capacity.exceeds_every_worker(kind))
     return "no worker has enough of a resource";
   return {};
@@ -58,7 +58,7 @@ unmatched_jobs find_unmatched_jobs(book& with, const std::vector<std::string>& c
   for (const auto& path : classes) {
     try {
       const auto kind = look_into(with, path).what;
-      const auto reason = mismatch_of_class(kind, capacity);
+      const auto reason = mismatch_of_class(path, kind, capacity);
       const auto* const job = reason.empty() ? nullptr : with.job(kind.job);
       if (job != nullptr && !job->paused) found.emplace(kind.job, reason);
     } catch (const troupe::decision_refused&) {

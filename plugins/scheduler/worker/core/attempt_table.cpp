@@ -97,6 +97,13 @@ void attempt_table::unreadable(attempt_id id, std::string reason) {
     finish(found->second, failure_report("cannot-start", std::move(reason)));
 }
 
+void attempt_table::decline(attempt_id id, std::string note) {
+  const auto found = attempts_.find(id);
+  if (found == attempts_.end() || found->second.state != phase::preparing) return;
+  cancel(found->second);
+  found->second.outcome.note = std::move(note);
+}
+
 void attempt_table::finish(attempt& one, report_text outcome) {
   one.state = phase::reporting;
   one.is_in_background = false;

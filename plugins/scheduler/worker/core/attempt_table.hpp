@@ -34,7 +34,8 @@ struct outgoing_report {
 class attempt_table {
 public:
   struct actions {
-    /// The driver reads the inputs, and answers with `prepared`, `unreadable` or `session_lost`.
+    /// The driver reads the inputs, and answers with `prepared`, `unreadable`, `decline` or
+    /// `session_lost`.
     std::vector<attempt_id> prepare;
     /// The driver runs the command, and answers with `ended`.
     std::vector<attempt_id> start;
@@ -51,6 +52,8 @@ public:
   void assigned(const std::vector<assignment_text>& inbox);
   void prepared(attempt_id id, task_inputs inputs);
   void unreadable(attempt_id id, std::string reason);
+  /// Returns a task that this worker cannot execute. That does not count as an attempt.
+  void decline(attempt_id id, std::string note);
   /// The command has exited. Its attempt keeps running for its descendants, but frees its slot.
   void went_to_background(attempt_id id);
   /// The command and all its descendants have ended.

@@ -26,6 +26,7 @@ from .own_job import executing
 from .port import Mutex
 from .runner import Runner
 from .session import RenewedSession, Session, Sessions
+from .task_command import RETURNED_NOTE, CommandCheck
 
 POLL_MS = 1000  # A poll reports a cancellation only when its wait is over.
 SESSION_CHECK_S = 0.25
@@ -42,6 +43,7 @@ class _Registration:
         self.port = sessions.port
         self.origin = Origin()
         self.secrets_dir = secrets_dir
+        self.commands = CommandCheck(self.call, bool(settings["labels"]))
         self._sessions = sessions
         self._is_draining = False  # As the scheduler knows it.
         # A lost session would keep the name, and get new tasks, until it expires.
@@ -56,8 +58,10 @@ class _Registration:
         """Registers if the session or `is_draining` has changed. Only one caller may call it."""
         session = await self._own()
         if (session, is_draining) != (self.session, self._is_draining):
-            if self.session is None:  # A server checks settings more strictly than a record.
-                await self.call_in(session, "register", **self._settings, draining=is_draining)
+            # A server checks settings more strictly than a record. They lack the features, so the
+            # worker takes no task yet.
+            if self.session is None:
+                await self.call_in(session, "register", **self._settings, draining=True)
             await self.call_in(session, "register", record=self._record(is_draining))
             self.session, self._is_draining = session, is_draining
         return session
@@ -67,13 +71,14 @@ class _Registration:
 
         The features therefore take effect as soon as the servers are upgraded.
         """
+        secrets = "" if self.secrets_dir is None else ",secrets,masking"
         fields = {**self._settings, "draining": "yes" if is_draining else "no",
-                  "features": "env" if self.secrets_dir is None else "env,secrets,masking"}
+                  "features": f"env{secrets},no-commands"}
         return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
                        for key, value in fields.items())
 
     async def call_in(self, session: Session, method: str, /, **parameters: object) -> Json:
-        if method != "describe_task":
+        if not method.startswith("describe_"):
             parameters["worker"] = self._name
         try:
             return (await session.call(await name_of(self._component), method, parameters)).json()
@@ -169,6 +174,7 @@ class _Attempt:
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
         self._masking = ""  # It stays empty below feature level 5.
+        self._command_note = ""
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
         self._port = registration.port
         self._returned = self._port.event()
@@ -181,6 +187,8 @@ class _Attempt:
     async def _run(self) -> None:
         async def run_in_slot() -> Json | None:
             grace_s = await self._read_details()
+            if self._command_note == RETURNED_NOTE:
+                return None
             if not self.task.cancelled.is_set():
                 self._obey(await self._report(state="running"))
             return None if self.task.cancelled.is_set() else await self._execute(grace_s)
@@ -199,7 +207,7 @@ class _Attempt:
             self.has_work = False
 
     async def _read_details(self) -> float:
-        """Learns how far masking may change the result, and returns the job's `worker_grace`."""
+        """Learns the masking rule, checks the command, and returns the job's `worker_grace`."""
         try:
             details = await self.task._describe(self.task.name)
         except Error as error:
@@ -207,6 +215,8 @@ class _Attempt:
                         "worker_grace cannot be read: %s", self._identity["name"], error)
             return 0
         self._masking = details.get("masking", "")
+        self._command_note = await self._registration.commands.note_for(
+            self.task.job, self.task.run, self.task.name, details)
         return float(details.get("worker_grace_ms", 0)) / 1000  # Release 0.2.0 has no such field.
 
     async def _execute(self, grace_s: float) -> Json | None:
@@ -252,8 +262,7 @@ class _Attempt:
         outcome: Json = {"state": "succeeded", "output": mask.apply(result), "items": items}
         if outcome["output"] != result:
             self.task.log.write(f"\n[troupe: {MASKED_NOTE}]\n")
-            if self._masking:  # An older server would refuse the field.
-                outcome["note"] = MASKED_NOTE
+            outcome["note"] = MASKED_NOTE
         return outcome
 
     def _failure(self, error: BaseException, mask: Mask) -> Json:
@@ -298,7 +307,10 @@ class _Attempt:
         if reply in ("cancel", "stale"):
             self.task.cancelled.set()
 
-    async def _report(self, **report: object) -> str:
+    async def _report(self, note: str = "", **report: object) -> str:
+        note = "; ".join(filter(None, (note, self._command_note)))
+        if note and self._masking:  # An older server would refuse the field.
+            report["note"] = note
         reply: str = (await self._registration.call(
             "report", reports=[{**self._identity, **report}]))["replies"][0]
         return reply

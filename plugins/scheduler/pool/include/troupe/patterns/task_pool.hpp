@@ -61,7 +61,8 @@ struct work_result {
   bool retry = true;                    ///< False makes a failure permanent.
 };
 
-/// Registers a worker, and returns the pool's actor.
+/// Registers a worker, and returns the pool's actor. The pool gets no task that has a `command`,
+/// unless the task requires one of its labels.
 ///
 /// The pool reports the start, the heartbeats and the end of each attempt. An actor gets an exit
 /// message if its attempt is cancelled, times out or is reassigned, or if the pool has had no

@@ -1,0 +1,27 @@
+/// Tells the user which worker a task lacks.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <troupe/client/blocking_session.hpp>
+#include <troupe/commands/workplace.hpp>
+
+#include "core/records.hpp"
+
+namespace troupe::cli {
+
+/// Returns the path of a READY task's class in the ready index, or "".
+std::string ready_class_of(const scheduler::task_record& task);
+
+/// Returns why no worker can take the tasks of that class. It is empty if they only wait for their
+/// turn, or if the reason cannot be read.
+std::string read_missing_worker(client::blocking_session& session, const std::string& mount,
+                                const std::string& ready_class);
+
+/// Prints a notice for each kind of worker that these jobs need and lack. Before the first worker
+/// has started, that is normal, so only a terminal gets the notice then.
+void warn_of_missing_workers(const std::vector<scheduler::job_definition>& jobs,
+                             const std::string& mount, workplace& at);
+
+}  // namespace troupe::cli

@@ -1,0 +1,45 @@
+"""Decides what a worker does with a task that has a `command`, which its function does not run."""
+
+from collections.abc import Awaitable, Callable
+
+from .._errors import Error
+from .._log import log
+from .._values import Json
+
+UNUSED_NOTE = "the task's command is not run, because its labels have sent it to a handler"
+RETURNED_NOTE = "a handler has returned the task, because its command needs `troupe worker --shell`"
+_ADVICE = {UNUSED_NOTE: "remove the command, or change the labels",
+           RETURNED_NOTE: "set the worker's `jobs`, or upgrade the servers"}
+
+
+class CommandCheck:
+    """A leader before 0.6.0 assigns any task to the worker, so the worker checks each one."""
+
+    def __init__(self, call: Callable[..., Awaitable[Json]], has_labels: bool) -> None:
+        self._call = call
+        self._has_labels = has_labels
+        self._last_warning = ("", "")  # The job and the note.
+
+    async def note_for(self, job: str, run: str, task: str, details: Json) -> str:
+        """Returns RETURNED_NOTE if the function must not get the task, or "" without a command."""
+        if not details.get("command"):
+            return ""
+        if kind := details.get("worker_kind"):
+            is_sent_here = kind == "any"
+        else:
+            is_sent_here = self._has_labels and await self._requires_labels(job, run, task)
+        note = UNUSED_NOTE if is_sent_here else RETURNED_NOTE
+        if self._last_warning != (job, note):
+            self._last_warning = (job, note)
+            log.warning("task %s.%s.%s: %s; %s", job, run, task, note, _ADVICE[note])
+        return note
+
+    async def _requires_labels(self, job: str, run: str, task: str) -> bool:
+        try:
+            summary = (await self._call("describe_run", job=job, run=run)).get("summary") or {}
+            found = await self._call("describe_job", job=job, revision=summary.get("revision", 0))
+        except Error as error:
+            log.warning("cannot read the labels of task %s.%s.%s: %s", job, run, task, error)
+            return False
+        return any(defined["name"] == task.partition("~")[0] and defined.get("labels")
+                   for defined in found["definition"]["tasks"])
