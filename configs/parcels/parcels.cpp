@@ -53,7 +53,8 @@ int run_centre(const std::string& server, const std::string& name, std::uint32_t
   caf::actor_system system{config};
   tasks::spawn_pool(
       system, {server},
-      {.worker = name, .size = couriers, .load = load, .session_timeout = 2s, .mount = mount},
+      {.worker = name, .size = couriers, .load = load, .session_timeout = 2s, .mount = mount,
+       .jobs = {"parcels"}},
       [&] { return system.spawn(courier, name, trip); });
   system.await_all_actors_done();
   return 1;  // The pool ends only for an invalid option, which it logs.

@@ -38,7 +38,8 @@ def deliver(zk, path, name):
 def main(hosts, name, slots, ms):
     zk = KazooClient(hosts, timeout=2.0)
     zk.start()
-    zk.create(f"{MOUNT}/workers/{name}", f"slots: {slots}\n".encode(), ephemeral=True)
+    record = f"slots: {slots}\njobs: parcels\nfeatures: no-commands\n"
+    zk.create(f"{MOUNT}/workers/{name}", record.encode(), ephemeral=True)
     inbox, changed = f"{MOUNT}/inbox/{name}", threading.Event()
     while not zk.exists(inbox):  # the server makes it as soon as it has seen the worker
         time.sleep(0.05)

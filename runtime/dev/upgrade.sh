@@ -50,6 +50,9 @@ command_upgrade_test() {
     "${with_harness[@]}" "$root/test/recipes/test_alerts.py" Upgrade
     "${with_harness[@]}" "$root/test/release/compat/test_run_upgrade.py"
   fi
+  if [[ $release == 0.5.0 ]]; then
+    "${with_harness[@]}" "$root/test/clients/libraries/test_worker_examples.py" WorkerUpgrade
+  fi
   if [[ $release != 0.[23].0 ]]; then
     "${with_harness[@]}" "$root/test/release/compat/test_snapshot_upgrade.py"
   fi

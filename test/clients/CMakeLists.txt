@@ -88,7 +88,8 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long
-                      SPLIT integration Conformance.test_leader_kill Renewals)
+                      SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
+                            UnrestrictedWorkers)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
   # For `./dev abandon-test` and `./dev long-test`.

@@ -139,7 +139,7 @@ class Manual(PythonCase):
     def check_work(self):
         tasks = self.client.recipe("tasks")
         tasks.define_job(job={"name": "shout", "tasks": [
-            {"name": "up", "labels": ["upper"], "payload": "hello"}]})
+            {"name": "up", "payload": "hello"}]})
         task = {"job": "shout", "run": tasks.start_run(job="shout", key="1")["run"], "task": "up"}
         with self.running("work"):
             wait_until(lambda: tasks.describe_task(**task)["result"] == "HELLO", "the result")

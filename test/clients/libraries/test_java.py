@@ -155,7 +155,7 @@ class Java(PythonCase):
     def test_shouter(self):
         tasks = self.client.recipe("tasks")
         tasks.define_job(job={"name": "shout", "tasks": [
-            {"name": "up", "labels": ["upper"], "payload": "hello"}]})
+            {"name": "up", "payload": "hello"}]})
         run = tasks.start_run(job="shout", key="a")["run"]
         self.assertEqual(self.line(self.start("Shouter")), "registered 127.0.0.1:8080")
         self.assertEqual(self.client.service("shouter").pick().port, 8080)

@@ -51,7 +51,7 @@ class Workers(ScenarioCase):
         client.connect_securely().result()
         for folder, features in (("", "env"), (self.secrets_dir(), "env,secrets,masking")):
             worker = client.work(secrets_dir=folder)
-            wait_until(lambda line=f"features: {features}\n": line in record(), features)
+            wait_until(lambda line=f"features: {features},no-commands\n": line in record(), features)
             worker.stop()
 
     def test_the_name_has_its_prefix(self):
@@ -107,6 +107,38 @@ class Workers(ScenarioCase):
         for text in (client.task(run)["error"], client.task_log(run, 1)):
             self.assertIn("*** is wrong", text)
         self.assertNotIn(PASSWORD[:7], client.log_tail())
+
+    def test_masking_ignores_white_space(self):
+        def scenario(client):
+            client.connect_securely().result()
+            folder = self.secrets_dir(PASSWORD=f" {PASSWORD} \n\n", KEY="first\n\tsecond\n\n")
+            worker = client.work(secrets_dir=folder, secrets=["PASSWORD", "KEY"])
+            run = client.start_run()
+            worker.next("task")
+            worker.log(f"<{PASSWORD}> <first\n\tsecond> <first second>")
+            worker.finish(f"<{PASSWORD}>")
+            self.assertEqual(client.outcome(run), (1, "<***>"))
+            self.assertEqual(client.task_log(run, 1).splitlines()[0], "<***> <***> <***>")
+
+        self.play(scenario)
+
+    def test_a_command_without_labels_waits_for_a_shell_worker(self):
+        def scenario(client):
+            client.connect_securely().result()
+            worker = client.work()
+            self.cluster.call("tasks", "define_job", job={"name": client.name, "tasks": [
+                {"name": "shell", "command": "true", "priority": 9},
+                {"name": "only", "command": "true", "labels": [client.name]}]})
+            run = client.start_run()
+            worker.next("task")
+            worker.finish("handled")
+            self.assertEqual(client.outcome(run), (1, "handled"))
+            text = self.cluster.call("tasks", "describe_run", job=client.name, run=run)["text"]
+            self.assertRegex(text, "task shell READY .* attempts=0")
+            self.assertIn("the task's command is not run", text)
+            self.cluster.call("tasks", "control", action="cancel_run", job=client.name, run=run)
+
+        self.play(scenario)
 
     def test_masked_data(self):
         self.play(self.masked_data)

@@ -1,0 +1,234 @@
+#!/usr/bin/python3
+"""The README's shell worker and the libraries' example workers share a scheduler."""
+
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+from typing import Any
+
+from driver import BUILD_DEADLINE_S, installed
+from support import servers
+from support.api import Api
+from support.case import main
+from support.commands import DEADLINE_S, CommandCase
+from support.ensemble import Ensemble
+from support.ports import free_port
+from support.python_package import PACKAGE
+from support.release import PREVIOUS_PROGRAM, SUPER_USER, make_leader, upgrades_from
+from support.servers import wait_until
+
+LANGUAGES = ("python", "go", "java")
+SLOTS = 4  # Of each library's example.
+GO_MAIN = """package main
+
+import ("bytes"; "context"; "fmt"; "troupe.example/troupe")
+
+func main() {
+    client, err := troupe.Connect(context.Background(), troupe.Options{Servers: "127.0.0.1:2180"})
+    if err == nil {
+        err = work(context.Background(), client)
+    }
+    panic(err)
+}
+"""
+
+
+def example(page: str, marker: str) -> str:
+    """Returns the page's only code block that contains the marker."""
+    blocks: list[str] = re.findall(r"^```\w+\n(.*?)^```", (servers.ROOT / page).read_text("utf-8"),
+                                   re.M | re.S)
+    block, = (block for block in blocks if marker in block)
+    return block
+
+
+def replaced(text: str, old: str, new: str) -> str:
+    assert old in text, f"{old!r} is not in:\n{text}"
+    return text.replace(old, new)
+
+
+class ExampleCase(CommandCase):
+    http_port: int
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.http_port = free_port()
+        cls.options = {"http.listen": f"127.0.0.1:{cls.http_port}"}
+        super().setUpClass()
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.environment.update(PYTHONPATH=str(PACKAGE), PATH=os.pathsep.join(
+            (str(pathlib.Path(servers.troupe_program()).parent), os.environ["PATH"])))
+
+    def call(self, method: str, **fields: object) -> Any:
+        return Api(self.http_port).call("tasks", method, **fields).ok().json
+
+    def worker_of(self, process: subprocess.Popen[bytes]) -> str:
+        """Returns the name of the process's worker while it takes tasks, or else ""."""
+        return next((worker["worker"] for worker in self.call("list_workers")["workers"]
+                     if str(process.pid) in worker["worker"].split("-") and not worker["draining"]),
+                    "")
+
+    def start(self, name: str, *command: str) -> subprocess.Popen[bytes]:
+        log = self.home / f"{name}.log"
+        with log.open("wb") as file:
+            process = self.enterContext(subprocess.Popen(
+                command, cwd=self.home, env=self.environment, stdout=file, stderr=file))
+        self.addCleanup(process.kill)
+        wait_until(lambda: process.poll() is not None or self.worker_of(process), name, DEADLINE_S,
+                   poll_s=0.1)
+        self.assertIsNone(process.poll(), log.read_text())
+        return process
+
+    def start_example(self, language: str, takes_all_jobs: bool) -> subprocess.Popen[bytes]:
+        """With `takes_all_jobs`, the worker has the label `shout` in place of that job."""
+        marker, jobs, labels = {"python": ("@client.worker(", "jobs=", "labels="),
+                                "go": ("client.Work(", "Jobs:", "Labels:"),
+                                "java": ("client.worker(", ".jobs(", ".labels(")}[language]
+        source = replaced(example(f"docs/use/{language}.md", marker), jobs,
+                          labels if takes_all_jobs else jobs)
+        address = f"127.0.0.1:{self.http_port}"
+        if language == "python":
+            return self.start(language, sys.executable, "-B", "-c",
+                              replaced(source, "connect()", f"connect({address!r})"))
+        if language == "java":
+            (self.home / "Shouter.java").write_text(replaced(source, "127.0.0.1:2180", address))
+            return self.start(language, "java", *servers.JVM_FLAGS, "-cp",
+                              f"{installed('java')}/lib/*", "Shouter.java")
+        (self.home / "main.go").write_text(replaced(GO_MAIN, "127.0.0.1:2180", address) + source)
+        subprocess.run(
+            ["go", "build", "-o", self.home / "shouter", self.home / "main.go"], check=True,
+            cwd=installed("go") / "project", timeout=BUILD_DEADLINE_S,
+            env={**os.environ, "GOMODCACHE": str(installed("go") / "modules"), "GOPROXY": "off",
+                 "GOTOOLCHAIN": "local", "GOWORK": "off"})
+        return self.start(language, "./shouter")
+
+    def attempts(self, job: str) -> list[Any]:
+        return [attempt for task in self.json("tasks", "explain", job, "1")["tasks"]
+                for attempt in task["attempts"]]
+
+    def result(self, job: str, task: str, key: object = 1) -> Any:
+        return self.call("describe_task", job=job, run=f"k-{key}", task=task)["result"]
+
+    def run_job(self, job: str, key: object = 1) -> None:
+        self.troupe("tasks", "run", job, "--key", str(key), "--wait")
+
+    def check_examples(self, takes_all_jobs: bool) -> None:
+        readme = example("README.md", "troupe worker")
+        define, shell = re.findall(r"(troupe tasks define.*\n)(troupe worker.*?) &", readme, re.S)[0]
+        subprocess.run(["sh", "-ec", define], env=self.environment, capture_output=True, check=True)
+        handlers = {self.worker_of(self.start_example(language, takes_all_jobs))
+                    for language in LANGUAGES}
+        self.start("shell", *(replaced(shell, "--job etl", "") if takes_all_jobs else shell).split())
+
+        # The tasks fill all slots at once, so each library gets some.
+        words = [f"word{number}" for number in range(SLOTS * len(LANGUAGES))]
+        self.define("shout", *({"name": word, "payload": word} for word in words))
+        keys = range(1, 11)
+        for key in keys:
+            for job in ("shout", "etl"):
+                self.call("start_run", job=job, key=str(key))
+        for key in keys:
+            for job in ("shout", "etl"):
+                self.run_job(job, key)
+            self.assertEqual(self.result("etl", "report", key), "fetched 42\n")
+            for word in words:
+                self.assertEqual(self.result("shout", word, key), word.upper())
+        self.assertEqual({attempt["worker"] for attempt in self.attempts("shout")}, handlers)
+        self.assertEqual([attempt["number"] for attempt in self.attempts("etl")], [1, 1])
+
+    def check_labelled_commands(self) -> None:
+        self.define("sent", {"name": "up", "labels": "shout", "payload": "hello",
+                             "command": "touch unused", "shards": SLOTS * len(LANGUAGES)})
+        self.run_job("sent")
+        self.assertEqual(self.result("sent", "up~0"), "HELLO")
+        self.assertFalse((self.home / "unused").exists())
+        self.check_notes("sent", "the task's command is not run")
+
+    def check_notes(self, job: str, note: str) -> None:
+        """Waits until each library has logged the note, and has left it in an attempt."""
+        wait_until(lambda: len({attempt["worker"] for attempt in self.attempts(job)
+                                if note in attempt.get("note", "")}) == len(LANGUAGES),
+                   note, DEADLINE_S, poll_s=0.1)
+        for language in LANGUAGES:
+            self.assertIn(note, (self.home / f"{language}.log").read_text())
+
+
+class ExampleWorkers(ExampleCase):
+
+    def test_each_task_has_its_effect(self) -> None:
+        self.check_examples(takes_all_jobs=False)
+
+
+class UnrestrictedWorkers(ExampleCase):
+
+    def test_each_task_has_its_effect(self) -> None:
+        self.check_examples(takes_all_jobs=True)
+        self.check_labelled_commands()
+
+
+@upgrades_from("0.5.0")
+class WorkerUpgrade(ExampleCase):
+    """Member 1 is upgraded. The clients use member 3, which keeps running."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        """Each test has an ensemble in place of the class's server."""
+
+    def setUp(self) -> None:
+        self.ensemble = Ensemble(settings=[SUPER_USER])
+        self.addCleanup(self.ensemble.remove)
+        self.ensemble.programs = dict.fromkeys(self.ensemble.ports, PREVIOUS_PROGRAM)
+        self.ensemble.start_all()
+        self.native = f"127.0.0.1:{self.ensemble.members[3].native_port}"
+        self.http_port = self.ensemble.members[3].http_port
+        super().setUp()
+
+    def upgrade_the_leader(self) -> None:
+        self.ensemble.end(1, signal.SIGTERM)
+        self.ensemble.programs[1] = servers.troupe_program()
+        self.ensemble.start_all()
+        make_leader(self.ensemble, 1)
+
+    def start_commands(self, count: int, *others: object) -> None:
+        self.define("old", {"name": "command", "command": "echo $TROUPE_ITEM >> effects",
+                            "shards": count, "max_attempts": 1, "max_backoff": "1s"}, *others)
+        self.call("start_run", job="old", key="1")
+
+    def finish_commands(self, count: int) -> None:
+        self.start("shell", "troupe", "worker", "--shell", "--slots", "4")
+        self.run_job("old")
+        self.assertEqual(sorted(map(int, (self.home / "effects").read_text().split())),
+                         list(range(count)))
+
+    def test_ready_tasks_reach_their_workers_and_an_old_leader_can_take_over(self) -> None:
+        self.start_commands(150, {"name": "up", "payload": "hello", "delay": "1ms"})
+        wait_until(lambda: self.call("describe_task", job="old", run="k-1", task="up")["state"]
+                   == "ready", "the task behind the commands")
+        self.assertEqual(len(self.call("list_waiting")["kinds"]), 1)
+        self.upgrade_the_leader()
+        handler = self.start_example("python", takes_all_jobs=True)
+        wait_until(lambda: self.result("old", "up") == "HELLO", "the handler's task", DEADLINE_S)
+        wait_until(lambda: "--shell" in json.dumps(self.call("list_waiting")), "the reason")
+        self.assertEqual(len(self.attempts("old")), 1)
+        handler.send_signal(signal.SIGINT)
+        wait_until(lambda: not self.worker_of(handler), "the handler's end", DEADLINE_S)
+        make_leader(self.ensemble, 2)
+        self.finish_commands(150)
+
+    def test_handlers_return_the_commands_of_an_old_leader(self) -> None:
+        for language in LANGUAGES:
+            self.start_example(language, takes_all_jobs=True)
+        self.check_labelled_commands()
+        self.start_commands(12)
+        self.check_notes("old", "a handler has returned the task")
+        self.upgrade_the_leader()
+        self.finish_commands(12)
+
+
+if __name__ == "__main__":
+    main()
