@@ -34,13 +34,15 @@ type Registration struct {
 
 	// Until done is closed, only the goroutine of keep uses the following fields.
 	instance Instance // With the last known weight.
-	session  *Session // The owner of the instance's znode.
+	session  *Session // That of the last call of register.
 	token    uint64   // Identifies the last registration.
+	replaced bool     // Another registration has the id.
 	err      error
 }
 
 // Register adds or replaces an instance. ctx limits only this call. The instance lasts until
-// Deregister or the client's Close, and is registered again after an outage of any length.
+// Deregister or the client's Close, and is registered again after an outage of any length. If
+// another registration replaces it, it returns when that one ends.
 func (s *Service) Register(ctx context.Context, instance Instance) (*Registration, error) {
 	if instance.TTLMs != nil {
 		return nil, newError(ErrBadRequest, "an instance with a TTL needs no session; use api.Services")
@@ -48,7 +50,7 @@ func (s *Service) Register(ctx context.Context, instance Instance) (*Registratio
 	instance.Service = s.Name
 	r := &Registration{own: s.client.newRenewedSession(false), instance: instance,
 		services: api.Services{Component: s.Component}, done: make(chan struct{})}
-	if err := r.register(ctx); err != nil {
+	if err := r.register(ctx, instance); err != nil {
 		r.own.close()
 		return nil, err
 	}
@@ -70,13 +72,13 @@ func (r *Registration) Deregister() error {
 	return r.err
 }
 
-func (r *Registration) register(ctx context.Context) error {
+func (r *Registration) register(ctx context.Context, instance Instance) error {
 	session, err := r.own.get(ctx)
 	if err != nil {
 		return err
 	}
 	r.services.Caller = session
-	result, err := r.services.Register(ctx, r.instance)
+	result, err := r.services.Register(ctx, instance)
 	if err == nil {
 		r.instance.ID, r.token, r.session = result.ID, result.Token, session
 	}
@@ -87,10 +89,10 @@ func (r *Registration) keep(ctx context.Context) {
 	defer close(r.done)
 	defer r.own.close()
 	logf, lastProblem := r.own.client.options.Logf, ""
-	subject := fmt.Sprintf("the instance %s of the service %s", r.ID, r.instance.Service)
+	subject := r.subject()
 	for sleep(ctx, shorter(time.Second, r.session.Timeout/4)) {
 		err := r.check(ctx)
-		if errors.Is(err, ErrAuthFailed) || errors.Is(err, ErrNoNode) && r.session.Err() == nil {
+		if isAny(err, ErrAuthFailed, ErrNoNode) {
 			r.err = err
 			logf("troupe: %s will not be registered again: %v", subject, err)
 			return
@@ -108,19 +110,46 @@ func (r *Registration) keep(ctx context.Context) {
 		api.ServicesDeregisterParams{Service: r.instance.Service, ID: r.ID, Token: &r.token})
 }
 
-// check reads the instance, because only then can it tell an instance that an operator has
-// deregistered from one that has disappeared with its session.
+func (r *Registration) subject() string {
+	return fmt.Sprintf("the instance %s of the service %s", r.ID, r.instance.Service)
+}
+
+// check resumes a registration that is gone. ErrNoNode means that the instance was deregistered.
 func (r *Registration) check(ctx context.Context) error {
 	if r.session.Err() != nil {
-		return r.register(ctx)
+		return r.resume(ctx)
 	}
 	current, err := r.services.Get(ctx, api.ServicesGetParams{Service: r.instance.Service, ID: r.ID})
-	if err == nil {
+	if errors.Is(err, ErrNoNode) {
+		err = r.session.confirm(ctx)
+	} else if err == nil && (current.Token == 0 || current.Token == r.token) {
 		r.instance.Weight = &current.Weight
-	} else if errors.Is(err, ErrNoNode) {
-		if lost := r.session.confirm(ctx); lost != nil {
-			return lost
-		}
+		return nil
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return r.resume(ctx)
+}
+
+func (r *Registration) resume(ctx context.Context) error {
+	resumed, last := r.instance, r.token
+	resumed.Resumes = &last
+	err := r.register(ctx, resumed)
+	if isUnsupported(err) {
+		// Below feature level 6, only a lost session tells a vacancy from a deregistration.
+		if r.session.Err() == nil {
+			return newError(ErrNoNode, "another client has deregistered %s", r.subject())
+		}
+		err = r.register(ctx, r.instance)
+	}
+	if err != nil {
+		return err
+	}
+	if r.token == last && !r.replaced {
+		r.own.client.options.Logf(
+			"troupe: another registration has replaced %s, which returns when that one ends", r.subject())
+	}
+	r.replaced = r.token == last
+	return nil
 }

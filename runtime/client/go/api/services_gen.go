@@ -120,6 +120,7 @@ type ServicesGetParams struct {
 }
 
 type ServicesGetResult struct {
+	Token   uint64 `json:"token"`
 	Address string `json:"address"`
 	// When its check began to fail; zero while it does not fail, or if the time is unknown.
 	FailingSinceMs int64  `json:"failing_since_ms"`
@@ -198,9 +199,10 @@ type ServicesPickResult struct {
 }
 
 type ServicesRegisterParams struct {
-	Address string `json:"address"`
-	Check   string `json:"check,omitempty"`
-	ID      string `json:"id,omitempty"`
+	Resumes *uint64 `json:"resumes,omitempty"`
+	Address string  `json:"address"`
+	Check   string  `json:"check,omitempty"`
+	ID      string  `json:"id,omitempty"`
 	// Default: 5000.
 	IntervalMs *int64   `json:"interval_ms,omitempty"`
 	Port       int64    `json:"port"`

@@ -11,7 +11,7 @@ from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
 from .._values import Json
-from .calls import POLL_S, Calls, milliseconds
+from .calls import POLL_S, UNSUPPORTED, Calls, milliseconds
 from .holdings import Delivery, Extension, Holdings, Phase, Release, Settings, Take
 from .idling import idling
 from .messages import MAX_BATCH, Message
@@ -21,8 +21,6 @@ from .session import Session, Sessions, now
 
 CHECK_S = 0.25  # A stop and the loss of a session wake no loop.
 ABORT_WAIT_S = 3.0  # How long an interrupted consumer waits for its calls and handlers.
-# A member or a leader of release 0.3.0 refuses a newer call like this, and applies nothing.
-UNSUPPORTED = ("unknown_field", "unknown_method", "unimplemented")
 
 
 def _receipts(deliveries: list[Delivery]) -> list[str]:

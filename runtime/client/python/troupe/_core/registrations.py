@@ -1,4 +1,4 @@
-"""Keeps a client's service instances registered when their session is lost."""
+"""Keeps a client's service instances registered after a lost session or a replacement."""
 
 import dataclasses
 import functools
@@ -7,7 +7,7 @@ from .._errors import AuthFailed, Closed, Error, NoNode, SessionExpired, Stopped
 from .._fork import reset_in_children
 from .._log import log
 from .._values import Json
-from .calls import POLL_S, Calls
+from .calls import POLL_S, UNSUPPORTED, Calls
 from .runner import Runner
 from .session import Session, Sessions
 
@@ -26,16 +26,56 @@ class InstanceKey:
 class _Kept:
     call: Calls
     request: Json  # The parameters of `register`, with the last known weight.
-    session: Session | None  # The owner of the instance's znode; None after its loss.
+    session: Session | None  # That of the last `register`; None after its loss.
     runner: Runner
+    token: str  # Identifies the last registration.
+    is_in_doubt: bool = False  # An unanswered call may have changed the token.
+    is_replaced: bool = False  # Another registration has the id.
     refusal: str = ""  # The code of the last logged error, which is not logged again.
+
+    async def is_registered(self, key: InstanceKey) -> bool:
+        if self.session is None:
+            return False
+        try:
+            instance = await self.call.in_session(self.session, "get", {"id": key.id})
+        except NoNode:
+            await self.session._confirm()
+            return False
+        if instance.get("token", "0") not in ("0", self.token):
+            return False
+        self.request["weight"] = instance["weight"]
+        return True
+
+    async def resume(self, key: InstanceKey, session: Session) -> None:
+        """Raises NoNode if the instance has been deregistered."""
+        self.is_in_doubt = True
+        token = (await self._register_again(key, session))["token"]
+        was_replaced, self.is_replaced = self.is_replaced, token == self.token
+        self.session, self.token, self.is_in_doubt, self.refusal = session, token, False, ""
+        if not self.is_replaced:
+            log.warning("%s is registered again", key)
+        elif not was_replaced:
+            log.warning("another registration has replaced %s, which returns when that one ends",
+                        key)
+
+    async def _register_again(self, key: InstanceKey, session: Session) -> Json:
+        try:
+            return await self.call.in_session(session, "register",
+                                              self.request | {"resumes": self.token})
+        except Error as error:
+            if error.code not in UNSUPPORTED:
+                raise
+        # Below feature level 6, only a lost session tells a vacancy from a deregistration.
+        if self.session is not None:
+            raise NoNode(f"{key} has been deregistered")
+        return await self.call.in_session(session, "register", self.request)
 
 
 class Registrations:
     """One job checks all instances of the client, and ends when there are none.
 
-    It reads each instance every second, because only then can it tell an instance that an operator
-    has deregistered from one that has disappeared with its session.
+    It reads each instance every second, and resumes a registration that is gone. The server then
+    decides whether the instance returns, waits for its id, or has been deregistered.
     """
 
     def __init__(self, sessions: Sessions) -> None:
@@ -52,14 +92,14 @@ class Registrations:
     async def register(self, component: str, service: str, request: Json) -> str:
         """Registers an instance, and returns its id. An instance with a TTL needs no care."""
         async def add() -> str:
-            key = InstanceKey(component, service,
-                              (await call.in_session(session, "register", request))["id"])
+            results = await call.in_session(session, "register", request)
+            key = InstanceKey(component, service, results["id"])
             self._kept.pop(key, None)
             if not request["ttl_ms"]:
                 # No caller could handle MaxOutageExceeded, and the service itself is still alive.
                 runner = Runner(self._sessions, str(key), lambda: key not in self._kept,
                                 drains=False, obeys_max_outage=False)
-                self._kept[key] = _Kept(call, request, session, runner)
+                self._kept[key] = _Kept(call, request, session, runner, results["token"])
                 if not self._has_job:
                     self._sessions.port.spawn(self._run(), "troupe-service")
                     self._has_job = True
@@ -69,10 +109,12 @@ class Registrations:
         session = await self._sessions.shared()
         return await self._mutex.run(add)
 
-    async def forget(self, key: InstanceKey) -> None:
-        async def remove() -> None:
-            self._kept.pop(key, None)
-        await self._mutex.run(remove)
+    async def forget(self, key: InstanceKey) -> str | None:
+        """Returns the token of the client's own registration, if it is known."""
+        async def remove() -> str | None:
+            kept = self._kept.pop(key, None)
+            return None if kept is None or kept.is_in_doubt else kept.token
+        return await self._mutex.run(remove)
 
     def set_weight(self, key: InstanceKey, weight: int) -> None:
         if (kept := self._kept.get(key)) is not None:
@@ -97,29 +139,17 @@ class Registrations:
                     await self._handle_refusal(key, kept, error)
 
     async def _check(self, key: InstanceKey, kept: _Kept) -> None:
-        if kept.session is None:
-            await self._register_again(key, kept)
-            return
+        async def resume() -> None:
+            if self._kept.get(key) is kept:
+                await kept.resume(key, session)
+
         try:
-            try:
-                instance = await kept.call.in_session(kept.session, "get", {"id": key.id})
-            except NoNode:
-                await kept.session._confirm()
-                raise
+            if not await kept.is_registered(key):
+                session = await self._sessions.shared()
+                await self._mutex.run(resume)
         except SessionExpired:
             kept.session = None
             raise
-        kept.request["weight"] = instance["weight"]
-
-    async def _register_again(self, key: InstanceKey, kept: _Kept) -> None:
-        async def add() -> None:
-            if self._kept.get(key) is kept:
-                await kept.call.in_session(session, "register", kept.request)
-                kept.session, kept.refusal = session, ""
-                log.warning("%s is registered again", key)
-
-        session = await self._sessions.shared()
-        await self._mutex.run(add)
 
     async def _handle_refusal(self, key: InstanceKey, kept: _Kept, error: Error) -> None:
         async def remove() -> None:
@@ -128,10 +158,9 @@ class Registrations:
                 log.warning("%s will not be registered again: %s", key,
                             "another client has deregistered it" if is_deregistered else error)
 
-        is_deregistered = isinstance(error, NoNode) and kept.session is not None
+        is_deregistered = isinstance(error, NoNode)
         if is_deregistered or isinstance(error, AuthFailed):
             await self._mutex.run(remove)
         elif error.code != kept.refusal:
             kept.refusal = error.code
-            log.error("cannot %s %s, and will keep trying: %s",
-                      "register" if kept.session is None else "read", key, error)
+            log.error("cannot keep %s registered, and will keep trying: %s", key, error)

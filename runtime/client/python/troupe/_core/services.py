@@ -1,6 +1,8 @@
 """Services of the discovery recipe."""
 
+import inspect
 import threading
+import warnings
 from collections.abc import Collection
 
 from .._errors import Closed, Error, NoNode, Stopped
@@ -44,6 +46,17 @@ def _strings(given: Collection[str]) -> list[str]:
     if isinstance(given, str):
         raise TypeError("expected a list of strings, not a single string")
     return list(given)
+
+
+def _warn_of_unused_key(strategy: Strategy, key: str, canary_tag: str) -> None:
+    if not key or strategy == "hash" or canary_tag:
+        return
+    # The warning names the application's line, which is at another depth in each client.
+    level, frame = 1, inspect.currentframe()
+    while frame is not None and frame.f_globals.get("__name__", "").startswith("troupe."):
+        level, frame = level + 1, frame.f_back
+    warnings.warn(f"the strategy {strategy} ignores the key, so equal keys get different "
+                  'instances; call pick("hash", key=...)', stacklevel=level)
 
 
 class Balancer:
@@ -91,6 +104,7 @@ class Balancer:
              canary_tag: str = "", canary_percent: int = 0,
              exclude: Collection[str] = ()) -> Instance:
         """The same as `Service.pick`, without a request."""
+        _warn_of_unused_key(strategy, key, canary_tag)
         with self._mutex():
             self._keep_following()
             chosen = self._picker.pick(strategy, key, zone, tag, canary_tag, canary_percent,
@@ -151,7 +165,7 @@ class Service:
                        check: str = "", interval: float = 5) -> str:
         """Adds or replaces an instance, and returns its id.
 
-        It lasts until the client is closed, and is registered again after a lost session. With
+        It lasts until the client is closed, and returns whenever its id is vacant. With
         `ttl`, it lasts until heartbeats stop for so long. `check` is "tcp", "http:/PATH" or "ttl".
         """
         request = {"address": address, "port": port, "id": instance_id, "weight": weight,
@@ -163,9 +177,12 @@ class Service:
             undo=None if instance_id else self.deregister)
 
     async def deregister(self, instance_id: str) -> bool:
-        """Removes an instance. Returns False if there is none."""
-        await self._registrations.forget(await self._key(instance_id))
-        return bool((await self._call("deregister", id=instance_id))["removed"])
+        """Removes an instance. Returns False if there is none.
+
+        If this client keeps the id registered, a registration that has replaced its own stays.
+        """
+        token = await self._registrations.forget(await self._key(instance_id))
+        return bool((await self._call("deregister", id=instance_id, token=token))["removed"])
 
     async def heartbeat(self, instance_id: str) -> None:
         """Renews the TTL, and passes a `ttl` check. Raises NoNode if the instance is gone."""
@@ -194,6 +211,7 @@ class Service:
                    tag: str = "", canary_tag: str = "", canary_percent: int = 0,
                    exclude: Collection[str] = ()) -> Instance:
         """Lets the server choose an available instance. Raises NoNode if there is none."""
+        _warn_of_unused_key(strategy, key, canary_tag)
         return _instance_from(await self._call(
             "pick", strategy=strategy, key=key, zone=zone, tag=tag, canary_tag=canary_tag,
             canary_percent=canary_percent, exclude=_strings(exclude)))

@@ -9,7 +9,8 @@ import troupe.api.Services;
 
 /**
  * Keeps an instance of a service registered, also after a lost session. It ends when it is closed,
- * when another client deregisters the instance, or when the credentials are revoked.
+ * when another client deregisters the instance, or when the credentials are revoked. If another
+ * registration replaces the instance, it returns when that one ends.
  */
 public final class Registration implements AutoCloseable {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
@@ -21,6 +22,7 @@ public final class Registration implements AutoCloseable {
   private final Signal ended = new Signal();
   private volatile Session owner; // The session of the last registration.
   private volatile Services.RegisterResult registered;
+  private boolean isReplaced; // Another registration has the id.
 
   Registration(Sessions all, String component, Services.RegisterParams given) {
     record Fields(String service, long ttlMs) {}
@@ -35,7 +37,7 @@ public final class Registration implements AutoCloseable {
     service = fields.service();
     instance = Codec.decode(json, Services.RegisterParams.class);
     try {
-      register();
+      register(instance);
     } catch (RuntimeException error) {
       sessions.close(); // The call may have taken effect.
       throw error;
@@ -69,32 +71,54 @@ public final class Registration implements AutoCloseable {
     return "the instance " + id() + " of the service " + service;
   }
 
-  private void register() {
+  private void register(Services.RegisterParams params) {
     Session session = sessions.get();
-    registered = new Services(session, component).register(instance);
+    registered = new Services(session, component).register(params);
     owner = session;
   }
 
-  /** Only a regular read can tell a deregistration from a disappearance with the session. */
-  private void check() {
-    if (owner.isLost()) {
-      register();
-      return;
-    }
+  private boolean isRegistered() {
+    if (owner.isLost()) return false;
     try {
-      instance.weight(new Services(owner, component)
-          .get(new Services.GetParams().service(service).id(id())).weight());
+      var current = new Services(owner, component)
+          .get(new Services.GetParams().service(service).id(id()));
+      if (current.token() != 0 && current.token() != registered.token()) return false;
+      instance.weight(current.weight());
+      return true;
     } catch (TroupeException.NoNode missing) {
       owner.confirm();
-      end("another client has deregistered it");
+      return false;
     }
+  }
+
+  /** Returns false if the instance has been deregistered. */
+  private boolean resume() {
+    long last = registered.token();
+    try {
+      register(Codec.decode(Codec.encode(instance), Services.RegisterParams.class).resumes(last));
+    } catch (TroupeException.NoNode deregistered) {
+      return false;
+    } catch (TroupeException error) {
+      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
+      // Below feature level 6, only a lost session tells a vacancy from a deregistration.
+      if (!owner.isLost()) return false;
+      register(instance);
+    }
+    if (registered.token() == last && !isReplaced) {
+      Transport.LOG.log(WARNING,
+          "another registration has replaced " + this + ", which returns when that one ends");
+    }
+    isReplaced = registered.token() == last;
+    return true;
   }
 
   private void keepRegistered() {
     var outage = new Outage(toString());
     while (!ended.await(CHECK_INTERVAL)) {
       try {
-        check();
+        if (!isRegistered() && !ended.isSet() && !resume()) {
+          end("another client has deregistered it");
+        }
         outage.succeeded();
       } catch (TroupeException.Closed closed) {
         return;

@@ -151,7 +151,7 @@ public final class Services {
    *   is available.
    */
   public record GetResult(String address, long failingSinceMs, String id, long load, long port,
-      String reason, GetResultState state, List<String> tags, long weight, String zone) {}
+      String reason, GetResultState state, List<String> tags, long token, long weight, String zone) {}
 
   public static final class HeartbeatParams {
     private String id;
@@ -219,6 +219,8 @@ public final class Services {
       String reason, PickResultState state, List<String> tags, long weight, String zone) {}
 
   public static final class RegisterParams {
+    private Long resumes;
+    public RegisterParams resumes(long value) { resumes = value; return this; }
     private String address;
     private String check;
     private String id;
