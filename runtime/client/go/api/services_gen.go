@@ -28,7 +28,7 @@ func (c Services) Delete(ctx context.Context, p ServicesDeleteParams) error {
 }
 
 // Deregister: Removes an instance. With `token`, it leaves a later registration of the same id
-// alone.
+// alone. Without it, the id's running registrants stay unregistered.
 func (c Services) Deregister(ctx context.Context, p ServicesDeregisterParams) (ServicesDeregisterResult, error) {
 	return Send[ServicesDeregisterResult](ctx, c.Caller, c.route("deregister", false), p)
 }
@@ -38,7 +38,7 @@ func (c Services) Drain(ctx context.Context, p ServicesDrainParams) error {
 	return Do(ctx, c.Caller, c.route("drain", false), p)
 }
 
-// Get: Returns one instance.
+// Get: Returns one instance. `token` identifies its registration, and is 0 below feature level 6.
 func (c Services) Get(ctx context.Context, p ServicesGetParams) (ServicesGetResult, error) {
 	return Send[ServicesGetResult](ctx, c.Caller, c.route("get", false), p)
 }
@@ -59,7 +59,8 @@ func (c Services) List(ctx context.Context, p ServicesListParams) (ServicesListR
 }
 
 // Pick: Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably
-// in `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
+// in `zone`. The strategy `hash` needs a `key`; the others use it only to choose the canary side
+// and the zone. Fails with `no_node` if there is no such instance.
 func (c Services) Pick(ctx context.Context, p ServicesPickParams) (ServicesPickResult, error) {
 	return Send[ServicesPickResult](ctx, c.Caller, c.route("pick", false), p)
 }
@@ -67,7 +68,10 @@ func (c Services) Pick(ctx context.Context, p ServicesPickParams) (ServicesPickR
 // Register: Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for
 // that long. It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is
 // `tcp`, `http:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister` ends that,
-// and a healthy instance stays healthy if its address, port and check are unchanged.
+// and a healthy instance stays healthy if its address, port and check are unchanged. To register
+// again, pass the last token as `resumes`. The call then replaces no other registration: while one
+// has the id, it changes nothing and returns `resumes` as the token. It fails with `no_node` after
+// a recent `deregister` without a token. Needs feature level 6.
 func (c Services) Register(ctx context.Context, p ServicesRegisterParams) (ServicesRegisterResult, error) {
 	return Send[ServicesRegisterResult](ctx, c.Caller, c.route("register", false), p)
 }
@@ -120,7 +124,6 @@ type ServicesGetParams struct {
 }
 
 type ServicesGetResult struct {
-	Token   uint64 `json:"token"`
 	Address string `json:"address"`
 	// When its check began to fail; zero while it does not fail, or if the time is unknown.
 	FailingSinceMs int64  `json:"failing_since_ms"`
@@ -131,6 +134,7 @@ type ServicesGetResult struct {
 	Reason string                 `json:"reason"`
 	State  ServicesGetResultState `json:"state"`
 	Tags   []string               `json:"tags"`
+	Token  uint64                 `json:"token"`
 	Weight int64                  `json:"weight"`
 	Zone   string                 `json:"zone"`
 }
@@ -199,13 +203,13 @@ type ServicesPickResult struct {
 }
 
 type ServicesRegisterParams struct {
-	Resumes *uint64 `json:"resumes,omitempty"`
-	Address string  `json:"address"`
-	Check   string  `json:"check,omitempty"`
-	ID      string  `json:"id,omitempty"`
+	Address string `json:"address"`
+	Check   string `json:"check,omitempty"`
+	ID      string `json:"id,omitempty"`
 	// Default: 5000.
 	IntervalMs *int64   `json:"interval_ms,omitempty"`
 	Port       int64    `json:"port"`
+	Resumes    *uint64  `json:"resumes,omitempty"`
 	Service    string   `json:"service"`
 	Tags       []string `json:"tags,omitempty"`
 	TTLMs      *int64   `json:"ttl_ms,omitempty"`

@@ -28,6 +28,7 @@ class Services(_api.Calls[_api.CallerT]):
     def deregister(self, *, id: str, service: str, token: int | None = None,
                    wait_ms: int | None = None) -> _api.Request[DeregisterResult]:
         """Removes an instance. With `token`, it leaves a later registration of the same id alone.
+        Without it, the id's running registrants stay unregistered.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -45,7 +46,9 @@ class Services(_api.Calls[_api.CallerT]):
 
     @_api.method
     def get(self, *, id: str, service: str) -> _api.Request[GetResult]:
-        """Returns one instance."""
+        """Returns one instance. `token` identifies its registration, and is 0 below feature level
+        6.
+        """
         return _api.recipe(self, "get", GetResult, {"id": id, "service": service})
 
     @_api.method
@@ -75,8 +78,8 @@ class Services(_api.Calls[_api.CallerT]):
              strategy: PickParamsStrategy | None = None, tag: str | None = None,
              zone: str | None = None) -> _api.Request[PickResult]:
         """Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably
-        in `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such
-        instance.
+        in `zone`. The strategy `hash` needs a `key`; the others use it only to choose the canary
+        side and the zone. Fails with `no_node` if there is no such instance.
         """
         return _api.recipe(self, "pick", PickResult, {
             "canary_percent": canary_percent, "canary_tag": canary_tag, "exclude": exclude,
@@ -84,14 +87,17 @@ class Services(_api.Calls[_api.CallerT]):
 
     @_api.method
     def register(self, *, address: str, check: str | None = None, id: str | None = None,
-                 interval_ms: int | None = None, port: int, service: str,
-                 tags: Sequence[str] | None = None, ttl_ms: int | None = None,
+                 interval_ms: int | None = None, port: int, resumes: int | None = None,
+                 service: str, tags: Sequence[str] | None = None, ttl_ms: int | None = None,
                  wait_ms: int | None = None, weight: int | None = None,
                  zone: str | None = None) -> _api.Request[RegisterResult]:
         """Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that
         long. It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is
         `tcp`, `http:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister` ends
-        that, and a healthy instance stays healthy if its address, port and check are unchanged.
+        that, and a healthy instance stays healthy if its address, port and check are unchanged. To
+        register again, pass the last token as `resumes`. The call then replaces no other
+        registration: while one has the id, it changes nothing and returns `resumes` as the token.
+        It fails with `no_node` after a recent `deregister` without a token. Needs feature level 6.
 
         interval_ms: Default: 5000.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -99,8 +105,8 @@ class Services(_api.Calls[_api.CallerT]):
         """
         return _api.recipe(self, "register", RegisterResult, {
             "address": address, "check": check, "id": id, "interval_ms": interval_ms, "port": port,
-            "service": service, "tags": tags, "ttl_ms": ttl_ms, "wait_ms": wait_ms,
-            "weight": weight, "zone": zone})
+            "resumes": resumes, "service": service, "tags": tags, "ttl_ms": ttl_ms,
+            "wait_ms": wait_ms, "weight": weight, "zone": zone})
 
     @_api.method
     def report_failure(self, *, id: str, service: str,
@@ -162,6 +168,7 @@ class GetResult:
     reason: str
     state: GetResultState
     tags: list[str]
+    token: int = None
     weight: int
     zone: str
 

@@ -26,7 +26,10 @@ public final class Services {
     route("delete", false).send(caller, params, Empty.class);
   }
 
-  /** Removes an instance. With `token`, it leaves a later registration of the same id alone. */
+  /**
+   * Removes an instance. With `token`, it leaves a later registration of the same id alone. Without
+   * it, the id's running registrants stay unregistered.
+   */
   public DeregisterResult deregister(DeregisterParams params) {
     return route("deregister", false).send(caller, params, DeregisterResult.class);
   }
@@ -36,7 +39,7 @@ public final class Services {
     route("drain", false).send(caller, params, Empty.class);
   }
 
-  /** Returns one instance. */
+  /** Returns one instance. `token` identifies its registration, and is 0 below feature level 6. */
   public GetResult get(GetParams params) {
     return route("get", false).send(caller, params, GetResult.class);
   }
@@ -61,7 +64,8 @@ public final class Services {
 
   /**
    * Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably in
-   * `zone`. The strategy `hash` needs a `key`. Fails with `no_node` if there is no such instance.
+   * `zone`. The strategy `hash` needs a `key`; the others use it only to choose the canary side and
+   * the zone. Fails with `no_node` if there is no such instance.
    */
   public PickResult pick(PickParams params) {
     return route("pick", false).send(caller, params, PickResult.class);
@@ -71,7 +75,10 @@ public final class Services {
    * Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that long.
    * It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is `tcp`,
    * `http:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister` ends that, and
-   * a healthy instance stays healthy if its address, port and check are unchanged.
+   * a healthy instance stays healthy if its address, port and check are unchanged. To register
+   * again, pass the last token as `resumes`. The call then replaces no other registration: while
+   * one has the id, it changes nothing and returns `resumes` as the token. It fails with `no_node`
+   * after a recent `deregister` without a token. Needs feature level 6.
    */
   public RegisterResult register(RegisterParams params) {
     return route("register", false).send(caller, params, RegisterResult.class);
@@ -151,7 +158,14 @@ public final class Services {
    *   is available.
    */
   public record GetResult(String address, long failingSinceMs, String id, long load, long port,
-      String reason, GetResultState state, List<String> tags, long token, long weight, String zone) {}
+      String reason, GetResultState state, List<String> tags, @Json(unsigned = true) long token,
+      long weight, String zone) {
+    /** Leaves the components of later releases empty. */
+    public GetResult(String address, long failingSinceMs, String id, long load, long port,
+        String reason, GetResultState state, List<String> tags, long weight, String zone) {
+      this(address, failingSinceMs, id, load, port, reason, state, tags, null, weight, zone);
+    }
+  }
 
   public static final class HeartbeatParams {
     private String id;
@@ -219,13 +233,12 @@ public final class Services {
       String reason, PickResultState state, List<String> tags, long weight, String zone) {}
 
   public static final class RegisterParams {
-    private Long resumes;
-    public RegisterParams resumes(long value) { resumes = value; return this; }
     private String address;
     private String check;
     private String id;
     private Long intervalMs;
     private Long port;
+    @Json(unsigned = true) private Long resumes;
     private String service;
     private List<String> tags;
     private Long ttlMs;
@@ -240,6 +253,7 @@ public final class Services {
     public RegisterParams intervalMs(long value) { intervalMs = value; return this; }
     /** Required. */
     public RegisterParams port(long value) { port = value; return this; }
+    public RegisterParams resumes(long value) { resumes = value; return this; }
     /** Required. */
     public RegisterParams service(String value) { service = value; return this; }
     public RegisterParams tags(List<String> value) { tags = value; return this; }
