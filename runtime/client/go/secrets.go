@@ -50,10 +50,17 @@ func readSecret(directory, name string) (string, error) {
 // mask replaces each run of bytes that belong to occurrences of its values by ***.
 type mask [][]byte
 
+var wordGap = regexp.MustCompile(`[ \t\n]+`)
+
+// newMask hides each secret as it is, trimmed, and with single spaces, as `echo $SECRET` prints it.
 func newMask(secrets map[string]string) (m mask) {
+	seen := map[string]bool{"": true}
 	for _, value := range secrets {
-		if value != "" {
-			m = append(m, []byte(value))
+		trimmed := strings.Trim(value, " \t\n\r\v\f")
+		for _, form := range []string{value, trimmed, wordGap.ReplaceAllString(trimmed, " ")} {
+			if !seen[form] {
+				seen[form], m = true, append(m, []byte(form))
+			}
 		}
 	}
 	sort.Slice(m, func(i, j int) bool { return len(m[i]) > len(m[j]) })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,7 +38,8 @@ type Task struct {
 	cancel context.CancelFunc
 	mask   mask
 
-	masking string // How far masking may change the result. Empty below feature level 5.
+	masking     string // How far masking may change the result. Empty below feature level 5.
+	commandNote string
 
 	logMutex  sync.Mutex
 	logStream maskedStream
@@ -94,6 +96,9 @@ func (t *Task) run(ctx context.Context) error {
 			"its worker_grace cannot be read: %v", t.Name, err)
 	}
 	t.masking = details.Masking
+	if t.commandNote = t.checkCommand(ctx, details); t.commandNote == returnedNote {
+		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
+	}
 	select {
 	case w.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -176,9 +181,7 @@ func (t *Task) success(result []byte) api.TasksReport {
 	report := api.TasksReport{State: "succeeded", Output: t.mask.apply(result), Items: t.Items}
 	if !bytes.Equal(report.Output, result) {
 		fmt.Fprintf(t, "\n[troupe: %s]\n", note)
-		if t.masking != "" { // An older server would refuse the field.
-			report.Note = note
-		}
+		report.Note = note
 	}
 	return report
 }
@@ -214,6 +217,10 @@ func (t *Task) supervise(ctx context.Context, reportedIn *Session, grace time.Du
 // report cancels the attempt if the scheduler's reply asks for that.
 func (t *Task) report(ctx context.Context, caller api.Caller, report api.TasksReport) error {
 	report.Name, report.Attempt, report.Fence = t.Name, &t.Attempt, &t.Fence
+	report.Note = strings.Trim(report.Note+"; "+t.commandNote, "; ")
+	if t.masking == "" { // An older server would refuse the field.
+		report.Note = ""
+	}
 	result, err := t.worker.calls(caller).Report(ctx,
 		api.TasksReportParams{Worker: t.worker.name, Reports: []api.TasksReport{report}})
 	if err == nil && (result.Replies[0] == "cancel" || result.Replies[0] == "stale") {

@@ -34,7 +34,8 @@ type WorkerOptions struct {
 type TaskHandler func(context.Context, *Task) ([]byte, error)
 
 // Work executes the scheduler's tasks, each in a goroutine, and registers again after an outage. It
-// returns only after all handlers have returned.
+// returns only after all handlers have returned. The handler gets no task that has a command,
+// unless the task requires one of the worker's labels.
 //
 // The end of ctx drains: the running handlers finish, their outcomes are reported, tasks that have
 // not started go back to the scheduler, and Work returns nil.
@@ -88,6 +89,8 @@ type worker struct {
 	goroutines sync.WaitGroup
 	unfinished atomic.Int64 // The attempts whose goroutine runs.
 	unreported atomic.Int64 // The attempts whose handler runs, or whose outcome is not yet reported.
+
+	lastWarning atomic.Value // The job and the note of the last warning about a command.
 
 	// Only the goroutine of Work uses the following fields.
 	isDraining   bool                              // As the scheduler knows it.
@@ -181,8 +184,10 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 // store a record as it is. The features therefore take effect as soon as the servers are upgraded.
 func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool) error {
 	options, features := w.options, "env"
-	if w.session.Load() == nil { // A server checks settings more strictly than a record.
-		if err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Draining: &isDraining,
+	// A server checks settings more strictly than a record. They lack the features, so the worker
+	// takes no task yet.
+	if w.session.Load() == nil {
+		if err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Draining: api.Ptr(true),
 			Slots: api.Ptr(int64(options.Slots)), Labels: options.Labels, Jobs: options.Jobs}); err != nil {
 			return err
 		}
@@ -190,7 +195,7 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 	if options.SecretsDir != "" {
 		features += ",secrets,masking"
 	}
-	record := fmt.Sprintf("slots: %d\nlabels: %s\ndraining: %t\nfeatures: %s\n", options.Slots,
+	record := fmt.Sprintf("slots: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands\n", options.Slots,
 		strings.Join(options.Labels, ","), isDraining, features)
 	if len(options.Jobs) > 0 {
 		record += "jobs: " + strings.Join(options.Jobs, ",") + "\n"

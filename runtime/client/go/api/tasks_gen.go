@@ -537,6 +537,8 @@ type TasksDescribeTaskResult struct {
 	State string `json:"state"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
+	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+	WorkerKind string `json:"worker_kind"`
 }
 
 type TasksListJobsParams struct {
@@ -602,7 +604,8 @@ type TasksWorkerFacts struct {
 	Assignments []string `json:"assignments"`
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
-	// What the worker passes on to tasks: `env`, `secrets`.
+	// What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
+	// has a command and no labels, and with `only-commands` no task without a command.
 	Features []string `json:"features"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs"`
@@ -685,7 +688,8 @@ type TasksReadLogResult struct {
 type TasksRegisterParams struct {
 	// The worker takes no new tasks.
 	Draining *bool `json:"draining,omitempty"`
-	// What the worker passes on to tasks: `env`, `secrets`.
+	// What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
+	// has a command and no labels, and with `only-commands` no task without a command.
 	Features []string `json:"features,omitempty"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs,omitempty"`

@@ -193,7 +193,9 @@ class Tasks(_api.Calls[_api.CallerT]):
         from a lost one at once.
 
         draining: The worker takes no new tasks.
-        features: What the worker passes on to tasks: `env`, `secrets`.
+        features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets
+            no task that has a command and no labels, and with `only-commands` no task without a
+            command.
         jobs: The only jobs to take; empty means all. A name may end in `*`.
         load: The worker's load apart from the scheduler's tasks.
         slots: How many tasks the worker runs at once. Default: 1.
@@ -600,6 +602,8 @@ class DescribeTaskResult:
     reason: Why the task is in that state.
     state: The task's state, such as ready, running, succeeded or dead.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
+    worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
+        0.6.0.
     """
     attempt: int
     command: str
@@ -615,6 +619,7 @@ class DescribeTaskResult:
     result: bytes
     state: str
     worker_grace_ms: int
+    worker_kind: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -662,7 +667,8 @@ class WorkerFacts:
     """
     assignments: The first 20 assigned tasks, as JOB.RUN.TASK.
     draining: The worker takes no new tasks.
-    features: What the worker passes on to tasks: `env`, `secrets`.
+    features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no
+        task that has a command and no labels, and with `only-commands` no task without a command.
     jobs: The only jobs to take; empty means all. A name may end in `*`.
     load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.

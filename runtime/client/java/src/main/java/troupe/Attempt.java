@@ -28,6 +28,7 @@ final class Attempt implements Runnable {
   private final Signal logSent = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
   private String masking = ""; // Likewise. It stays empty below feature level 5.
+  private String commandNote = ""; // Likewise.
   /** Null until the handler ends, and after a cancellation, which may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
@@ -84,6 +85,7 @@ final class Attempt implements Runnable {
     worker.freeSlots.acquireUninterruptibly();
     try {
       Duration grace = readDetails();
+      if (commandNote.equals(CommandCheck.RETURNED_NOTE)) return false;
       Session reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
       if (task.isCancelled || !readSecrets()) return false;
@@ -103,11 +105,12 @@ final class Attempt implements Runnable {
     }
   }
 
-  /** Learns how far masking may change the result, and returns the job's worker_grace. */
+  /** Learns the masking rule, checks the command, and returns the job's worker_grace. */
   private Duration readDetails() {
     try {
       var details = task.describe(assignment.task());
       masking = details.masking();
+      commandNote = worker.commands.noteFor(assignment, details);
       return Duration.ofMillis(details.workerGraceMs());
     } catch (TroupeException error) {
       Transport.LOG.log(WARNING, "task " + assignment.name() + " will be cancelled if the session "
@@ -155,7 +158,12 @@ final class Attempt implements Runnable {
     var report = report(ReportState.SUCCEEDED).output(task.secrets.mask(result)).items(items);
     if (Arrays.equals(report.output(), result)) return report;
     logRemark(MASKED_NOTE);
-    return masking.isEmpty() ? report : report.note(MASKED_NOTE); // An older server refuses it.
+    return withNote(report, MASKED_NOTE + (commandNote.isEmpty() ? "" : "; " + commandNote));
+  }
+
+  /** A server below feature level 5 would refuse the field. */
+  private Tasks.Report withNote(Tasks.Report report, String note) {
+    return masking.isEmpty() || note.isEmpty() ? report : report.note(note);
   }
 
   private void logRemark(String remark) {
@@ -254,8 +262,8 @@ final class Attempt implements Runnable {
   }
 
   private Tasks.Report report(ReportState state) {
-    return new Tasks.Report().name(assignment.name()).attempt(assignment.attempt())
-        .fence(assignment.fence()).state(state);
+    return withNote(new Tasks.Report().name(assignment.name()).attempt(assignment.attempt())
+        .fence(assignment.fence()).state(state), commandNote);
   }
 
   private Tasks.Report failure(String errorClass, String message) {

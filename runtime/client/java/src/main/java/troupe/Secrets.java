@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The secrets of one attempt. It masks their values in what the worker sends. */
 final class Secrets {
@@ -23,9 +24,18 @@ final class Secrets {
       Pattern.compile("(?md)[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$");
 
   final Map<String, String> values;
+  /** The texts to hide, longest first. None is empty. */
+  final List<String> forms;
 
   private Secrets(Map<String, String> values) {
     this.values = Map.copyOf(values);
+    forms = values.values().stream().flatMap(Secrets::printedForms).filter(form -> !form.isEmpty())
+        .distinct().sorted(Comparator.comparing(String::length).reversed()).toList();
+  }
+
+  /** The value as it is, trimmed, and with single spaces, as {@code echo $SECRET} prints it. */
+  private static Stream<String> printedForms(String value) {
+    return Stream.of(value, value.trim(), value.trim().replaceAll("[ \t\n]+", " "));
   }
 
   /** The directory may be null. The message of an exception never contains a value. */
@@ -65,8 +75,7 @@ final class Secrets {
   /** Returns an error if masking would change an item, or the result too much; otherwise null. */
   String damageTo(byte[] result, List<byte[]> items, String allowed) {
     String marked = new String(result, ISO_8859_1).replace('\0', '\1');
-    for (String value : values.values().stream().filter(text -> !text.isEmpty())
-        .sorted(Comparator.comparing(String::length).reversed()).toList()) {
+    for (String value : forms) {
       marked = marked.replace(new String(value.getBytes(UTF_8), ISO_8859_1), "\0");
     }
     boolean inItem = items.stream().anyMatch(item -> !Arrays.equals(mask(item), item));
@@ -79,7 +88,7 @@ final class Secrets {
   }
 
   byte[] mask(byte[] data) {
-    return new MaskedStream(values.values()).feed(data, true);
+    return new MaskedStream(forms).feed(data, true);
   }
 
   String mask(String text) {

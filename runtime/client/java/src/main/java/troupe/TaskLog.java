@@ -14,7 +14,7 @@ final class TaskLog extends OutputStream {
   private long offset; // The number of bytes before `unsent`.
 
   TaskLog(Secrets secrets) {
-    stream = new MaskedStream(secrets.values.values());
+    stream = new MaskedStream(secrets.forms);
   }
 
   @Override

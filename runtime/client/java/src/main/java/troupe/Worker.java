@@ -14,7 +14,8 @@ import troupe.api.Tasks;
 
 /**
  * Runs the scheduler's tasks, each in a thread of its own. After a lost session it registers again,
- * and keeps its tasks for their job's {@code worker_grace}.
+ * and keeps its tasks for their job's {@code worker_grace}. It gets no task that has a command,
+ * unless the task requires one of its labels.
  */
 public final class Worker extends Loop {
   private static final long POLL_MS = 1000; // A poll reports a cancellation only after its wait.
@@ -27,12 +28,13 @@ public final class Worker extends Loop {
   volatile Session session;
   /** Null if the worker takes no task with secrets. */
   Path secretsDir;
+  List<String> labels = List.of();
+  final CommandCheck commands = new CommandCheck(this);
   private final Sessions.Renewed sessions;
   private final Map<Key, Attempt> attempts = new HashMap<>(); // Those in the worker's inbox.
   private final Signal ended = new Signal();
   private String component; // If it is null, the client finds the scheduler.
   private int slots = 1;
-  private List<String> labels = List.of();
   private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
   private boolean isInboxFinal; // It was read after the scheduler had learnt of the drain.
 
@@ -163,9 +165,11 @@ public final class Worker extends Loop {
   private void register(Session current, boolean isDraining) {
     if (session != null && session != current) session.startClosing();
     callIn(current, tasks -> {
-      if (session == null) { // A server checks settings more strictly than a record.
+      // A server checks settings more strictly than a record. They lack the features, so the worker
+      // takes no task yet.
+      if (session == null) {
         tasks.register(new Tasks.RegisterParams().worker(name).slots(slots).labels(labels)
-            .jobs(jobs).draining(isDraining));
+            .jobs(jobs).draining(true));
       }
       tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining)));
       return null;
@@ -179,7 +183,7 @@ public final class Worker extends Loop {
    */
   private String asRecord(boolean isDraining) {
     return "slots: " + slots + "\nlabels: " + String.join(",", labels) + "\ndraining: " + isDraining
-        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking") + "\n"
+        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking") + ",no-commands\n"
         + (jobs == null || jobs.isEmpty() ? "" : "jobs: " + String.join(",", jobs) + "\n");
   }
 

@@ -745,16 +745,26 @@ public final class Tasks {
    * @param reason Why the task is in that state.
    * @param state The task's state, such as ready, running, succeeded or dead.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
+   * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
+   *   release 0.6.0.
    */
   public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
       String error, byte[] item, long items, String masking, byte[] parameters, byte[] payload,
-      byte[] progress, String reason, byte[] result, String state, long workerGraceMs) {
+      byte[] progress, String reason, byte[] result, String state, long workerGraceMs,
+      String workerKind) {
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
         byte[] result, String state, long workerGraceMs) {
       this(attempt, command, dependsOn, error, item, items, "", parameters, payload, progress,
-          reason, result, state, workerGraceMs);
+          reason, result, state, workerGraceMs, "");
+    }
+    /** Leaves the components of later releases empty. */
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs) {
+      this(attempt, command, dependsOn, error, item, items, masking, parameters, payload, progress,
+          reason, result, state, workerGraceMs, "");
     }
   }
 
@@ -813,7 +823,9 @@ public final class Tasks {
   /**
    * @param assignments The first 20 assigned tasks, as JOB.RUN.TASK.
    * @param draining The worker takes no new tasks.
-   * @param features What the worker passes on to tasks: `env`, `secrets`.
+   * @param features What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it
+   *   gets no task that has a command and no labels, and with `only-commands` no task without a
+   *   command.
    * @param jobs The only jobs to take; empty means all. A name may end in `*`.
    * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
@@ -911,7 +923,10 @@ public final class Tasks {
     private String worker;
     /** The worker takes no new tasks. */
     public RegisterParams draining(boolean value) { draining = value; return this; }
-    /** What the worker passes on to tasks: `env`, `secrets`. */
+    /**
+     * What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
+     * has a command and no labels, and with `only-commands` no task without a command.
+     */
     public RegisterParams features(List<String> value) { features = value; return this; }
     /** The only jobs to take; empty means all. A name may end in `*`. */
     public RegisterParams jobs(List<String> value) { jobs = value; return this; }
