@@ -16,7 +16,7 @@ install(FILES "${package_files}/troupe.yaml" DESTINATION share/troupe RENAME def
         COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES "${package_files}/troupe.service" "${package_files}/troupe-zookeeper.service"
               "${package_files}/troupe-worker.service" "${package_files}/troupe-backup.service"
-              "${package_files}/troupe-backup.timer"
+              "${package_files}/troupe-backup.timer" "${package_files}/troupe-worker@.service"
         DESTINATION "${unit_folder}" COMPONENT service EXCLUDE_FROM_ALL)
 install(CODE "execute_process(
                 COMMAND python3 -B \"${package_files}/install_manual.py\" \"${PROJECT_SOURCE_DIR}\"

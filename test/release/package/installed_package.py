@@ -134,8 +134,9 @@ def install(development, python, server):
         check("troupe.service" not in said, "systemd-analyze finds nothing wrong with the unit")
         said = run("systemd-analyze", "verify", "--man=no", UNIT.with_stem("troupe-zookeeper"))
         check("troupe-zookeeper" not in said, "nor with the unit for zoo.cfg")
-        said = run("systemd-analyze", "verify", "--man=no", UNIT.with_stem("troupe-worker"))
-        check("troupe-worker" not in said, "nor with the worker's unit")
+        for name in ("troupe-worker", "troupe-worker@daemon", "troupe-backup"):
+            said = run("systemd-analyze", "verify", "--man=no", UNIT.with_stem(name))
+            check("troupe-" not in said, f"nor with {name}")
     check(not list(pathlib.Path("/etc/systemd/system").glob("*.wants/troupe-worker.service")),
           "the worker's service is not enabled")
 

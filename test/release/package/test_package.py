@@ -43,6 +43,7 @@ SERVER_FILES = {
     "./usr/bin/troupe", "./usr/lib/libtroupe.so", "./usr/share/troupe/default.yaml",
     f"{UNITS}/troupe.service", "./usr/share/troupe/configs/single.yaml",
     f"{UNITS}/troupe-zookeeper.service", f"{UNITS}/troupe-worker.service",
+    f"{UNITS}/troupe-worker@.service",
     f"{UNITS}/troupe-backup.service", f"{UNITS}/troupe-backup.timer",
     "./usr/share/doc/troupe/copyright", "./usr/share/doc/troupe/operate/operations.md",
     "./usr/share/doc/troupe/changelog.Debian.gz", "./usr/share/man/man1/troupe.1.gz",
