@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """The shipped recipes after a restore of a real server."""
 
+import contextlib
 import json
 import re
 import shutil
+import signal
 import subprocess
 
 from support.api import Api
@@ -48,11 +50,17 @@ class AfterRestore(CommandCase):
     def background(self, *words, program=None):
         """Returns a function that reads the command's output so far."""
         with open(self.home / "output", "w", encoding="utf-8") as output:
-            process = self.enterContext(subprocess.Popen(
+            self.process = self.enterContext(subprocess.Popen(
                 [program or troupe_program(), *words], env=self.environment, cwd=self.home,
                 stdout=output, stderr=output))
-        self.addCleanup(process.kill)
+        self.addCleanup(self.process.kill)
         return (self.home / "output").read_text
+
+    @contextlib.contextmanager
+    def paused_command(self):
+        self.process.send_signal(signal.SIGSTOP)
+        yield
+        self.process.send_signal(signal.SIGCONT)
 
     def held_finding(self):
         findings = self.api.page("/health").json["ensemble_findings"]
@@ -143,6 +151,98 @@ class AfterRestore(CommandCase):
         self.restore("--from-data-dir copy")
         self.assertGreater(int(acquire()), int(lost))
 
+    def test_a_waiter_gets_a_token_above_that_of_a_lost_transfer(self):
+        holder, waiter, heir = (self.api.session(40_000) for _ in range(3))
+        path = "/troupe/locks/transferred"
+        first = holder.acquire(path).token
+        self.addCleanup(waiter.start_acquire(path).close)
+        wait_until(lambda: len(self.api.claims(path)) == 2, "the waiter")
+        self.server.kill9()  # A regular stop would end the wait.
+        self.copy_directory()
+        heir_id = heir.post("/sessions/keepalive").json["id"]
+        lost = holder.call("locks", "transfer", path=path, token=first, session=heir_id).token
+        self.restore("--from-data-dir copy")
+        holder.delete("/sessions").ok()
+        token = Api.finish(waiter.start_acquire(path)).token
+        self.assertGreater(int(token), int(lost))
+        self.assertEqual(Api.finish(waiter.start_acquire(path)).token, token)
+        waiter.call("locks", "release", path=path, token=token).ok()
+        self.assertEqual(self.api.claims(path), [])
+
+    def test_a_native_session_that_saw_a_lost_write_expires(self):
+        output = self.background("--timeout=40s", "watch", "/native")
+        self.wait_for_watch("/native", output)
+        self.copy_directory()
+        wait_until(lambda: self.troupe("create", "-s", "/native/lost-") and "children" in output(),
+                   "a lost write")
+        self.restore("--from-data-dir copy")
+        wait_until(lambda: "the session is lost" in output(), "the end of the session")
+        wait_until(lambda: output().endswith("children_changed /native\n"), "the restored state")
+
+    def wait_for_watch(self, path, output):
+        """Leaves the znode without children, and the output at its last change."""
+        wait_until(lambda: self.api.put("/tree" + path).ok() and path in output(), "the watch",
+                   poll_s=0.1)
+        self.api.delete("/tree" + path).ok()
+        self.api.put("/tree" + path).ok()
+        wait_until(lambda: output().endswith(f"deleted {path}\ncreated {path}\n"), "the events")
+
+    def test_a_watch_prints_the_changes_between_two_connections(self):
+        def expect(changes, *lines):
+            before = output()
+            with self.paused_command():
+                self.server.stop()
+                self.start()
+                for method, path in changes:
+                    self.api.send(method, "/tree" + path).ok()
+            wait_until(lambda: output().count("\n") >= before.count("\n") + len(lines), lines[0])
+            self.assertEqual(output()[len(before):].splitlines(), list(lines))
+
+        output = self.background("watch", "/v")
+        self.wait_for_watch("/v", output)
+        expect([("PUT", "/v")], "data_changed /v")
+        expect([("PUT", "/v/child")], "children_changed /v")
+        expect([("DELETE", "/v/child"), ("DELETE", "/v"), ("PUT", "/v")],
+               "deleted /v", "created /v")
+        expect([("DELETE", "/v")], "deleted /v")
+        expect([("PUT", "/v")], "created /v")
+
+    def test_watchers_of_a_group_skip_no_view(self):
+        def join(group, *members):
+            for member in members:
+                self.call("groups", "join", group=group, member=member)
+
+        self.api = self.api.session(40_000)
+        client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}"))
+        join("w", "a", "b")
+        self.copy_directory()
+        join("w", "lost")
+        join("young", "lost")
+        watch, of_young = (self.enterContext(contextlib.closing(client.group(name).watch()))
+                           for name in ("w", "young"))
+        self.assertEqual(next(of_young).members, ["lost"])
+        oldest = next(watch).number - 2
+        output = self.background("group", "views", "w", "--follow")
+        wait_until(lambda: "lost joined" in output(), "the lost view")
+        for first, second in ("cd", "ef"):
+            self.restore("--from-data-dir copy")
+            join("w", first, second)
+            expected = [["a", "b"], ["a", "b", first], ["a", "b", first, second]]
+            for members, is_first in zip(expected, (True, False, False)):
+                view = next(watch)
+                self.assertEqual(view.members, members)
+                self.assertEqual((view.restored, view.missed), (is_first, int(is_first)))
+            slow = client.group("w").views(oldest)
+            self.assertEqual([(view.members, view.missed) for view in slow],
+                             [(members, 0) for members in [["a", "b"], *expected]])
+            wait_until(lambda last=second: output().endswith(f"{last} joined\n"), "the new views")
+            self.assertIn(f"{first} joined", output())
+            self.assertEqual(next(of_young).members, [])
+            join("young", first)
+            view = next(of_young)
+            self.assertEqual((view.members, view.missed), ([first], 0))
+        self.assertEqual(output().count("a restore has lost the view"), 2)
+
     def test_readers_of_a_topic_skip_no_new_message(self):
         self.api = self.api.session(40_000)
         topic = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}")).topic("news")
@@ -156,6 +256,8 @@ class AfterRestore(CommandCase):
         wait_until(lambda: "lost-2" in output(), "the lost messages")
         before = topic.read()
         self.restore("--from-data-dir copy")
+        with contextlib.suppress(troupe.SessionExpired):  # A keepalive may notice it first.
+            topic.stats()
         self.assertEqual(topic.publish_many(["a", "b", "c"]), [1, 2, 3])
         stored = self.call("topics", "read", topic="news", offset=before.next_offset,
                            generation=str(before.generation))
@@ -189,7 +291,7 @@ class AfterRestore(CommandCase):
         self.assertEqual([line for line in output().splitlines() if not line.startswith("troupe")],
                          ["kept", "lost-1", "lost-2", "new-1", "new-2", "new-3", "new-4"])
 
-    def test_consumers_with_surviving_sessions_join_again(self):
+    def test_consumers_join_again(self):
         client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}"))
         topic = client.topic("orders")
         topic.publish("kept")
@@ -202,10 +304,23 @@ class AfterRestore(CommandCase):
             self.assertEqual([next(consumer).data for _ in range(2)], [b"kept", b"lost"])
         fetching.commit()
         self.restore("--from-data-dir copy")
-        topic.publish("new")
+        self.troupe("topic", "publish", "orders", "new")
         for consumer in (committing, fetching):
             self.assertEqual([next(consumer).data for _ in range(2)], [b"kept", b"new"])
         wait_until(lambda: output().endswith("new\n"), "the new message")
+        fetching.commit()
+        self.restore(f"--from-data-dir {self.server.data_dir}")  # The sessions survive this one.
+        self.troupe("topic", "publish", "orders", "last")
+        self.assertEqual([next(committing).data, next(fetching).data], [b"new", b"last"])
+        wait_until(lambda: output().endswith("last\n"), "the last message")
+
+    def test_a_consumer_whose_group_was_lost_skips_no_new_message(self):
+        topic = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}")).topic("late")
+        self.copy_directory()
+        consumer = self.enterContext(topic.consumer("g", start="latest"))
+        self.restore("--from-data-dir copy")
+        self.troupe("topic", "publish", "late", "new")
+        self.assertEqual(next(consumer).data, b"new")
 
     def test_a_trigger_sends_one_gap_that_names_the_restore(self):
         def next_event():

@@ -83,14 +83,16 @@ class Cluster:
             self.ensemble.end(member)
         self.ensemble.start_all()
 
-    def restore(self, *options):
-        """Restores the leader from its own directory, and empties the other members."""
-        leader = self.ensemble.wait()
+    def restore(self, *options, survivor=None):
+        """Restores a member, by default the leader, from its own directory, and empties the others.
+        """
+        survivor = survivor or self.ensemble.wait()
         for number, member in self.ensemble.members.items():
-            self.ensemble.end(number, signal.SIGTERM)
-            if number != leader:
+            if number in self.ensemble.running:
+                self.ensemble.end(number, signal.SIGTERM)
+            if number != survivor:
                 shutil.rmtree(member.data_dir)
-        source = self.ensemble.members[leader].data_dir
+        source = self.ensemble.members[survivor].data_dir
         run_troupe("backup", "restore", "--from-data-dir", source, "--data-dir", source, *options)
         self.ensemble.start_all()
 

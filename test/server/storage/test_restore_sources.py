@@ -5,6 +5,7 @@ import shutil
 import time
 
 from support import servers, wire
+from support.api import Api
 from support.backups import BackupCase, contents, flip
 from support.case import main
 from support.python_package import troupe
@@ -95,6 +96,61 @@ class Sources(BackupCase):
         wait_until(lambda: holder.connected, "the client to reconnect", 30.0)
         self.assertEqual((holder.client_id[0], holder.exists("/holder").ephemeralOwner),
                          (session, session))
+
+    def test_a_session_that_saw_a_lost_write_expires_at_a_follower(self):
+        ensemble = self.ensemble()
+        leader = ensemble.leader()
+        survivor, other = (number for number in (1, 2, 3) if number != leader)
+        holder, bystander = (self.kazoo(ensemble.hosts_of(other), timeout=40) for _ in range(2))
+        holder.create("/holder", ephemeral=True)
+        bystander.create("/bystander", ephemeral=True)
+        states, kept = [], bystander.client_id
+        holder.add_listener(states.append)
+        api = Api(ensemble.members[other].http_port)
+        session = api.session(40_000)
+        known = session.put("/tree/http?ephemeral").ok().headers["Troupe-Zxid"]
+        ensemble.wait_until_durable()
+        ensemble.end(survivor)
+        holder.Lock("/lock").acquire()
+        lost = holder.last_zxid
+        for number in (leader, other):
+            ensemble.end(number)
+            shutil.rmtree(self.directory(ensemble, number))
+        data = self.directory(ensemble, survivor)
+        for _ in range(2):  # Only the older restore has lost a write.
+            self.troupe("backup", "restore", "--from-data-dir", data, "--data-dir", data)
+        ensemble.start_all()
+
+        wait_until(lambda: len(states) > 1, "the holder to reconnect", 30.0)
+        self.assertEqual(states[:2], ["SUSPENDED", "LOST"])
+        wait_until(lambda: api.get("/tree/holder").status == 404, "the end of the session")
+        wait_until(lambda: bystander.connected, "the bystander to reconnect", 30.0)
+        self.assertEqual(bystander.client_id, kept)
+
+        def keep_alive(zxids, caller=session):
+            return caller.post("/sessions/keepalive", headers={"Troupe-Last-Zxid": str(zxids)})
+
+        wrong_password = session.headers["Troupe-Session"][:-22] + "A" * 22
+        self.assertEqual(
+            keep_alive(lost, api.with_headers({"Troupe-Session": wrong_password})).outcome[1],
+            "session_expired")
+        for invalid in ("0x1", "-1", "1,,2", ",".join("1" * 17)):
+            self.assertEqual(keep_alive(invalid).status, 400)
+        new = api.get("/tree/http").ok().headers["Troupe-Zxid"]
+        keep_alive(f"{known}, {new}, {int(new) + 100}").ok()  # A member may be behind its client.
+        self.assertEqual(keep_alive(f"{lost},{new}").outcome[1], "session_expired")
+        wait_until(lambda: api.get("/tree/http").status == 404, "the end of the session")
+
+    def test_view_numbers_begin_above_the_stored_epoch(self):
+        frozen = (servers.ROOT / "test/frozen/restores/group-epoch-v1").read_bytes()
+        self.troupe("backup", "restore", BACKUP, "--data-dir", "data", "--min-epoch", int(frozen))
+        server = self.serve(data_dir=self.home / "data")
+        api = Api(self.http_port)
+        api.call("groups", "configure", group="g", partitions=1).ok()
+        page = api.call("groups", "views", group="g", after=0).ok().json
+        self.assertEqual((page["views"][0]["number"], page["missed"]), (100_000_000_000_001, 0))
+        stored, _ = self.kazoo(server.hosts).get("/troupe/groups/.sdk/data/restore_epoch")
+        self.assertEqual(stored, frozen)
 
     def test_supersede_finishes_an_interrupted_installation_and_restores(self):
         self.troupe("backup", "restore", BACKUP, "--data-dir", "data")

@@ -1,6 +1,7 @@
 // Sessions that clients go on with at another server of an ensemble. This server is 1.
 #include <catch2/catch.hpp>
 
+#include "actors/session/core/lost_zxids.hpp"
 #include "test/unit/session/session_world.hpp"
 
 using namespace troupe;
@@ -25,6 +26,19 @@ TEST_CASE(
   CHECK(world.answer(1, true).empty());  // once
   CHECK(world.answer(2, false) == lines{"answer 101: expired"});
   CHECK(world.answer(3, true).empty());  // never asked
+}
+
+TEST_CASE("sessions: a zxid is lost between a restore's source and its epoch") {
+  std::vector<restore_info> restores{{10, zxid::of(2, 5)}, {20, zxid::of(11, 3)}};
+  for (const auto kept : {zxid::of(2, 5), zxid::of(10, 1), zxid::of(11, 3), zxid::of(20, 1)})
+    CHECK_FALSE(troupe::session::is_lost(kept, restores));
+  for (const auto lost : {zxid::of(2, 6), zxid::of(9, 1), zxid::of(11, 4), zxid::of(12, 0)})
+    CHECK(troupe::session::is_lost(lost, restores));
+  for (std::uint32_t epoch = 21; restores.size() < max_listed_restores; ++epoch)
+    restores.push_back({epoch, zxid::of(epoch - 1, 1)});
+  CHECK(troupe::session::is_lost(zxid::of(2, 5), restores));
+  CHECK_FALSE(troupe::session::is_lost(zxid{}, restores));
+  CHECK_FALSE(troupe::session::is_lost(zxid::of(11, 3), restores));
 }
 
 TEST_CASE("sessions: an answer to what a follower asked before its restart finds nobody") {
