@@ -154,7 +154,6 @@ class Consumer:
         log.warning("%s joins again after a restore, so messages and offsets may repeat",
                     self._runner.subject)
         self._session, self._committed = None, self._position
-        self._request["from"] = "earliest"  # The restore may have lost the group itself.
         return True
 
     def _has_lost_session(self) -> bool:
@@ -173,6 +172,7 @@ class Consumer:
             self._position = self._committed = joined["offset"]
             self._fetched.clear()
             self._request["takeover"] = False  # A rejoin must not fence the consumer's successor.
+            self._request["from"] = "earliest"  # A restore may lose the group itself.
         return bool(joined["active"])
 
     def _rejoin(self) -> None:
