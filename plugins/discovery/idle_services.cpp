@@ -47,17 +47,24 @@ bool is_foreign_service(sdk::txn& txn, const sdk::znode& service, const troupe::
   return !mark || mark->stat.czxid != stat.czxid;
 }
 
+bool is_removable(sdk::txn& txn, const sdk::znode& service,
+                  const troupe::tree_view::node_facts& found) {
+  return is_vacant(found) && txn.has_level(troupe::feature_level::v0_5) &&
+         !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service);
+}
+
 /// Removes the caller's service that has been vacant for the longest time, if there is one.
 bool evict_service(sdk::txn& txn) {
-  if (!txn.has_level(troupe::feature_level::v0_5)) return false;
-  std::optional<std::pair<troupe::zxid, sdk::znode>> oldest;
+  std::optional<std::pair<std::pair<bool, troupe::zxid>, sdk::znode>> oldest;
   for (const auto& name : txn.children(txn.mount(), max_listed_services)) {
     const auto service = existing_child(txn.mount(), name);
     const auto found = txn.find(service).value();
-    if (is_vacant(found) && (!oldest || found.stat.pzxid < oldest->first) &&
+    if (!is_vacant(found)) continue;
+    const std::pair order{is_foreign_service(txn, service, found.stat), found.stat.pzxid};
+    if ((!oldest || order < oldest->first) &&
         txn.allows(service, troupe::permission_delete, txn.caller()) &&
-        !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service))
-      oldest.emplace(found.stat.pzxid, service);
+        is_removable(txn, service, found))
+      oldest.emplace(order, service);
   }
   if (!oldest) return false;
   expire_service(txn, oldest->second);
@@ -66,13 +73,20 @@ bool evict_service(sdk::txn& txn) {
   return true;
 }
 
+/// Each new leader writes the service's znode, so only changes of the instances count as a use.
 std::optional<troupe::reclaimable> inspect_service(sdk::txn& txn, const sdk::znode& service,
                                                    sdk::idle_clock& idle) {
+  // The clock learns the age of zxids from these znodes.
+  for (const auto& dated : {service, service_mark(txn, service)})
+    static_cast<void>(idle.is_idle(txn, dated));
   const auto found = txn.find(service);
-  if (!found || !is_vacant(*found) || !sdk::may_expire(txn, service, idle)) return std::nullopt;
+  if (!found || found->kind != troupe::node_kind::persistent || !idle.is_old(found->stat.pzxid) ||
+      !is_removable(txn, service, *found))
+    return std::nullopt;
   abandon_service(txn, service);
-  auto data = sdk::measure_object(txn, {service});
-  data.is_foreign = is_foreign_service(txn, service, found->stat);
+  troupe::reclaimable data{.last_used = found->stat.pzxid,
+                           .is_foreign = is_foreign_service(txn, service, found->stat)};
+  data.size.add(service.path(), found->stat.data_length);
   return data;
 }
 

@@ -60,6 +60,11 @@ std::vector<view_record> read_view_page(sdk::txn& txn, const group_reader& group
   return found;
 }
 
+bool is_first_view(sdk::txn& txn, const group_reader& group, std::int64_t number) {
+  return txn.find(group.views() / view_name(number)).value().stat.czxid ==
+         txn.find(group.views()).value().stat.czxid;
+}
+
 /// Reports what lies between the caller's view `after` and the first view of its page.
 void write_missed(sdk::txn& txn, std::int64_t after, api::View::Reader first,
                   page_builder results) {
@@ -116,7 +121,9 @@ bool write_view_page(sdk::txn& txn, const group_reader& group, std::int64_t afte
   }
   const auto found = read_view_page(txn, group, after, current);
   if (found.empty()) return false;
-  write_missed(txn, after, *found.front(), results);
+  // After thousands of expiries, the first view of a group with a new name is above 1 too.
+  if (after != 0 || !is_first_view(txn, group, found.front()->getNumber()))
+    write_missed(txn, after, *found.front(), results);
   auto views = results.initViews(static_cast<unsigned>(found.size()));
   for (unsigned i = 0; i < views.size(); ++i)
     views.setWithCaveats(i, *found[i]);

@@ -144,6 +144,19 @@ TEST_CASE_METHOD(two_teams, "an expired object keeps its size and continues its 
   CHECK(admin.get("/troupe/locks/.expired") == "");
 }
 
+TEST_CASE_METHOD(two_teams,
+                 "a group whose name may have been forgotten begins above all forgotten views") {
+  for (const auto* path : {"/troupe/groups", "/troupe/groups/.sdk"})
+    admin.create(path);
+  REQUIRE(admin.create("/troupe/groups/.sdk/expired", "* 3\n^ 8\n") == error_code::ok);
+  run(R"(groups join {"group": "${name}", "member": "m"})", {"a-new"});
+  run(R"(groups views {"group": "${name}", "after": 0})", {"a-new"});
+  CHECK(first.results_of("views").at("views").at(0).at("number") == 8);
+  CHECK(first.results_of("views").at("missed") == 0);
+  run(R"(groups views {"group": "${name}", "after": 2})", {"a-new"});
+  CHECK(first.results_of("views").at("missed") == 5);
+}
+
 TEST_CASE_METHOD(two_teams, "a queue stays while it has messages, traffic or kazoo clients") {
   const auto pass_message = [&](const std::string& name) {
     run(R"(queues put {"queue": "${name}", "data": "x"})", {name});

@@ -1,7 +1,6 @@
 /// With the default options, idle objects and consumed messages go only when room is short.
 #include <catch2/catch.hpp>
 
-#include <algorithm>
 #include <chrono>
 
 #include "test/recipes/growth/two_teams.hpp"
@@ -11,6 +10,8 @@ namespace {
 
 using namespace std::chrono_literals;
 using options_by_component = std::map<std::string, std::string>;
+
+constexpr std::string_view every_kind = "locks queues services config groups sync", no_kind;
 
 options_by_component without_keep_idle(options_by_component options) {
   for (const auto* component : {"queues", "topics", "services", "config", "groups", "sync"})
@@ -22,7 +23,11 @@ options_by_component without_keep_idle(options_by_component options) {
 
 struct default_site : two_teams {
   explicit default_site(options_by_component options = {}, std::size_t quota_bytes = 1'000'000)
-      : two_teams(without_keep_idle(std::move(options)), quota_bytes) {}
+      : two_teams(without_keep_idle(std::move(options)), quota_bytes) {
+    // Without this znode, the first services get no record of their origin, and go last.
+    for (const auto* path : {"/troupe/services", "/troupe/services/.sdk"})
+      admin.create(path);
+  }
 
   void use_queue(const std::string& name) {
     run(R"(queues put {"queue": "${name}", "data": "x"})", {name});
@@ -90,13 +95,14 @@ struct default_site : two_teams {
     return first.client().create(path, std::string(kib << 10U, 'x'));
   }
 
-  /// Of the six that `use_every_kind` creates.
-  std::ptrdiff_t objects_named(const std::string& name) {
-    const auto parents = {"locks",  "queues", "services",
-                          "config", "groups", "sync/double-barriers"};
-    return std::ranges::count_if(parents, [&](const std::string& parent) {
-      return admin.get("/troupe/" + parent + "/" + name).has_value();
-    });
+  /// Returns the mounts that have an object of this name.
+  std::string objects_named(const std::string& name) {
+    std::string found;
+    for (const std::string parent :
+         {"locks", "queues", "services", "config", "groups", "sync/double-barriers"})
+      if (admin.get("/troupe/" + parent + "/" + name))
+        found += (found.empty() ? "" : " ") + parent.substr(0, parent.find('/'));
+    return found;
   }
 
   bool has_finding(const std::string& name) { return site.read_status().findings.contains(name); }
@@ -104,26 +110,28 @@ struct default_site : two_teams {
 
 TEST_CASE("room: idle objects stay until their quota is half full and then go oldest first") {
   default_site at{{}, 100 << 10};
-  for (const auto* name : {"a-3", "a-2", "a-1"})
+  for (const auto* name : {"a-3", "a-2", "a-1"}) {
     at.use_every_kind(name);
+    at.site.ensemble().run_for(2s);  // The reaper makes the last change of the semaphore.
+  }
   at.let_a_day_pass();
   at.use_every_kind("a-new");
-  CHECK(at.objects_named("a-3") == 6);
+  CHECK(at.objects_named("a-3") == every_kind);
   CHECK_FALSE(at.has_finding("tree idle_data_removed"));
   REQUIRE(at.write_kib("/a/large", 25) == error_code::ok);
-  for (int step = 0; at.objects_named("a-3") > 0; ++step) {
+  for (int step = 0; at.objects_named("a-3") != no_kind; ++step) {
     REQUIRE(step < 13);
     REQUIRE(at.write_kib("/a/" + std::to_string(step), 2) == error_code::ok);
     at.site.ensemble().run_for(1100ms);
   }
-  CHECK(at.objects_named("a-1") == 6);
+  CHECK(at.objects_named("a-1") == every_kind);
   CHECK(at.has_finding("tree idle_data_removed"));
   at.use_queue("a-1");
   REQUIRE(at.write_kib("/a/more", 30) == error_code::ok);
   at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-1") == 1);
-  CHECK(at.objects_named("a-new") == 6);
-  CHECK(at.objects_named("b-1") == 5);
+  CHECK(at.objects_named("a-1") == "queues");
+  CHECK(at.objects_named("a-new") == every_kind);
+  CHECK(at.objects_named("b-1") == "locks queues services groups sync");
 }
 
 TEST_CASE("room: no limit refuses a write because of idle objects") {
@@ -154,10 +162,10 @@ TEST_CASE("room: idle objects go when other znodes fill half of the tree") {
   at.let_a_day_pass();
   at.admin.create("/first", std::string(400 << 10, 'x'));
   at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-old") == 6);
-  at.admin.create("/second", std::string(120 << 10, 'x'));
+  CHECK(at.objects_named("a-old") == every_kind);
+  at.admin.create("/second", std::string(200 << 10, 'x'));
   at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-old") == 0);
+  CHECK(at.objects_named("a-old") == no_kind);
 }
 
 TEST_CASE("room: ever new names level off and what ZooKeeper clients have created goes last") {
@@ -176,14 +184,14 @@ TEST_CASE("room: ever new names level off and what ZooKeeper clients have create
     for (int i = 0; i < 4; ++i)
       at.use_every_kind(at.first.new_name());
     at.let_a_day_pass();
+    CHECK(at.objects_named("a-kazoo") == "services config");
     znodes.push_back(at.site.all_paths().size());
   }
   CHECK(znodes[5] < znodes[3] + 15);
-  CHECK(at.objects_named("a-1") == 0);
-  CHECK(at.objects_named("a-kazoo") == 2);
+  CHECK(at.objects_named("a-1") == no_kind);
   REQUIRE(at.write_kib("/a/large", 60) == error_code::ok);
   at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-kazoo") == 0);
+  CHECK(at.objects_named("a-kazoo") == no_kind);
 }
 
 TEST_CASE("room: a new leader knows which objects were idle") {
@@ -234,11 +242,11 @@ TEST_CASE("room: history displaces idle objects only before it would be evicted"
   for (int run = 0; run < 15; ++run)
     finish_run();
   at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-old") == 6);
+  CHECK(at.objects_named("a-old") == every_kind);
   for (int run = 0; run < 10; ++run)
     finish_run();
   at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-old") == 0);
+  CHECK(at.objects_named("a-old") == no_kind);
 }
 
 TEST_CASE("room: consumed messages stay until their quota is half full") {
@@ -248,7 +256,7 @@ TEST_CASE("room: consumed messages stay until their quota is half full") {
   CHECK(at.kept_messages() == 25);
   at.publish_and_consume(100);
   at.site.ensemble().run_for(6s);
-  CHECK(at.kept_messages() == 30);
+  CHECK(at.kept_messages() == 29);
   CHECK(at.has_finding("tree idle_data_removed"));
   // The topic keeps a quarter of the quota in any case, and the rest refuses no write.
   CHECK(at.write_kib("/a/large", 190) == error_code::quota_exceeded);

@@ -37,6 +37,8 @@ public:
 
   /// Does what `troupe auth apply` does for a team.
   void add_team(const std::string& name, std::size_t quota_bytes);
+  /// Returns the start of a range that no other team uses.
+  std::uint64_t reserve_request_ids() noexcept { return ++request_ranges_ << 32U; }
   /// Returns the identities of a caller with a new token.
   std::vector<identity> log_in(const std::string& user, milliseconds lifetime);
 
@@ -55,6 +57,7 @@ private:
   std::array<accidents::status_probe, 3> probes_;
   testing::sim_ensemble ensemble_;
   std::map<std::string, sdk::recipe_schema> schemas_;
+  std::uint64_t request_ranges_ = 0;
 };
 
 }  // namespace troupe::test::growth

@@ -22,7 +22,7 @@ public:
   /// The team's sessions are at `member`.
   team(shared_site& site, std::string name, std::uint32_t member)
       : site_(site), name_(std::move(name)), client_(site.ensemble().client(member)),
-        requests_(std::uint64_t{member} << 32U) {}
+        requests_(site.reserve_request_ids()) {}
 
   [[nodiscard]] testing::sim_client& client() noexcept { return client_; }
   [[nodiscard]] std::string new_name() { return name_ + "-" + std::to_string(++names_); }

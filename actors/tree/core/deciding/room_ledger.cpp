@@ -21,13 +21,13 @@ void add_room_size(room_size& sum, const room_size& more, std::int64_t sign) {
 }
 
 /// History does not fill a limit. But it is evicted once the free room is below a quarter of its
-/// size, and reclaimable data must go first. A negative `max` means no limit.
+/// size, so reclaimable data goes below a third. A negative `max` means no limit.
 std::int64_t fill_excess(std::int64_t max, std::int64_t used, std::int64_t history,
                          room_access::fill level) {
   if (max < 0) return 0;
   const std::int64_t divisor = level == room_access::fill::half ? 2 : 4;
   history = std::min(history, used);
-  return used - max + std::max(max / divisor - history, history / (2 * divisor));
+  return used - max + std::max(max / divisor - history, 2 * history / (3 * divisor));
 }
 
 std::int64_t max_or_none(std::uint64_t bytes) {

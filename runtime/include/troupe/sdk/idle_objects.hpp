@@ -29,6 +29,8 @@ public:
   [[nodiscard]] bool begin_pass(txn& in);
   /// True for a missing znode.
   [[nodiscard]] bool is_idle(txn& in, const znode& node);
+  /// Whether the transaction is known to be older than the period.
+  [[nodiscard]] bool is_old(zxid transaction) const noexcept { return transaction < horizon_; }
 
 private:
   friend class idle_sweeper;
