@@ -77,6 +77,12 @@ class Server(servers.Troupe):
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
         self.variables = {"LD_PRELOAD": library, "CLOCK_SHIFT_S": str(round(now - time.time()))}
 
+    def fill_in(self, placeholder: str, path: pathlib.Path) -> None:
+        """Uses a copy of the deployment file, with a path in place of the placeholder."""
+        copy = self.folder / "filled-in.yaml"
+        copy.write_text(pathlib.Path(self.config).read_text().replace(placeholder, str(path)))
+        self.config = copy
+
     def encrypt(self):
         """Turns on encryption and compression for the next start."""
         file = self.folder / "storage.key"

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import unittest
 
@@ -12,6 +13,7 @@ from support import servers
 from support.api import Api
 from support.case import main
 from support.ensemble import Ensemble
+from support.release import FROZEN_0_5, Server
 from support.secure import run_troupe
 from support.servers import ROOT, wait_until
 
@@ -95,6 +97,34 @@ class RollingUpgrade(unittest.TestCase):
         [listed] = json.loads(self.troupe("recipe", "list", "--json"))["recipes"]
         self.assertEqual(listed["data_version"], {
             "stored": 2, "offered": {"1": 2, "2": 1, "3": 2}, "upgrade": None, "obstacle": None})
+
+
+class StoredByRelease050(unittest.TestCase):
+
+    def open(self, directory: str, release: int) -> None:
+        self.server = Server(servers.troupe_program(), FROZEN_0_5 / "versions.yaml")
+        self.server.fill_in("PLUGIN", PLUGINS / f"libtroupe_shows_v{release}.so")
+        shutil.copytree(FROZEN_0_5 / "versions" / directory, self.server.data_dir)
+        self.enterContext(self.server)
+
+    def expect_listed(self, text: str) -> None:
+        wait_until(lambda: text in self.server.run("recipe", "list"), text, 30, 0.2)
+
+    def test_an_interrupted_conversion_continues(self) -> None:
+        def record(name: str) -> bytes:
+            return self.server.api.get(f"/tree/shows/{name}").ok().body
+
+        self.open("converting", 2)
+        wait_until(self.server.api.serves, "the API")
+        self.assertNotEqual(record("249"), record("000"))
+        self.server.run("delete", "/shows/stray")
+        self.expect_listed("/shows: data version 2; offered: 2\n")
+        self.assertEqual(record("249"), record("000"))
+
+    def test_the_stored_version_keeps_the_older_plugin_out(self) -> None:
+        self.open("converted", 1)
+        self.expect_listed("/shows: data version 2; offered: 1")
+        self.assertIn("recipe_outdated", self.server.api.page("/health").body.decode())
 
 
 if __name__ == "__main__":

@@ -15,8 +15,8 @@ import unittest
 from support import interfaces, programs
 from support.case import main
 from support.ports import free_port
-from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, Server,
-                             expected_of)
+from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5,
+                             Server, expected_of)
 from support.servers import wait_until
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
@@ -63,7 +63,7 @@ class InstalledApi(unittest.TestCase):
         return file
 
     def test_every_header_schema_and_cmake_file_is_still_installed(self):
-        paths = {path for release in (FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4)
+        paths = {path for release in (FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5)
                  for path in (release / "installed_paths.txt").read_text("utf-8").splitlines()}
         if not WITH_SCHEDULER:
             paths.remove("share/troupe/schemas/scheduler.capnp")
@@ -81,13 +81,14 @@ class InstalledApi(unittest.TestCase):
                              timeout_s=DEADLINE_S), "held\n")
 
     def test_schemas_have_only_grown(self):
-        frozen = expected_of(FROZEN_0_4, "schemas")
+        frozen = expected_of(FROZEN_0_4, "schemas") + expected_of(FROZEN_0_5, "schemas")
         facts = {fact for fact in frozen if WITH_SCHEDULER or not fact.startswith("scheduler.")}
         self.assertEqual(facts - set(interfaces.schemas(self.prefix)), set())
 
     def test_new_fields_leave_the_members_of_request_structs_in_place(self):
-        released = set(expected_of(FROZEN_0_4, "schemas"))
-        self.assertEqual(interfaces.displacing_fields(self.prefix, released), [])
+        for release in (FROZEN_0_4, FROZEN_0_5):
+            released = set(expected_of(release, "schemas"))
+            self.assertEqual(interfaces.displacing_fields(self.prefix, released), [])
 
     def test_the_plugin_and_the_client_build_and_work(self):
         plugin = self.build(FROZEN / "plugin")

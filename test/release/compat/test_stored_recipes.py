@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""The current program opens the data of releases 0.2.0 to 0.4.0, and answers as they did."""
+"""The current program opens the data of releases 0.2.0 to 0.5.0, and answers as they did."""
 
 import json
+import re
 import shutil
 import subprocess
 import unittest
@@ -9,11 +10,15 @@ import unittest
 from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
 from support.case import main
 from support.old_runs import STORIES, player_of
-from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, Server,
-                             assert_same_tree, dump_tree, expected_of, report_task, task_counts)
+from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, OWNER,
+                             Server, assert_same_tree, dump_tree, expected_of, report_task,
+                             task_counts)
 from support.servers import troupe_program, wait_until
+from support.webhooks import Receiver
 
 WAIT_MS = 20_000
+READY = "/troupe/tasks/ready"
+WORKER_KIND = re.compile(r"-(shell|handler|any)\b")
 
 
 class Release020(unittest.TestCase):
@@ -32,7 +37,7 @@ class Release020(unittest.TestCase):
             for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
                 done = subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
                                       timeout=DEADLINE_S, check=True, stderr=subprocess.PIPE)
-            self.assertIn(b"below feature level 5", done.stderr)
+            self.assertEqual(b"below feature level 5" in done.stderr, self.frozen != FROZEN_0_5)
         else:
             shutil.copytree(self.frozen / source, self.server.data_dir)
         if source == "encrypted":
@@ -55,7 +60,13 @@ class Release020(unittest.TestCase):
                      and any(word in request[1] for word in words)], MESSAGES | AGES)
 
     def assert_tree(self, frozen):
-        actual = dump_tree(self.server)
+        # The leader moves each ready task to a class whose name has the kind of worker.
+        client = self.server.connect(auth_data=[("digest", OWNER)])
+        wait_until(lambda: all(map(WORKER_KIND.search, client.get_children(READY))), "the classes")
+        actual = {WORKER_KIND.sub("", path): node for path, node in dump_tree(self.server).items()}
+        for path, node in (*actual.items(), *frozen.items()):
+            if path.startswith(READY):
+                del node["stat"]
         # Each new leader writes to a service's znode, in release 0.2.0 too.
         for field in ("version", "mzxid", "mtime"):
             for tree in (actual, frozen):
@@ -217,6 +228,77 @@ class Release040(Release020):
                 self.open(f"batches/{name}.backup", log_in=False)
                 wait_until(lambda: task_counts(self.server.api, "large", "k-a") == counts,
                            f"the tasks {counts}", poll_s=0.1)
+
+
+class Release050(Release040):
+    """The same work at feature level 5."""
+
+    frozen = FROZEN_0_5
+    # Only release 0.4.0 has stored runs that were out of order.
+    test_stored_runs_finish_in_the_order_of_their_graphs = None
+
+
+class Additions050(unittest.TestCase):
+    """A restored directory with evicted and waiting runs, a receiver, and idle and expired names."""
+
+    maxDiff = None
+    context = expected_of(FROZEN_0_5, "additions")
+    call, replay = Release020.call, Release020.replay
+
+    def open(self, later_s: int = 0, **options: str) -> None:
+        self.receiver = Receiver()
+        self.addCleanup(self.receiver.close)
+        self.server = Server(troupe_program(), FROZEN_0_5 / "additions.yaml",
+                             self.context["time"] + later_s)
+        (self.server.folder / "url").write_text(self.receiver.url)
+        self.server.fill_in("URL_FILE", self.server.folder / "url")
+        self.server.options |= options
+        self.server.log_in(self.context["token"])
+        shutil.copytree(FROZEN_0_5 / "additions", self.server.data_dir)
+        self.enterContext(self.server).wait_for_recipes()
+        self.session = self.server.api.with_headers(self.context["session"])
+
+    def await_event(self, field: str, value: str) -> None:
+        wait_until(lambda: any(post.event.get(field) == value for post in self.receiver.posts),
+                   f"an event whose {field} is {value}")
+
+    def test_answers_are_unchanged(self) -> None:
+        self.open()
+        self.replay(self.context["reads"], MESSAGES | AGES | {"version"})
+
+    def test_a_failure_reaches_its_receiver_and_the_waiting_run_starts(self) -> None:
+        self.open()
+        report_task(self.session, "solo.k-active.t", "failed")
+        self.await_event("run", "k-active")
+        report_task(self.session, "solo.k-waiting.t", "succeeded")
+
+    def test_the_rule_of_a_retired_token_goes_on(self) -> None:
+        self.open()
+        self.call("triggers", "resume", name="search-rule")
+        self.server.api.put("/tree/watched/b", b"after").ok()
+        for data in ("before", "after"):
+            self.await_event("data", data)
+
+    def test_a_backfill_starts_the_held_fire_times_but_not_the_dismissed_one(self) -> None:
+        def runs() -> set[str]:
+            return {run["run"] for run in self.call("tasks", "list_runs", job="pay")["runs"]}
+
+        self.open()
+        self.call("tasks", "backfill", job="pay", max_active=3,
+                  from_ms=(self.context["time"] - 4 * 3600) * 1000,
+                  until_ms=self.context["time"] * 1000)
+        wait_until(lambda: "20260601T113000Z" in runs(), "the last held fire time")
+        self.assertEqual(runs(), {"20260601T103000Z", "20260601T113000Z"})
+
+    def test_idle_objects_expire_and_semaphores_keep_their_size(self) -> None:
+        paths = self.context["idle"]
+        self.open(900, **{f"{path.split('/')[2]}.keep_idle": "1s" for path in paths})
+        for path in paths:
+            wait_until(lambda: self.server.api.get(f"/tree{path}").status == 404,
+                       f"the removal of {path}", poll_s=0.1)
+        for path in ("/troupe/locks/expired/pool", "/troupe/locks/idle/pool"):
+            self.session.call("locks", "acquire_permits", path=path, count=1).ok()
+            self.assertEqual(self.server.api.get(f"/tree{path}").ok().body, b"3")
 
 
 class Comparison(unittest.TestCase):

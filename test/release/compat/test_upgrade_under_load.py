@@ -5,6 +5,7 @@ import itertools
 import signal
 import sys
 import unittest
+from collections.abc import Iterator
 
 from support import servers
 from support.access import ANONYMOUS, Access
@@ -79,6 +80,16 @@ def keep_level_4(caller):
         yield expect(defined["revision"], revision, "the job's revision")
 
 
+def keep_level_5(caller: Caller) -> Iterator[None]:
+    """A leader below level 5 refuses `unique_keys`, and lets no manual run wait."""
+    for step in itertools.count():
+        caller.call("tasks/define_job", job={
+            "name": "solo", "overlap": "forbid", "unique_keys": True, "parameters": str(step),
+            "tasks": [{"name": "t", "labels": ["absent"]}]})
+        run = caller.call("tasks/start_run", job="solo", key=str(step))
+        yield expect(bool(run["waiting"]), step > 0, "whether the run waits")
+
+
 def keep_lock(caller):
     path = "/troupe/locks/kept"
     token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
@@ -103,6 +114,8 @@ class UpgradeUnderLoad(unittest.TestCase):
             self.kept = [keep_users(access), keep_task_log(self.caller())]
         if PREVIOUS_LEVEL >= 4:
             self.kept.append(keep_level_4(self.caller()))
+        if PREVIOUS_LEVEL >= 5:
+            self.kept.append(keep_level_5(self.caller()))
         self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
         self.in_session, self.sessionless = self.caller(), self.caller()
         self.sessionless.headers = {}
