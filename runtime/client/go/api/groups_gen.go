@@ -81,7 +81,7 @@ func (c Groups) Verify(ctx context.Context, p GroupsVerifyParams) error {
 
 // Views: Returns the views after the number `after`, or none when the wait is over. Without
 // `after`, it returns the current view. `missed` counts the requested views that are no longer
-// kept.
+// kept. If a restore has lost the view `after`, `restored` is true and `missed` is at least 1.
 func (c Groups) Views(ctx context.Context, p GroupsViewsParams) (GroupsViewsResult, error) {
 	return Send[GroupsViewsResult](ctx, c.Caller, c.route("views", false), p)
 }
@@ -235,17 +235,20 @@ type GroupsViewsParams struct {
 }
 
 type GroupsViewsResult struct {
-	Missed int64        `json:"missed"`
-	Views  []GroupsView `json:"views"`
+	Missed   int64        `json:"missed"`
+	Restored bool         `json:"restored"`
+	Views    []GroupsView `json:"views"`
 }
 
 type GroupsView struct {
 	Departed []GroupsDeparture `json:"departed"`
+	// The count of numbers before this view that are left out, because lost views may have had them.
+	Gap int64 `json:"gap"`
 	// The members that the previous view did not have. A restarted member is also in `departed`.
 	Joined []string `json:"joined"`
 	// In the order of their names.
 	Members []GroupsMember `json:"members"`
-	// From 1, without gaps.
+	// From 1. Only a restore leaves a gap.
 	Number     int64 `json:"number"`
 	Partitions int64 `json:"partitions"`
 	TimeMs     int64 `json:"time_ms"`

@@ -116,7 +116,7 @@ class Groups(_api.Calls[_api.CallerT]):
               wait_ms: int | None = None) -> _api.Request[ViewsResult]:
         """Returns the views after the number `after`, or none when the wait is over. Without
         `after`, it returns the current view. `missed` counts the requested views that are no longer
-        kept.
+        kept. If a restore has lost the view `after`, `restored` is true and `missed` is at least 1.
 
         after: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -223,18 +223,22 @@ class Summary:
 @dataclass(frozen=True, kw_only=True)
 class ViewsResult:
     missed: int
+    restored: bool = False
     views: list[View]
 
 
 @dataclass(frozen=True, kw_only=True)
 class View:
     """
+    gap: The count of numbers before this view that are left out, because lost views may have had
+        them.
     joined: The members that the previous view did not have. A restarted member is also in
         `departed`.
     members: In the order of their names.
-    number: From 1, without gaps.
+    number: From 1. Only a restore leaves a gap.
     """
     departed: list[Departure]
+    gap: int = 0
     joined: list[str]
     members: list[Member]
     number: int

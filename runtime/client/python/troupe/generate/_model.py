@@ -32,7 +32,9 @@ ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}],
                 "StartRunResult": [{"reused_key", "waiting"}],
                 "Status": [{"receiver"}],
                 "TakeResult": [{"stale"}],
-                "WorkerFacts": [{"features"}]}
+                "WorkerFacts": [{"features"}],
+                "View": [{"gap"}],
+                "ViewsResult": [{"restored"}]}
 
 Scalar = Literal["bool", "int", "uint", "float", "string", "bytes", "empty", "json"]
 SCALARS: dict[str, Scalar] = {"boolean": "bool", "integer": "int", "number": "float",

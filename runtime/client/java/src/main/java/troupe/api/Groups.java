@@ -93,7 +93,8 @@ public final class Groups {
 
   /**
    * Returns the views after the number `after`, or none when the wait is over. Without `after`, it
-   * returns the current view. `missed` counts the requested views that are no longer kept.
+   * returns the current view. `missed` counts the requested views that are no longer kept. If a
+   * restore has lost the view `after`, `restored` is true and `missed` is at least 1.
    */
   public ViewsResult views(ViewsParams params) {
     return route("views", false).send(caller, params, ViewsResult.class);
@@ -283,16 +284,29 @@ public final class Groups {
     public ViewsParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record ViewsResult(long missed, List<View> views) {}
+  public record ViewsResult(long missed, boolean restored, List<View> views) {
+    /** Leaves the components of later releases empty. */
+    public ViewsResult(long missed, List<View> views) {
+      this(missed, false, views);
+    }
+  }
 
   /**
+   * @param gap The count of numbers before this view that are left out, because lost views may have
+   *   had them.
    * @param joined The members that the previous view did not have. A restarted member is also in
    *   `departed`.
    * @param members In the order of their names.
-   * @param number From 1, without gaps.
+   * @param number From 1. Only a restore leaves a gap.
    */
-  public record View(List<Departure> departed, List<String> joined, List<Member> members,
-      long number, long partitions, long timeMs) {}
+  public record View(List<Departure> departed, long gap, List<String> joined, List<Member> members,
+      long number, long partitions, long timeMs) {
+    /** Leaves the components of later releases empty. */
+    public View(List<Departure> departed, List<String> joined, List<Member> members, long number,
+        long partitions, long timeMs) {
+      this(departed, 0L, joined, members, number, partitions, timeMs);
+    }
+  }
 
   /** @param reason `left`, `failed`, `removed` or `gone`. */
   public record Departure(String member, DepartureReason reason) {}
