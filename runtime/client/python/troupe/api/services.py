@@ -168,7 +168,7 @@ class GetResult:
     reason: str
     state: GetResultState
     tags: list[str]
-    token: int = None
+    token: int = 0
     weight: int
     zone: str
 

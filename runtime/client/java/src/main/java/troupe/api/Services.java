@@ -163,7 +163,7 @@ public final class Services {
     /** Leaves the components of later releases empty. */
     public GetResult(String address, long failingSinceMs, String id, long load, long port,
         String reason, GetResultState state, List<String> tags, long weight, String zone) {
-      this(address, failingSinceMs, id, load, port, reason, state, tags, null, weight, zone);
+      this(address, failingSinceMs, id, load, port, reason, state, tags, 0L, weight, zone);
     }
   }
 
