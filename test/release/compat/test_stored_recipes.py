@@ -18,6 +18,7 @@ from support.webhooks import Receiver
 
 WAIT_MS = 20_000
 READY = "/troupe/tasks/ready"
+TASK_FIELDS = slice(16, 104)  # The data section of a flat TaskRecord.
 WORKER_KIND = re.compile(r"-(shell|handler|any)\b")
 
 
@@ -67,6 +68,10 @@ class Release020(unittest.TestCase):
         for path, node in (*actual.items(), *frozen.items()):
             if path.startswith(READY):
                 del node["stat"]
+            elif entry := re.search(f"{READY}/[^\0]*", node["data"] or ""):
+                # The task's record names its entry, so only its fixed fields keep their bytes.
+                node.update(data=(node["data"][TASK_FIELDS], WORKER_KIND.sub("", entry[0])),
+                            stat=node["stat"]["czxid"])
         # Each new leader writes to a service's znode, in release 0.2.0 too.
         for field in ("version", "mzxid", "mtime"):
             for tree in (actual, frozen):
