@@ -2,7 +2,6 @@
 """The current program opens the data of releases 0.2.0 to 0.5.0, and answers as they did."""
 
 import json
-import re
 import shutil
 import subprocess
 import unittest
@@ -10,16 +9,12 @@ import unittest
 from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
 from support.case import main
 from support.old_runs import STORIES, player_of
-from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, OWNER,
-                             Server, assert_same_tree, dump_tree, expected_of, report_task,
-                             task_counts)
+from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, Server,
+                             assert_same_tree, dump_tree, expected_of, report_task, task_counts)
 from support.servers import troupe_program, wait_until
 from support.webhooks import Receiver
 
 WAIT_MS = 20_000
-READY = "/troupe/tasks/ready"
-TASK_FIELDS = slice(16, 104)  # The data section of a flat TaskRecord.
-WORKER_KIND = re.compile(r"-(shell|handler|any)\b")
 
 
 class Release020(unittest.TestCase):
@@ -61,17 +56,7 @@ class Release020(unittest.TestCase):
                      and any(word in request[1] for word in words)], MESSAGES | AGES)
 
     def assert_tree(self, frozen):
-        # The leader moves each ready task to a class whose name has the kind of worker.
-        client = self.server.connect(auth_data=[("digest", OWNER)])
-        wait_until(lambda: all(map(WORKER_KIND.search, client.get_children(READY))), "the classes")
-        actual = {WORKER_KIND.sub("", path): node for path, node in dump_tree(self.server).items()}
-        for path, node in (*actual.items(), *frozen.items()):
-            if path.startswith(READY):
-                del node["stat"]
-            elif entry := re.search(f"{READY}/[^\0]*", node["data"] or ""):
-                # The task's record names its entry, so only its fixed fields keep their bytes.
-                node.update(data=(node["data"][TASK_FIELDS], WORKER_KIND.sub("", entry[0])),
-                            stat=node["stat"]["czxid"])
+        actual = dump_tree(self.server)
         # Each new leader writes to a service's znode, in release 0.2.0 too.
         for field in ("version", "mzxid", "mtime"):
             for tree in (actual, frozen):

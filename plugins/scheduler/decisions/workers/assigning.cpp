@@ -148,8 +148,8 @@ private:
       listed_ += kind.listed;
       return;
     }
-    if (!kind_of_class(name)) return requeue(name, kind);
     const auto verdict = judge(kind.what, limits_.tasks);
+    if (verdict.state != kind_state::unmatched && !kind_of_class(name)) return requeue(name, kind);
     if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
     cache_.record(name, kind.what, verdict, true);
     list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
@@ -157,8 +157,8 @@ private:
     fitting_.push_back(std::move(kind));
   }
 
-  /// A leader before 0.6.0 puts tasks with and without a command in one class. This moves its first
-  /// tasks to their own classes, where they keep their age.
+  /// A leader before 0.6.0 puts tasks with and without a command in one class. Once a worker
+  /// matches it, this moves its first tasks to their own classes, where they keep their age.
   void requeue(const std::string& name, waiting_class& mixed) {
     list_heads(with_, mixed, limits_.tasks, limits_.tasks);
     listed_ += mixed.listed;
