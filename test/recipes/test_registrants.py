@@ -31,8 +31,9 @@ class Registrants(MessagingCase):
 
     def start_command(self, *flags: str) -> Any:
         process = self.background(*flags, "service", "register", self.name, "h:1", "--weight", "5",
-                                  "--", "tail", "-f", "/dev/null", stderr=subprocess.PIPE)
-        self.expect_weights(5)
+                                  "--", "sh", "-c", "echo up; exec tail -f /dev/null",
+                                  stderr=subprocess.PIPE)
+        self.assertEqual(self.line_of(process), "up\n")
         return process
 
     def start_command_without_session(self) -> Any:
