@@ -16,14 +16,15 @@ troupe_publish_schema(discovery.capnp schema)
 troupe_add_plugin(
   discovery
   DEFAULT_COMPONENT "services: { type: recipe.discovery, mount: /troupe/services }"
-  SOURCES component.cpp health_checker.cpp instance.cpp methods.cpp service_cache.cpp
-          service_store.cpp upkeep.cpp
+  SOURCES component.cpp deregistrations.cpp health_checker.cpp idle_services.cpp instance.cpp
+          methods.cpp service_cache.cpp service_store.cpp upkeep.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::services
   CONSOLE_PAGE console/page.ts
   LIBRARIES discovery_znodes
   COMMANDS commands/service_commands.cpp
-  TESTS test/discovery_test.cpp test/probe_turns_test.cpp test/fuzz/instance_fuzz.cpp)
+  TESTS test/deregistrations_test.cpp test/discovery_test.cpp test/probe_turns_test.cpp
+        test/fuzz/instance_fuzz.cpp)
 
 install(FILES core/picker.hpp include/troupe/discovery/znodes.hpp
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/discovery" COMPONENT development)

@@ -9,10 +9,11 @@
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
-#include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "deregistrations.hpp"
 #include "health_checker.hpp"
+#include "idle_services.hpp"
 #include "schemas/discovery.capnp.h"
 
 namespace services {
@@ -98,22 +99,42 @@ instance instance_of(Services::RegisterParams::Reader params, const sdk::znode& 
   return made;
 }
 
+/// Judges a call that resumes the registration `token`. Returns the token to answer with if the
+/// znode must stay, and nothing if the id is vacant or still has the caller's old registration.
+std::optional<std::uint64_t> token_without_change(sdk::txn& txn, const sdk::znode& node,
+                                                  std::uint64_t token) {
+  if (token == 0) return std::nullopt;
+  txn.require_level(troupe::feature_level::v0_6, "the parameter `resumes`");
+  if (is_deregistered(txn, node, token))
+    sdk::txn::refuse(error_code::no_node,
+                     node.path() +
+                         " has been deregistered; to add it again, start a new registration");
+  const auto found = txn.find(node);
+  if (!found) return std::nullopt;
+  // The caller may have missed the answer to an earlier call.
+  if (txn.session() && found->stat.ephemeral_owner == txn.session()) return found->stat.czxid.value;
+  if (found->stat.czxid.value == token) return std::nullopt;
+  return token;
+}
+
 void register_instance(sdk::txn& txn, const registry& shared,
                        Services::RegisterParams::Reader params,
                        Services::RegisterResults::Builder results) {
   service_store service{txn, shared, txn.mount() / params.getService()};
   txn.require(service.root(), troupe::permission_create);
-  txn.require_room();
   const auto added = instance_of(params, service.root());
+  const auto node = service.root() / added.endpoint.id;
+  results.setId(added.endpoint.id);
+  if (const auto token = token_without_change(txn, node, params.getResumes()))
+    return results.setToken(*token);
+  txn.require_room();
   if (const auto objection =
           added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
     sdk::txn::refuse(error_code::bad_arguments, *objection);
   expect(added.ttl_ms != 0 || txn.session(),
          "an instance needs a session or a TTL; register in a session, or pass ttl_ms");
-  if (txn.find(service.root() / added.endpoint.id))
-    txn.require(service.root(), troupe::permission_delete);
+  if (txn.find(node)) txn.require(service.root(), troupe::permission_delete);
   service.add(added);
-  results.setId(added.endpoint.id);
   results.setToken(txn.id().value);
 }
 
@@ -127,6 +148,8 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   service.remember_drain(id, false);
   if (!found) return;
   service.deregister(id);
+  if (params.getToken() == 0 && txn.has_level(troupe::feature_level::v0_6))
+    record_deregistration(txn, *shared.options, service.root() / id);
   results.setRemoved(true);
 }
 
@@ -170,8 +193,9 @@ void report_failure(sdk::txn& txn, const registry& shared,
 void get_instance(sdk::txn& txn, const registry& shared, Services::GetParams::Reader params,
                   Services::GetResults::Builder results) {
   service_store service{txn, shared, txn.mount() / params.getService()};
-  write_instance(service.open(view_of(params.getId()), troupe::permission_read),
-                 results.initInstance());
+  const auto found = service.open(view_of(params.getId()), troupe::permission_read);
+  write_instance(found, results.initInstance());
+  if (txn.has_level(troupe::feature_level::v0_6)) results.setToken(found.token);
 }
 
 // ---------------------------------------------------------------- services
@@ -272,7 +296,7 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
     if (id.size() <= sdk::znode::max_name_bytes && decode_instance(id, found.data.view()).valid)
       sdk::txn::refuse(error_code::not_empty, service.path() + " has instances; deregister them");
   }
-  const bool has_expired = sdk::forget_expired(txn, service);
+  const bool has_expired = forget_service(txn, service);
   if (!sdk::remove_leaf(txn, service) && !has_expired)
     sdk::txn::refuse(error_code::no_node,
                      "there is no service " + service.name() + "; list the services");
@@ -359,6 +383,9 @@ void serve_methods(sdk::recipe& recipe, const shared_registry& shared) {
   using methods = Services::Client;
   recipe.serve(&methods::registerRequest, shared, register_instance);
   recipe.serve(&methods::deregisterRequest, shared, deregister);
+  recipe.on_timer(forget_deregistrations_timer, [shared](sdk::txn& txn, const std::string& key) {
+    forget_deregistrations(txn, *shared->options, key);
+  });
   recipe.serve(&methods::heartbeatRequest, shared, heartbeat);
   recipe.serve(&methods::updateRequest, shared, update);
   recipe.serve(&methods::drainRequest, shared, drain);
