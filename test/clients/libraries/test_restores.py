@@ -32,6 +32,8 @@ class Restores(ScenarioCase):
 
         for subject in (client, bystander):
             subject.send("get", path=subject.root).result()  # Returns a zxid of the new epoch.
+        # This call fails, unless a keepalive has already found the session expired.
+        client.create(f"{client.root}/next", ephemeral=True).next("error", "done")
         wait_until(lambda: not self.cluster.owner(f"{client.root}/early"), "the end of the session")
         late = bystander.create(f"{bystander.root}/late", ephemeral=True).result()
         self.assertEqual(self.cluster.owner(late), self.cluster.owner(f"{bystander.root}/early"))
