@@ -77,7 +77,7 @@ def check_pragma_once(file):
 
 
 def check_sleeps(file):
-    if not file.is_test or file.path in OWN_FILES or file.suffix == ".md":
+    if not file.is_test or file.path in OWN_FILES or file.suffix in {".md", ".service"}:
         return
     for number, (code, line) in enumerate(zip(file.code, file.lines), 1):
         if SLEEP.search(code) and not POLLING_MARK.search(line):

@@ -229,7 +229,7 @@ class Release050(Release040):
 
 
 class Additions050(unittest.TestCase):
-    """A restored directory with evicted and waiting runs, a receiver, and idle and expired names."""
+    """A restored directory with evicted and waiting runs, a receiver, and idle objects."""
 
     maxDiff = None
     context = expected_of(FROZEN_0_5, "additions")

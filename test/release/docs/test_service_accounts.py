@@ -59,7 +59,7 @@ class ServiceAccounts(unittest.TestCase):
         self.ssh(f"useradd --system --create-home --home {HOME} --groups adm postgres",
                  "echo 'postgres,troupe-worker ALL=NOPASSWD: /usr/bin/id' >/etc/sudoers.d/test",
                  "runuser -u postgres -- sh -ec 'touch /dev/shm/PostgreSQL.1; ipcmk -M 4096 -S 1'",
-                 "install -d -m 777 /srv/open /home/open", "touch /tmp/of-the-host")
+                 "install -d -m 777 /srv/open /home", "touch /tmp/of-the-host")
 
     def ssh(self, *commands: str) -> str:
         try:
@@ -72,8 +72,8 @@ class ServiceAccounts(unittest.TestCase):
         self.hosts.install_package(self.host)
 
     def install_previous(self) -> None:
-        shutil.copy(self.previous, f"/proc/{(INIT_PIDS / self.host).read_text()}/root/home/old.deb")
-        self.ssh("dpkg --install old.deb")
+        shutil.copy(self.previous, f"/proc/{(INIT_PIDS / self.host).read_text()}/root/srv/old.deb")
+        self.ssh("dpkg --install /srv/old.deb")
 
     def edit(self, unit: str, text: str) -> None:
         folder = f"{UNITS}/{unit}.service.d"
@@ -93,7 +93,7 @@ class ServiceAccounts(unittest.TestCase):
         return self.ssh(f"troupe tasks result vacuum {key} t").split()
 
     def assert_sandbox(self, is_closed: bool = True) -> None:
-        probes = {"system": "touch /srv/open/a", "homes": "touch /home/open/a", "sudo": SUDO,
+        probes = {"system": "touch /srv/open/a", "homes": "test -w /home", "sudo": SUDO,
                   "tmp": "ls /tmp/of-the-host", "setuid": "chmod u+s /tmp/own"}
         allowed = self.task("touch /tmp/own; " + "".join(
             f"if {probe} >&2; then echo {name}; fi; " for name, probe in probes.items()))
