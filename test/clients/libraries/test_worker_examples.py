@@ -119,11 +119,13 @@ class ExampleCase(CommandCase):
 
     def check_examples(self, takes_all_jobs: bool) -> None:
         readme = example("README.md", "troupe worker")
-        define, shell = re.findall(r"(troupe tasks define.*\n)(troupe worker.*?) &", readme, re.S)[0]
+        (define, shell), = re.findall(r"(troupe tasks define.*)(troupe worker.*?) &", readme, re.S)
         subprocess.run(["sh", "-ec", define], env=self.environment, capture_output=True, check=True)
         handlers = {self.worker_of(self.start_example(language, takes_all_jobs))
                     for language in LANGUAGES}
-        self.start("shell", *(replaced(shell, "--job etl", "") if takes_all_jobs else shell).split())
+        if takes_all_jobs:
+            shell = replaced(shell, "--job etl", "")
+        self.start("shell", *shell.split())
 
         # The tasks fill all slots at once, so each library gets some.
         words = [f"word{number}" for number in range(SLOTS * len(LANGUAGES))]
