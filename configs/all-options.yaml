@@ -174,10 +174,10 @@ components:
     # The server starts in this epoch or a later one. If that skips epochs, the start restores the
     # data directory from itself, as `troupe backup restore` does. (number, from 1 to 2000000000)
     min_epoch: 1
-    # Holds the feature level during an upgrade: with 4, release 0.4.0 can still open the data and
+    # Holds the feature level during an upgrade: with 5, release 0.5.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 3 to 5)
-    # max_level: 4
+    # as soon as all members are upgraded. (number, from 3 to 6)
+    # max_level: 5
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -322,10 +322,10 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Holds the feature level during an upgrade: with 4, release 0.4.0 can still open the data and
+#    # Holds the feature level during an upgrade: with 5, release 0.5.0 can still open the data and
 #    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 3 to 5)
-#    # max_level: 4
+#    # as soon as all members are upgraded. (number, from 3 to 6)
+#    # max_level: 5
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -764,9 +764,10 @@ components:
     max_revisions: 100
     # Maximum number of subscribers of one key. (number, from 1 to 5000; members must agree)
     max_subscribers: 1000
-    # How long the empty parent znode of a purged key stays after its last use. 0s keeps it for
-    # ever. (duration, from 0s to 8760h; members must agree)
-    keep_idle: 10m
+    # Removes the empty parent znode of a purged key this long after its last use, which ends the
+    # watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it
+    # stays until a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # keep_idle: 1h
 
   # Service instances, health checks and load balancing.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -825,9 +826,10 @@ components:
     # than half of the service's healthy instances are ejected. (duration, from 100ms to 1h;
     # members must agree)
     eject_time: 30s
-    # How long a service without instances stays after its last use. 0s keeps it for ever.
-    # (duration, from 0s to 8760h; members must agree)
-    keep_idle: 24h
+    # Removes a service without instances this long after its last use, which ends the watches and
+    # waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it stays until
+    # a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # keep_idle: 1h
 
   # Group membership with views and fenced partitions.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -870,9 +872,11 @@ components:
     max_partitions: 1024
     # Number of recent views that each group keeps. (number, from 1 to 1000; members must agree)
     max_views: 100
-    # How long a group without members, watchers and settings stays after its last use. 0s keeps
-    # it for ever. (duration, from 0s to 8760h; members must agree)
-    keep_idle: 24h
+    # Removes a group without members, watchers and settings this long after its last use, which
+    # ends the watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this
+    # option, it stays until a limit is half full. (duration, from 0s to 8760h; members must
+    # agree)
+    # keep_idle: 1h
 
   # Locks, semaphores and elections that native and ZooKeeper clients share.
   # Gives recipe; needs coordinator, broadcast, recipe_host.
@@ -920,9 +924,11 @@ components:
     # A file with the key that signs fencing tokens, so that an external store can verify them.
     # Use the same key on all members. (text; reloadable)
     # token_key_file: /etc/troupe/lock.key
-    # How long a free semaphore that `acquire_permits` has created stays after its last use. 0s
-    # keeps it for ever. (duration, from 0s to 8760h; members must agree)
-    keep_idle: 10m
+    # Removes a free semaphore that `acquire_permits` has created this long after its last use,
+    # which ends the watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without
+    # this option, it stays until a limit is half full. (duration, from 0s to 8760h; members must
+    # agree)
+    # keep_idle: 1h
 
   # Work queues with priorities, delays, groups and dead letters.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.
@@ -978,9 +984,10 @@ components:
     # How long a put's dedup_id is remembered, so that a repeated put adds nothing. (duration,
     # from 1s to 168h; members must agree)
     dedup_window: 5m
-    # How long an empty queue that `put` has created stays after its last use. 0s keeps it for
-    # ever. (duration, from 0s to 8760h; members must agree)
-    keep_idle: 24h
+    # Removes an empty queue that `put` has created this long after its last use, which ends the
+    # watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it
+    # stays until a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # keep_idle: 1h
 
   # Starts jobs, and assigns their tasks to workers.
   # Gives recipe; needs coordinator, broadcast, recipe_host.
@@ -1078,9 +1085,10 @@ components:
     # Maximum number of parties that a call may specify for a double barrier. (number, from 1 to
     # 1000; members must agree)
     max_parties: 500
-    # How long a double barrier without members stays after its last use. 0s keeps it for ever.
-    # (duration, from 0s to 8760h; members must agree)
-    keep_idle: 24h
+    # Removes a double barrier without members this long after its last use, which ends the
+    # watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it
+    # stays until a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # keep_idle: 1h
 
   # Ordered logs of messages with consumer groups.
   # Gives recipe; needs coordinator, broadcast, recipe_host, tree.

@@ -90,7 +90,8 @@ private:
   /// One group consumes a third of the quota. Returns how many of those messages the next one gets.
   std::string join_late() {
     if (keeps_all_)
-      run(R"(bystander_topics configure {"topic": "${team}-x", "max_bytes": 1000000, "max_messages": 1000})");
+      run(R"(bystander_topics configure {"topic": "${team}-x",
+                                         "max_bytes": 1000000, "max_messages": 1000})");
     for (int i = 0; i < 5; ++i)
       run(R"(bystander_topics publish {"topic": "${team}-x", "data": "${filler}"})");
     run(R"(bystander_topics seek {"topic": "${team}-x", "group": "first", "to": "latest"})");
