@@ -17,12 +17,9 @@ import (
 	"troupe.example/troupe/api"
 )
 
-// connect uses the empty server that test/clients/libraries/test_go.py has started.
+// connect returns a client of a new server.
 func connect(t *testing.T) (context.Context, *Client) {
-	servers := os.Getenv("TROUPE_TEST_SERVERS")
-	if servers == "" {
-		t.Skip("TROUPE_TEST_SERVERS is not set")
-	}
+	servers := "http://" + startServer(t).HTTP
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	t.Cleanup(cancel)
 	client := must(Connect(ctx, Options{Servers: servers, SessionTimeout: 40 * time.Second,
@@ -93,7 +90,7 @@ func TestNilIsEmptyMessage(t *testing.T) {
 func TestMissingLockRecipeIsNamed(t *testing.T) {
 	ctx, open := connect(t)
 	options := open.options
-	options.Servers = os.Getenv("TROUPE_TEST_NO_RECIPES")
+	options.Servers = startServerWithoutRecipes(t)
 	c := must(Connect(ctx, options))
 	defer c.Close()
 	err := errorOf(c.Lock(ctx, "a", LockOptions{}))
@@ -105,7 +102,7 @@ func TestRejectedTokenIsReadAgain(t *testing.T) {
 	ctx, open := connect(t)
 	options := open.options
 	options.TokenFile = t.TempDir() + "/token"
-	expect(t, os.WriteFile(options.TokenFile, []byte(os.Getenv("TROUPE_TEST_TOKEN")+"\n"), 0o600), nil)
+	expect(t, os.WriteFile(options.TokenFile, []byte(testToken+"\n"), 0o600), nil)
 	c := must(Connect(ctx, options))
 	defer c.Close()
 	expect(t, c.transport.login.setToken("an-earlier-token-of-the-file"), nil)

@@ -185,8 +185,8 @@ func TestWaiterFollowsFailover(t *testing.T) {
 }
 
 func TestZooKeeperPortGetsHint(t *testing.T) {
-	ctx, _ := connect(t)
-	err := errorOf(Connect(ctx, Options{Servers: os.Getenv("TROUPE_TEST_ZOOKEEPER"), Timeout: time.Second}))
+	options := Options{Servers: startServer(t).ZooKeeper, Timeout: time.Second}
+	err := errorOf(Connect(context.Background(), options))
 	expect(t, err, ErrUnavailable)
 	equal(t, strings.Contains(err.Error(), "gateway.http port"), true)
 }
@@ -302,7 +302,7 @@ func TestCAFromTheEnvironment(t *testing.T) {
 func TestPrintedValuesHaveNoToken(t *testing.T) {
 	ctx, open := connect(t)
 	options := open.options
-	options.Token = os.Getenv("TROUPE_TEST_TOKEN")
+	options.Token = testToken
 	c := must(Connect(ctx, options))
 	defer c.Close()
 	session := must(c.Session(ctx))

@@ -17,8 +17,6 @@ import unittest
 from driver import BUILD_DEADLINE_S, DEADLINE_S
 from support import servers, temporary
 from support.case import main
-from support.http import Http
-from support.ports import free_port
 from support.python_package import PythonCase
 from support.secure import environment
 
@@ -173,34 +171,20 @@ class Manual(PythonCase):
 
 
 @unittest.skipUnless(shutil.which("go"), "go is not installed")
-class Module(PythonCase):
+class GoModule(unittest.TestCase):
 
-    token = "a-token-for-the-go-tests"
-
-    @classmethod
-    def setUpClass(cls):
-        tokens = cls.enterClassContext(tempfile.NamedTemporaryFile("w"))
-        print(cls.token, "sasl:go", file=tokens, flush=True)
-        cls.options = {"http.tokens_file": tokens.name}
-        super().setUpClass()
-
-    def start_server_without_recipes(self):
-        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "bare.yaml"
-        config.write_text(re.sub(r".*type: recipe\..*\n", "",
-                                 (servers.ROOT / "configs/single.yaml").read_text()))
-        port = free_port()
-        server = servers.make("troupe", config=config, options={"http.listen": f"127.0.0.1:{port}"})
-        self.addCleanup(server.remove)
-        self.addCleanup(server.start().stop)
-        wait_until(Http(port).answers, "the HTTP gateway")
-        return f"127.0.0.1:{port}"
+    @staticmethod
+    def go_test(program: str, code: int = 0) -> str:
+        return run("go", "test", "-v", "-count=1", "-vet=off", "./...", cwd=servers.ROOT / MODULE,
+                   code=code, TROUPE_PROGRAM=program)
 
     def test_go_test(self):
-        output = run("go", "test", "-v", "-count=1", "-vet=off", ".", cwd=servers.ROOT / MODULE,
-                     TROUPE_TEST_SERVERS=self.url, TROUPE_TEST_TOKEN=self.token,
-                     TROUPE_TEST_ZOOKEEPER=self.server.hosts,
-                     TROUPE_TEST_NO_RECIPES=self.start_server_without_recipes())
+        output = self.go_test(servers.troupe_program())
+        self.assertIn("--- PASS", output)
         self.assertNotIn("--- SKIP", output)
+
+    def test_go_test_fails_without_a_server(self):
+        self.assertIn("run ./dev build", self.go_test("/nonexistent/troupe", code=1))
 
 
 if __name__ == "__main__":
