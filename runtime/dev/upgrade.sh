@@ -37,24 +37,5 @@ command_upgrade_test() {
   build_program program_and_plugins
   export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
   export TROUPE_PROGRAM="$root/build/release/bin/troupe"
-  "${with_harness[@]}" "$root/test/recipes/test_task_logs.py" Upgrade
-  "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" \
-    Downgrade RestoreDuringUpgrade DoctorDuringUpgrade
-  if [[ $release != 0.2.0 ]]; then
-    "${with_harness[@]}" "$root/test/release/compat/test_feature_level.py" WithPreviousRelease
-    "${with_harness[@]}" "$root/test/release/compat/test_rolling_upgrade.py" -k new_worker
-    "${with_harness[@]}" "$root/test/release/compat/test_queue_upgrade.py"
-    "${with_harness[@]}" "$root/test/recipes/test_after_restore.py" -k released_reader
-  fi
-  if [[ $release == 0.4.0 ]]; then
-    "${with_harness[@]}" "$root/test/recipes/test_alerts.py" Upgrade
-    "${with_harness[@]}" "$root/test/release/compat/test_run_upgrade.py"
-  fi
-  if [[ $release == 0.5.0 ]]; then
-    "${with_harness[@]}" "$root/test/clients/libraries/test_worker_examples.py" WorkerUpgrade
-  fi
-  if [[ $release != 0.[23].0 ]]; then
-    "${with_harness[@]}" "$root/test/release/compat/test_snapshot_upgrade.py"
-  fi
-  exec "${with_harness[@]}" "$root/test/release/compat/test_upgrade_under_load.py"
+  exec "${with_harness[@]}" "$root/test/release/compat/run_upgrades.py"
 }

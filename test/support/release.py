@@ -6,7 +6,6 @@ import os
 import pathlib
 import subprocess
 import time
-import unittest
 
 from kazoo.client import KazooClient
 
@@ -23,7 +22,7 @@ FROZEN_0_5 = FROZEN.with_name("release-0.5.0")
 STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
-# `./dev upgrade-test` sets both.
+# `./dev check upgrade` sets both.
 PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
 PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else None
@@ -33,9 +32,11 @@ SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
 
 
 def upgrades_from(*releases):
-    """Skips a case unless PREVIOUS_PROGRAM is one of these releases."""
-    return unittest.skipUnless(PREVIOUS_PROGRAM and PREVIOUS_RELEASE in releases,
-                               f"./dev upgrade-test {' or '.join(releases)} runs this case")
+    """Marks a class or a method for the upgrade check of these releases. Other runs omit it."""
+    def mark(test):
+        test.upgrades_from = releases
+        return test
+    return mark
 
 
 def make_leader(ensemble, number):

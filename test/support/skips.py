@@ -9,14 +9,20 @@
 
 A suite that is split between two tiers gets the same names of classes or methods twice: in
 TROUPE_ONLY_CASES and in TROUPE_EXCEPT_CASES. Each case therefore runs in exactly one tier.
+
+A case that is marked `upgrades_from` is left out unless its release is given. For conftest.py, the
+outcome of each case goes to the file that TROUPE_RESULT_FILE names.
 """
 
+import json
 import logging
 import os
 import pathlib
 import re
 import sys
 import unittest
+
+from . import selection
 
 SKIP_RETURN_CODE = 77
 MISSING_DEPENDENCY = re.compile(r"\bnot (installed|built)\b")
@@ -69,28 +75,48 @@ class _Result(unittest.TextTestResult):
         super().addSubTest(test, subtest, err)
 
 
-def _cases(suite):
-    for test in suite:
-        yield from _cases(test) if isinstance(test, unittest.TestSuite) else [test]
+def _applicable(cases: list[unittest.TestCase]) -> list[unittest.TestCase]:
+    releases = {selection.name_of(case): selection.releases_of(case) for case in cases}
+    for choice in ("", *sys.argv[1:]):
+        if error := selection.explain_empty_choice(releases, choice):
+            sys.exit(f"FAILED: {error}")
+    return [case for case in cases if selection.applies(selection.releases_of(case))]
+
+
+def _outcomes(cases: list[unittest.TestCase],
+              result: unittest.TestResult) -> dict[str, tuple[str, str]]:
+    """A subtest counts for its case. A fixture of a class or module counts for all cases."""
+    outcomes = {selection.name_of(case): ("passed", "") for case in cases}
+    for outcome, reports in (("skipped", result.skipped),
+                             ("failed", result.failures + result.errors)):
+        for test, text in reports:
+            case = getattr(test, "test_case", test)
+            for name in map(selection.name_of, [case] if case in cases else cases):
+                outcomes[name] = (outcome, f"{outcomes[name][1]}\n{text}".strip())
+    return outcomes
 
 
 def _part_for_tier(suite):
     # A script that a case starts must not inherit the selection.
     only, excepted = (os.environ.pop(f"TROUPE_{kind}_CASES", "") for kind in ("ONLY", "EXCEPT"))
-    cases, named = list(_cases(suite)), set()
+    cases, named = list(selection.cases_of(suite)), set()
     for name in (only or excepted).split():
         matches = {case.id() for case in cases if f".{name}." in f".{case.id()}."}
         if not matches:
             sys.exit(f"FAILED: {suite_name()} has no case {name}; correct SPLIT in CMakeLists.txt")
         named |= matches
-    return unittest.TestSuite(case for case in cases if (case.id() in named) == bool(only))
+    return [case for case in cases if (case.id() in named) == bool(only)]
 
 
 class _Runner(unittest.TextTestRunner):
     resultclass = _Result
 
     def run(self, test):
-        result = super().run(_part_for_tier(test))
+        result_file = os.environ.pop("TROUPE_RESULT_FILE", None)
+        cases = _applicable(_part_for_tier(test))
+        result = super().run(unittest.TestSuite(cases))
+        if result_file:
+            pathlib.Path(result_file).write_text(json.dumps(_outcomes(cases, result)))
         self.stream.writeln(f"Processor time, with ended children: {sum(os.times()[:4]):.1f} s")
         return result
 

@@ -1,13 +1,11 @@
 #!/usr/bin/python3
 """Members are upgraded one by one, from 0.1.0 and from the previous release, and downgraded."""
 
-import os
 import re
 import shutil
 import signal
 import socket
 import subprocess
-import unittest
 
 from support import servers
 from support.accidents import TRIMMED_LOG, AccidentCase
@@ -26,7 +24,6 @@ from support.secure import run_troupe
 OLD_HELLO = servers.ROOT / "test" / "frozen" / "peer" / "hello-3-to-1-0.1.0.bin"
 HELLO, REFUSAL = 1, 4
 HOLD = "broadcast.max_level=3"  # Without it, no release before 0.4.0 can come back.
-OLD_PROGRAM = os.environ.get("TROUPE_OLD_PROGRAM")
 
 
 class RollingUpgrade(AccidentCase):
@@ -72,7 +69,7 @@ class RollingUpgrade(AccidentCase):
         self.assertRegex(run_troupe(*server, "tasks", "result", "etl", "a", "load").stdout.strip(),
                          "^unset$" if PREVIOUS_RELEASE == "0.3.0" else r"^\d{4}-\d\d-\d\d$")
 
-    @unittest.skipUnless(OLD_PROGRAM, "TROUPE_OLD_PROGRAM does not name the program of 0.1.0")
+    @upgrades_from("0.1.0")
     def test_upgrade_and_rollback_with_the_old_program(self):
         for leader_first in (False, True):
             with self.subTest(leader_first=leader_first):
@@ -84,7 +81,7 @@ class RollingUpgrade(AccidentCase):
         file = ensemble.files[1]
         file.write_text(re.sub(r"(?m)^(plugins:|.*recipe\.).*\n|, api: true", "", file.read_text()))
         new_program = ensemble.programs[1]
-        ensemble.programs = dict.fromkeys(ensemble.ports, OLD_PROGRAM)
+        ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
         leader = ensemble.start_all()
         order = sorted(ensemble.ports, key=lambda number: (number == leader) != leader_first)
         ensemble.settings = [HOLD]
@@ -98,7 +95,7 @@ class RollingUpgrade(AccidentCase):
         # The first old member is refused. With the second one, the old release has the quorum.
         for number in order:
             ensemble.end(number, signal.SIGTERM)
-            ensemble.programs[number] = OLD_PROGRAM
+            ensemble.programs[number] = PREVIOUS_PROGRAM
             ensemble.start(number)
         ensemble.wait()
         for number in ensemble.ports:

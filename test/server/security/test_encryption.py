@@ -2,7 +2,6 @@
 """Encryption at rest and compression of the log, with the real program."""
 
 import hashlib
-import os
 import pathlib
 import re
 import secrets
@@ -11,7 +10,6 @@ import signal
 import subprocess
 import tempfile
 import threading
-import unittest
 
 from support import servers, wire
 from support.accidents import TRIMMED_LOG, AccidentCase
@@ -19,8 +17,8 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.http import Http
 from support.ports import free_port
+from support.release import PREVIOUS_PROGRAM, upgrades_from
 
-OLD_PROGRAM = os.environ.get("TROUPE_OLD_PROGRAM")
 MARKER = b"x" * 100  # The data of the znodes that AccidentCase.create makes.
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 # A few hundred writes make several snapshots and recycle segments.
@@ -224,17 +222,17 @@ class Encryption(AccidentCase):
     def test_members_with_different_keys_or_none_exchange_snapshots(self):
         self.exchange_snapshots(servers.troupe_program())
 
-    @unittest.skipUnless(OLD_PROGRAM, "TROUPE_OLD_PROGRAM does not name the program of 0.1.0")
+    @upgrades_from("0.1.0")
     def test_the_old_program_exchanges_snapshots_with_encrypted_members(self):
-        self.exchange_snapshots(OLD_PROGRAM)
+        self.exchange_snapshots(PREVIOUS_PROGRAM)
 
-    @unittest.skipUnless(OLD_PROGRAM, "TROUPE_OLD_PROGRAM does not name the program of 0.1.0")
+    @upgrades_from("0.1.0")
     def test_the_old_program_refuses_the_new_formats(self):
         for options in (self.encrypted, {"log.compression": "zstd"}):
             directory = self.filled(options).data_dir
             before = contents(directory)
             old = self.single({"log.damage": "replace"}, data_dir=directory)
-            done = subprocess.run([OLD_PROGRAM, *old.command()[1:]], capture_output=True,
+            done = subprocess.run([PREVIOUS_PROGRAM, *old.command()[1:]], capture_output=True,
                                   text=True, check=False, timeout=30)
             self.assertIn("a newer program wrote this segment", done.stderr)
             # It takes the lock and removes unfinished files first.

@@ -1,0 +1,33 @@
+#!/usr/bin/python3
+"""Runs every case whose `upgrades_from` names TROUPE_PREVIOUS_RELEASE. --list only prints them."""
+
+import os
+import subprocess
+import sys
+
+from support import selection, suites
+
+
+def main() -> None:
+    count, failures = 0, []
+    environment = os.environ | {"PYTHONPATH": str(selection.TEST_FOLDER)}
+    for script in suites.scripts():
+        if "@upgrades_from(" not in script.read_text():
+            continue
+        names = [name for name, releases in selection.list_cases(script, environment).items()
+                 if releases and selection.applies(releases)]
+        count += len(names)
+        for name in names:
+            print(f"upgrade: {script.name} {name}", flush=True)
+        if names and sys.argv[1:] != ["--list"]:
+            if subprocess.call([sys.executable, "-B", script, *names], env=environment) != 0:
+                failures.append(f"FAILED: {script}")
+    if count == 0:
+        sys.exit("no case upgrades from TROUPE_PREVIOUS_RELEASE; run ./dev check upgrade RELEASE")
+    if failures:
+        sys.exit("\n".join(failures))
+    print(f"upgrade: {count} cases")
+
+
+if __name__ == "__main__":
+    main()
