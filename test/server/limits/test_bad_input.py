@@ -233,9 +233,9 @@ class SetUp(unittest.TestCase):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="bad-input-"))
         self.addCleanup(shutil.rmtree, self.home, ignore_errors=True)
 
-    def troupe(self, *arguments, config=None):
+    def troupe(self, *arguments, config=None, launcher=()):
         """Runs the program, which must refuse; returns what it said."""
-        line = [servers.troupe_program(), "run"]
+        line = [*launcher, servers.troupe_program(), "run"]
         if config is not None:
             path = self.home / "deployment.yaml"
             path.write_text(config, "utf-8")
@@ -331,11 +331,11 @@ class SetUp(unittest.TestCase):
             self.assertEqual(client.ok(wire.get_data("/mine"))["data"], b"x")
             client.close()
 
-    def refused_directory(self, directory):
+    def refused_directory(self, directory, launcher=()):
         said = self.troupe(servers.troupe_config("single.yaml"), "--set",
                            f"node.data_dir={directory}", "--set",
                            f"clients.listen=127.0.0.1:{free_port()}", "--set",
-                           "native.listen=127.0.0.1:0")
+                           "native.listen=127.0.0.1:0", launcher=launcher)
         self.assertIn(str(directory), said)
 
     def test_directory_that_cannot_be_made(self):
@@ -351,9 +351,8 @@ class SetUp(unittest.TestCase):
         directory = self.home / "read-only"
         directory.mkdir()
         directory.chmod(0o555)
-        if os.access(directory, os.W_OK):
-            self.skipTest("this user may write everywhere; see the tests with other directories")
-        self.refused_directory(directory)
+        obeying_modes = ("setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override")
+        self.refused_directory(directory, obeying_modes if os.geteuid() == 0 else ())
 
     def test_limit_of_file_sizes(self):
         """By itself the system ends whoever reaches it, without a word."""
