@@ -21,19 +21,42 @@ function(_troupe_edited_sources variable)
   set(${variable} "${edited}" PARENT_SCOPE)
 endfunction()
 
-# Sets VARIABLE to the files to compile for a module's SOURCES: the generated file UNIT, and each
-# source in EDITED by itself, so that its next edit does not compile the module again.
-function(_troupe_module_units variable unit sources edited)
+# Sets VARIABLE to those of a module's SOURCES that compile by themselves, so that their next edit
+# does not compile the module again. The file RECORD keeps the choice until another source is
+# EDITED, so a commit compiles nothing. CI ignores it, because only a whole module shows a clash of
+# private names.
+function(_troupe_lone_sources variable record sources edited)
+  set(previous "")
+  if(EXISTS "${record}" AND "$ENV{CI}" MATCHES "^(false)?$")
+    file(READ "${record}" previous)
+  endif()
   set(alone "")
-  foreach(source IN LISTS edited)
-    if(source IN_LIST sources)
+  set(kept "")
+  set(has_new_edit FALSE)
+  foreach(source IN LISTS sources)
+    if(source IN_LIST edited)
       list(APPEND alone "${source}")
+    endif()
+    if(source IN_LIST previous)
+      list(APPEND kept "${source}")
+    elseif(source IN_LIST edited)
+      set(has_new_edit TRUE)
     endif()
   endforeach()
   list(LENGTH alone count)
-  if(count GREATER TROUPE_MAX_EDITED_SOURCES)
+  if(NOT has_new_edit)
+    set(alone "${kept}")
+  elseif(count GREATER TROUPE_MAX_EDITED_SOURCES)
     set(alone "")
   endif()
+  file(WRITE "${record}" "${alone}")
+  set(${variable} "${alone}" PARENT_SCOPE)
+endfunction()
+
+# Sets VARIABLE to the files to compile for a module's SOURCES: the generated file UNIT, and the
+# lone sources.
+function(_troupe_module_units variable unit sources edited)
+  _troupe_lone_sources(alone "${unit}.lone" "${sources}" "${edited}")
   list(REMOVE_ITEM sources ${alone})
   list(LENGTH sources count)
   if(count GREATER 1)

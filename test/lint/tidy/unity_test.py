@@ -48,12 +48,12 @@ class Modules(unittest.TestCase):
             source.parent.mkdir(parents=True, exist_ok=True)
             source.write_text(f"int {source.stem} = {self.edits};\n")
 
-    def build(self):
+    def build(self, ci="false"):
         """Returns the names of the files that the build compiles."""
-        self.call("cmake", "-G", "Ninja", "-B", "build")
+        self.call("env", f"CI={ci}", "cmake", "-G", "Ninja", "-B", "build")
         return set(re.findall(r"(\w+)\.cpp\.o$", self.call("ninja", "-C", "build"), re.MULTILINE))
 
-    def test_an_edited_source_compiles_alone_until_its_commit(self):
+    def test_an_edited_source_compiles_alone_and_its_commit_compiles_nothing(self):
         self.edit("tree/b")
         self.assertEqual(self.build(), {TREE, "b"})
         self.edit("tree/b")
@@ -61,8 +61,19 @@ class Modules(unittest.TestCase):
         self.edit("tree/added")
         self.assertEqual(self.build(), {"added"})
         self.commit()
-        self.assertEqual(self.build(), {TREE})
         self.assertEqual(self.build(), set())
+        self.assertEqual(self.build(ci="true"), {TREE})
+        self.assertEqual(self.build(), set())
+
+    def test_a_committed_source_rejoins_its_module_at_the_edit_of_another(self):
+        self.edit("tree/b")
+        self.build()
+        self.commit()
+        self.edit("tree/a")
+        self.assertEqual(self.build(), {TREE, "a"})
+        self.edit("tree/b")
+        self.commit()
+        self.assertEqual(self.build(), {TREE})
 
     def test_many_edits_or_a_tree_without_git_compile_the_module(self):
         self.edit("tree/a", "tree/b", "tree/core/c")
