@@ -35,16 +35,19 @@ function(troupe_do_not_optimise)
 endfunction()
 
 # troupe_process_test(LABEL:NAME SCRIPT TIMEOUT_S [TIER TIER] [SPLIT TIER CASE...] [BUSY | SERIAL]
-#                     [ARGUMENTS ...] [ENVIRONMENT ...])
+#                     [ARGUMENTS ...] [ENVIRONMENT ...] [NEEDS TARGET...])
 #
 # TIER is default, integration or long. SPLIT moves the named classes or methods to another tier, as
 # the entry LABEL:NAME:TIER; all other cases stay. README.md describes the tiers.
+#
+# A suite needs the program, the plugins in plugins/, and each target whose file it gets. One that
+# gets the build folder needs the installed files. NEEDS names further targets.
 #
 # BUSY is for a suite that keeps a processor busy, which every long one is taken to do. SERIAL is for
 # a suite whose short timeouts a busy neighbour could exceed. The timeout is also the cost, so slow
 # suites start first.
 function(troupe_process_test name script timeout_s)
-  cmake_parse_arguments(PARSE_ARGV 3 arg "BUSY;SERIAL" TIER "SPLIT;ARGUMENTS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 3 arg "BUSY;SERIAL" TIER "SPLIT;ARGUMENTS;ENVIRONMENT;NEEDS")
   if(NOT arg_TIER)
     set(arg_TIER default)
   endif()
@@ -58,6 +61,22 @@ function(troupe_process_test name script timeout_s)
   endif()
 endfunction()
 
+# Sets VARIABLE to the targets that the suite of the calling troupe_process_test needs.
+function(_troupe_process_needs variable)
+  set(words ${arg_ARGUMENTS} ${arg_ENVIRONMENT})
+  string(REGEX MATCHALL "TARGET_FILE(_DIR)?:[^>]+" needs "${words}")
+  list(TRANSFORM needs REPLACE ".*:" "")
+  if(CMAKE_BINARY_DIR IN_LIST words OR words MATCHES "TROUPE_BUILD=")
+    list(APPEND needs installed_files)
+  endif()
+  foreach(target program_and_plugins plugin_barrier plugin_barrier_commands plugin_queue_handler)
+    if(TARGET ${target})
+      list(APPEND needs ${target})
+    endif()
+  endforeach()
+  set(${variable} ${needs} ${arg_NEEDS} PARENT_SCOPE)
+endfunction()
+
 # Adds one entry of the calling troupe_process_test. Further arguments go to its environment.
 function(_troupe_process_entry name tier)
   if(NOT tier MATCHES "^(default|integration|long)$")
@@ -68,6 +87,12 @@ function(_troupe_process_entry name tier)
   string(REGEX REPLACE ":.*" "" label "${name}")
   set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/test" PYTHONDONTWRITEBYTECODE=1
                   "TROUPE_SUITE=${name}" ${TROUPE_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} ${ARGN})
+  _troupe_process_needs(needs)
+  if(tier STREQUAL "default")
+    add_dependencies(process_test_programs ${needs})
+  endif()
+  list(JOIN needs " " needs)
+  list(APPEND environment "TROUPE_NEEDS=${needs}") # For runtime/dev/select_tests.py.
   if(TROUPE_SANITIZE STREQUAL "thread") # A script does not look for reports in a process's log.
     list(TRANSFORM environment APPEND ":halt_on_error=1" REGEX "^TSAN_OPTIONS=")
     math(EXPR timeout_s "${timeout_s} * 5")
@@ -81,8 +106,8 @@ function(_troupe_process_entry name tier)
   add_test(NAME "${name}" COMMAND "${Python3_EXECUTABLE}" -W ignore "${script}" ${arg_ARGUMENTS}
            WORKING_DIRECTORY "${folder}")
   set_tests_properties(
-    "${name}" PROPERTIES LABELS ${label} TIMEOUT ${timeout_s} COST ${timeout_s} SKIP_RETURN_CODE 77
-                         RUN_SERIAL ${arg_SERIAL} ENVIRONMENT "${environment}")
+    "${name}" PROPERTIES LABELS "${label};process" TIMEOUT ${timeout_s} COST ${timeout_s}
+                         SKIP_RETURN_CODE 77 RUN_SERIAL ${arg_SERIAL} ENVIRONMENT "${environment}")
   if(NOT tier STREQUAL "default")
     set_property(TEST "${name}" APPEND PROPERTY LABELS ${tier})
   endif()
@@ -110,6 +135,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 _troupe_find_catch2()
 find_package(rapidcheck REQUIRED)
 
+# What the process suites of the default tier need.
+add_custom_target(process_test_programs)
 add_subdirectory(lint)
 
 if(TARGET troupe)
@@ -156,3 +183,14 @@ foreach(folder release conformance server clients recipes bench)
   add_subdirectory(${folder})
 endforeach()
 include(simulation/soak.cmake)
+
+# For runtime/dev/select_tests.py, which reads the names of the cases from the sources.
+set(listing "")
+get_property(programs GLOBAL PROPERTY TROUPE_CASE_PROGRAMS)
+while(programs)
+  list(POP_FRONT programs program prefix label)
+  get_target_property(folder ${program} SOURCE_DIR)
+  get_target_property(sources ${program} SOURCES)
+  string(APPEND listing "${program};${prefix};${label};${folder};${sources}\n")
+endwhile()
+file(WRITE "${PROJECT_BINARY_DIR}/test_programs.txt" "${listing}")

@@ -115,6 +115,7 @@ if(TARGET plugin_lock_tests) # simulated servers load the library
   target_link_libraries(plugin_lock_model PRIVATE plugin_lock_code Troupe::troupe)
   target_link_libraries(plugin_lock_tests PRIVATE plugin_lock_model)
   add_test(NAME plugin:lock:all_orders COMMAND plugin_lock_tests "[all_orders]")
+  set_property(TEST plugin:lock:all_orders PROPERTY ENVIRONMENT TROUPE_NEEDS=plugin_lock_tests)
   set_tests_properties(plugin:lock:all_orders PROPERTIES LABELS "exhaustive;long" TIMEOUT 3600
                                                          COST 1000 PROCESSORS 2)
 endif()

@@ -351,6 +351,7 @@ endfunction()
 # ThreadSanitizer is the exception: each suppressed report slows the rest of its process, and a
 # child cannot start a thread if an earlier case has left one in the parent.
 function(_troupe_add_cases program prefix label)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_CASE_PROGRAMS ${program} "${prefix}" ${label})
   set(properties LABELS ${label} TIMEOUT 600 ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
   if(CMAKE_PROJECT_NAME STREQUAL "troupe") # ./dev gives ctest two slots for each processor.
     list(APPEND properties PROCESSORS 2)

@@ -26,6 +26,9 @@ configure() {
     say "dev: cannot configure preset $preset (output above, also in $log)"
     return 1
   fi
+  # clangd looks for this file in the folder `build`.
+  [[ $preset != release ]] || /usr/bin/python3 -B "$root/test/lint/editor_database.py" "$root" \
+    "$root/build/release" "$root/build/compile_commands.json"
 }
 
 # build_preset PRESET [TARGET...]
@@ -66,4 +69,36 @@ build_installed_files() {
   install_missing "${build_packages[@]}"
   configure release -DTROUPE_QUICK_BUILD=OFF
   build_preset release installed_files
+}
+
+# Prints the headers that the build generates, which an editor needs for the tests too.
+generated_headers() {
+  ninja -C "$root/build/release" -t targets rule CUSTOM_COMMAND | grep -E '^[^/].*\.(h|hpp)$'
+}
+
+command_build() {
+  local preset=release targets
+  if [[ ${1:-} =~ ^(release|dev|tsan|fuzz)$ ]]; then
+    preset=$1
+    shift
+  fi
+  [[ " $*" != *" -"* ]] || die "usage: ./dev build [release | dev | tsan | fuzz] [TARGET...]"
+  targets=("$@")
+  if [[ $preset == fuzz ]]; then
+    install_missing "${build_packages[@]}" "${fuzz_packages[@]:?}"
+    configure fuzz
+  else
+    install_missing "${build_packages[@]}" "${cpp_test_packages[@]:?}"
+    # Without apt, Troupe itself must build although the libraries of the tests may be missing.
+    if has_apt || provides '<rapidcheck.h>'; then
+      configure "$preset" -DTROUPE_TESTS=ON
+    else
+      configure "$preset"
+    fi
+  fi
+  if [[ $preset == release ]] && (($# == 0)); then
+    mapfile -t targets < <(generated_headers)
+    targets+=(installed_files)
+  fi
+  build_preset "$preset" "${targets[@]}"
 }

@@ -51,13 +51,13 @@ test_chart() {
 }
 
 command_chart_check() {
-  (($# == 0)) || die "./dev chart-check takes no arguments"
+  (($# == 0)) || die "./dev check chart-objects takes no arguments"
   provide_kubernetes
   run_chart_test test_chart_objects.py
 }
 
 command_chart_test() {
-  (($# == 0)) || die "./dev chart-test takes no arguments"
+  (($# == 0)) || die "./dev check chart takes no arguments"
   local package=$root/build/release/package
   provide_kubernetes
   command_image

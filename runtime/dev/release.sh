@@ -116,7 +116,7 @@ command_image() {
 }
 
 command_archive_test() {
-  (($# == 0)) || die "./dev archive-test takes no arguments"
+  (($# == 0)) || die "./dev check archive takes no arguments"
   command_setup
   build_release
   test_archive "$root/build/release/package"/troupe-*.tar.gz
@@ -124,7 +124,7 @@ command_archive_test() {
 
 # The hosts have this system's Debian release, whose libraries the package needs, and no network.
 command_disaster_test() {
-  (($# <= 1)) || die "usage: ./dev disaster-test [DIRECTORY-OF-PACKAGES]"
+  (($# <= 1)) || die "usage: ./dev check disaster [DIRECTORY-OF-PACKAGES]"
   local packages=${1:-$root/build/release/package} release system
   command_setup
   install_missing systemd-container iproute2 procps

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`./dev release-check`: runs the checks that CI leaves out, one after another.
+"""`./dev check release`: runs the checks that CI leaves out, one after another.
 
 Each result is kept in build/release-check with its commit and its log. A later call runs only the
 parts that have not passed, and of the longest suites only the tests that failed. A pass counts
@@ -34,23 +34,23 @@ class Part:
 IN_DEBIAN_13 = ("in-debian", "13", "./dev")
 # The parts that need no second build come first.
 PARTS = {
-    "long-tests": Part(("long-test",), repeat=("long-test",)),
-    "history": Part(("abandon-test",)),
-    "seeds": Part(("soak",), {"TROUPE_SEEDS": "1000"}, repeat=("soak",)),
-    "applications": Part(("applications",)),
-    "archive": Part(("archive-test",)),
-    "disaster": Part(("disaster-test",)),
-    "chart-objects": Part(("chart-check",)),
-    "chart": Part(("chart-test",)),
-    "upgrade-0.5.0": Part(("upgrade-test", "0.5.0")),
-    "upgrade-0.4.0": Part(("upgrade-test", "0.4.0")),
-    "upgrade-0.3.0": Part(("upgrade-test", "0.3.0")),
-    "upgrade-0.2.0": Part(("upgrade-test", "0.2.0")),
-    "fuzz": Part(("fuzz", "20")),
-    "gcc": Part(("gcc-test",), repeat=("gcc-test",)),  # The next two parts need GCC too.
-    "sanitizers": Part(("sanitize",), repeat=("sanitize",)),
-    "threads": Part(("thread-test",), repeat=("thread-test",)),
-    "debian-13": Part((*IN_DEBIAN_13, "test"), repeat=(*IN_DEBIAN_13, "long-test"),
+    "long-tests": Part(("check", "long"), repeat=("check", "long")),
+    "history": Part(("check", "history")),
+    "seeds": Part(("check", "seeds"), {"TROUPE_SEEDS": "1000"}, repeat=("check", "seeds")),
+    "applications": Part(("check", "applications")),
+    "archive": Part(("check", "archive")),
+    "disaster": Part(("check", "disaster")),
+    "chart-objects": Part(("check", "chart-objects")),
+    "chart": Part(("check", "chart")),
+    "upgrade-0.5.0": Part(("check", "upgrade", "0.5.0")),
+    "upgrade-0.4.0": Part(("check", "upgrade", "0.4.0")),
+    "upgrade-0.3.0": Part(("check", "upgrade", "0.3.0")),
+    "upgrade-0.2.0": Part(("check", "upgrade", "0.2.0")),
+    "fuzz": Part(("check", "fuzz", "20")),
+    "gcc": Part(("check", "gcc"), repeat=("check", "gcc")),  # The next two parts need GCC too.
+    "sanitizers": Part(("check", "sanitizers"), repeat=("check", "sanitizers")),
+    "threads": Part(("check", "threads"), repeat=("check", "threads")),
+    "debian-13": Part((*IN_DEBIAN_13, "test"), repeat=(*IN_DEBIAN_13, "check", "long"),
                       further=((*IN_DEBIAN_13, "test", "--integration"), (*IN_DEBIAN_13, "lint"))),
 }
 
@@ -176,7 +176,7 @@ def table(rows: Sequence[Sequence[str]]) -> str:
 
 def main(root: Path, arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(
-        prog="./dev release-check", formatter_class=argparse.RawDescriptionHelpFormatter,
+        prog="./dev check release", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Runs the parts that have not passed yet, or the named parts, and prints the\n"
         "results of all. The exit code is 0 once every part has passed on committed code.",
         epilog="parts:\n" + table([[f"  {name}", " ".join(

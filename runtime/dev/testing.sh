@@ -32,8 +32,8 @@ count_results() {
 # run_ctest PRESET SEEDS [CTEST_OPTION...]: properties are tried with the same cases every time,
 # unless RC_PARAMS says otherwise.
 run_ctest() {
-  local preset=$1 seeds=$2 log=$root/build/$1-ctest.log skips=$root/build/$1-skips.log
-  local junit=$root/build/$1-ctest.xml
+  local preset=$1 seeds=$2 stem=$root/build/$1${log_suffix:-}
+  local log=$stem-ctest.log skips=$stem-skips.log junit=$stem-ctest.xml
   shift 2
   rm -f "$junit"
   say "test: running preset $preset"
@@ -43,7 +43,7 @@ run_ctest() {
   CMAKE_CXX_COMPILER_LAUNCHER="env;$huge_pages" \
     RC_PARAMS=${RC_PARAMS:-seed=20261122} TROUPE_SEEDS=${TROUPE_SEEDS:-$seeds} \
     TROUPE_SKIP_LOG=$skips ctest --test-dir "$root/build/$preset" --output-on-failure \
-    --output-junit "$junit" --test-output-truncation head \
+    --output-junit "$junit" --test-output-truncation head --no-label-summary \
     --no-tests=error --parallel "$((2 * jobs))" "$@" 2>&1 | tee "$log" || true
   count_results "$log"
   if [[ -f $junit ]]; then
@@ -88,17 +88,69 @@ prepare_tests() {
   must "the release build" "$root/build/release.log" build_tests release "$target"
 }
 
-# tests_of_tier TIER: prints the names of its ctest entries.
-tests_of_tier() {
-  ctest --test-dir "$root/build/release" --show-only -L "^$1\$" | sed -n 's/^ *Test *#[0-9]*: //p'
+# select_tests names|needs TIER LABEL PATTERN
+select_tests() { /usr/bin/python3 -B "$root/runtime/dev/select_tests.py" "$root/build/release" "$@"; }
+
+configure_tests() {
+  install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
+  configure release -DTROUPE_TESTS=ON
 }
 
-describe_other_tiers() {
-  echo "Left to ./dev long-test: $(tests_of_tier long | wc -l) slow tests."
-  echo "Left to ./dev test --integration, which installs Java, Go, ZooKeeper, Chromium and servers:"
-  tests_of_tier integration | sort | paste -s -d ' ' | fold -s -w 98 | sed 's/^/  /; s/ $//'
+# run_tier TIER SEEDS [CTEST_OPTION...]
+run_tier() {
+  case $1 in
+    default) set -- "$@" -LE '^(integration|long)$' ;;
+    integration | long) set -- "$@" -L "^$1\$" ;;
+  esac
+  run_ctest release "${@:2}"
 }
 
+# run_matching TIER SEEDS LABEL PATTERN: installs and builds only what the selected tests need.
+run_matching() {
+  local tier=$1 seeds=$2 label=$3 pattern=$4 answer needs
+  configure_tests
+  answer=$(select_tests needs "$tier" "$label" "$pattern")
+  [[ $tier != first ]] || tier=${answer%% *}
+  case ${answer%% *} in
+    default) install_missing "${test_packages[@]:?}" ;;
+    integration) install_missing "${integration_packages[@]:?}" ;;
+    long) install_missing "${long_test_packages[@]:?}" ;;
+  esac
+  if [[ $answer != default* ]]; then # Some programs have a target only with these packages.
+    configure release
+    answer=$(select_tests needs "$tier" "$label" "$pattern")
+  fi
+  read -ra needs <<<"$answer"
+  if ((${#needs[@]} == 1)) ||
+    must "the release build" "$root/build/release.log" build_preset release "${needs[@]:1}"; then
+    run_tier "$tier" "$seeds" -L "$label" -R "$pattern" -E '_NOT_BUILT$'
+  fi
+}
+
+# run_default_tier SEEDS: the process suites mostly wait, so the C++ tests compile meanwhile, in the
+# processor time that the suites leave.
+run_default_tier() {
+  prepare_tests process_test_programs "${test_packages[@]}" || return 0
+  set -m
+  (
+    chrt --idle --pid 0 "$BASHPID" || renice -n 19 -p "$BASHPID"
+    build_preset release all
+  ) >"$root/build/release-background.log" 2>&1 </dev/null &
+  compiler=$!
+  set +m
+  trap 'kill -- "-$compiler" 2>/dev/null' EXIT
+  log_suffix=-process run_tier default "$1" -L '^process$'
+  tail -n 1 -f --pid="$compiler" "$root/build/release-background.log" >&2
+  trap - EXIT
+  # After a failure, the second build shows the compiler's messages.
+  if wait "$compiler" || must "the release build" "$root/build/release.log" build_preset release all
+  then
+    run_ctest release "$1" -LE '^(process|integration|long)$'
+  fi
+}
+
+# `--ci` installs only what .ci/run needs, and builds the tests meanwhile. `test` and `lint` can then
+# run side by side, each with --no-build.
 command_setup() {
   case $* in
     '') install_missing "${build_packages[@]}" "${long_test_packages[@]:?}" ;;
@@ -108,48 +160,59 @@ command_setup() {
 }
 
 command_test() {
-  local option tier=default prepare=prepare_tests note=
+  local option tier='' label=. pattern='' action=build seeds=50 filter=()
+  local usage='usage: ./dev test [--quick | --integration] [--list | --no-build] [PATTERN]'
   for option in "$@"; do
     case $tier:$option in
-      default:--quick | default:--integration) tier=${option#--} ;;
-      *:--no-build) prepare=true ;;
-      *) die "unexpected $option; usage: ./dev test [--quick | --integration] [--no-build]" ;;
+      :--quick) tier=default label='^(unit|simulation|fuzz|tidy)$' ;;
+      :--integration) tier=integration ;;
+      *:--list | *:--no-build) action=${option#--} ;;
+      *)
+        [[ $option != -* && -z $pattern ]] || die "unexpected $option; $usage"
+        pattern=$option
+        ;;
     esac
   done
-  case $tier in
-    quick)
-      $prepare cpp_tests "${quick_test_packages[@]:?}" &&
-        run_ctest release 50 -L '^(unit|simulation|fuzz|tidy)$' -LE '^long$'
-      ;;
-    default)
-      $prepare all "${test_packages[@]:?}" && note=$(describe_other_tiers) &&
-        run_ctest release 50 -LE '^(integration|long)$'
-      ;;
-    integration)
-      $prepare all "${integration_packages[@]}" && run_ctest release 50 -L '^integration$'
-      ;;
-  esac
-  report_results "$note"
-}
-
-command_long_test() {
-  (($# <= 1)) || die "usage: ./dev long-test [PATTERN]"
-  local selection=(-L '^long$')
-  (($# == 0)) || selection=(-R "$1")
-  install_missing "${build_packages[@]}" "${long_test_packages[@]}"
-  if must "the release build" "$root/build/release.log" \
-    build_tests release all bench_programs cpp_driver; then
-    run_ctest release 100 "${selection[@]}"
+  [[ ${CI:-false} != false ]] || seeds=30
+  if [[ $action == list ]]; then
+    configure_tests
+    select_tests names "${tier:-any}" "$label" "$pattern"
+    return
+  elif [[ $action == no-build ]]; then
+    # The entry of a program that was not built has no label, and must fail.
+    [[ $label == . ]] || filter=(-L "$label")
+    run_tier "${tier:-default}" "$seeds" "${filter[@]}" -R "${pattern:-.}"
+  elif [[ -n $pattern ]]; then
+    run_matching "${tier:-first}" "$seeds" "$label" "$pattern"
+  elif [[ $tier == integration ]]; then
+    run_matching integration "$seeds" . .
+  elif [[ $tier == default ]]; then
+    prepare_tests cpp_tests "${quick_test_packages[@]:?}" && run_tier default "$seeds" -L "$label"
+  else
+    run_default_tier "$seeds"
   fi
   report_results
 }
 
+command_long_test() {
+  case $# in
+    0) run_matching long 100 . . ;;
+    1) run_matching any 100 . "$1" ;;
+    *) die "usage: ./dev check long [PATTERN]" ;;
+  esac
+  report_results
+}
+
 command_lint() {
-  local clean=true
+  local clean=true headers
   if [[ ${1:-} == --no-build ]]; then
     shift
   else
-    prepare_tests all "${lint_packages[@]}"
+    # The linters read sources, so only the generated headers must exist.
+    install_missing "${lint_packages[@]}"
+    configure_tests
+    mapfile -t headers < <(generated_headers)
+    build_preset release "${headers[@]}"
   fi
   /usr/bin/python3 -B "$root/test/lint/tidy/tidy.py" "$root" || clean=false
   run_linters "$@" || clean=false
@@ -157,12 +220,11 @@ command_lint() {
   say "lint: clean"
 }
 
-# report_results [NOTE]: prints the closing report, and fails unless tests ran and none failed.
+# Prints the closing report, and fails unless tests ran and none failed.
 report_results() {
   if ((${#failures[@]} > 0)); then
     printf '%s\n' '' "${failures[@]}" ''
   fi
-  [[ -z ${1:-} ]] || printf '%s\n' "$1"
   printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
   ((failed == 0 && passed > 0))
 }

@@ -1,6 +1,6 @@
 # What measures: the load generator, the bare servers that show the limit, micro-benchmarks.
 # `./dev bench` runs them; the tests here run all of them with tiny parameters, for correctness only.
-# `./dev long-test` builds the target bench_programs and runs these tests.
+# `./dev check long` builds the target bench_programs and runs these tests.
 
 # No part of Troupe is in the load generator, which tests the protocol from outside; only what sends
 # many messages in one system call.
@@ -77,7 +77,7 @@ endif()
 # Adds ctest entry bench:NAME, which runs function test_NAME of test_mode.py.
 function(troupe_bench_test name timeout_s)
   troupe_process_test(bench:${name} test_mode.py ${timeout_s} TIER long
-                      ARGUMENTS ${name}
+                      ARGUMENTS ${name} NEEDS bench_programs
                       ENVIRONMENT "TROUPE_BENCH_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endfunction()
 

@@ -9,7 +9,8 @@ troupe_process_test(clients:finding shell/test_finding.py 120)
 troupe_process_test(clients:help shell/test_help.py 60)
 troupe_process_test(clients:name_outage shell/test_name_outage.py 60)
 troupe_process_test(clients:paged_listing shell/test_paged_listing.py 60)
-troupe_process_test(clients:plugin_commands shell/test_plugin_commands.py 60)
+troupe_process_test(clients:plugin_commands shell/test_plugin_commands.py 60
+                    NEEDS example_plugins installed_files)
 troupe_process_test(clients:shell shell/test_shell.py 120)
 troupe_process_test(clients:shell_lock shell/test_shell_lock.py 120)
 troupe_process_test(clients:shell_multi shell/test_shell_multi.py 120)
@@ -87,12 +88,12 @@ if(TARGET plugin_scheduler)
                       SPLIT integration test_git_url)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
-  troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long
+  troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
-  # For `./dev abandon-test` and `./dev long-test`.
+  # For `./dev check history` and `./dev check long`.
   add_executable(cpp_driver EXCLUDE_FROM_ALL libraries/drivers/cpp/main.cpp)
   target_link_libraries(cpp_driver PRIVATE Troupe::recipes Troupe::lock_client
                                            nlohmann_json::nlohmann_json)

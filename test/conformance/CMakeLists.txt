@@ -36,7 +36,7 @@ if(GO_PROGRAM AND GO_CLIENT_SOURCES)
     COMMENT "Building the Go client's tests"
     VERBATIM)
   add_custom_target(go_client_program ALL DEPENDS "${go_client}")
-  set(go_client_variable "GO_CLIENT_PROGRAM=${go_client}")
+  set(go_client_arguments ENVIRONMENT "GO_CLIENT_PROGRAM=${go_client}" NEEDS go_client_program)
 endif()
 
 troupe_process_test(conformance:back_to_back back_to_back.py 300 TIER integration
@@ -60,4 +60,4 @@ troupe_process_test(conformance:unsupported test_unsupported.py 60)
 troupe_process_test(conformance:c_client test_c_client.py 180 TIER integration
                     ENVIRONMENT ${c_client_variable})
 troupe_process_test(conformance:go_client test_go_client.py 120 TIER integration
-                    ENVIRONMENT ${go_client_variable})
+                    ${go_client_arguments})

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""ClickHouse Keeper's extensions on the wire. ./dev applications runs ClickHouse itself."""
+"""ClickHouse Keeper's extensions on the wire. ./dev check applications runs ClickHouse itself."""
 
 import json
 import pathlib

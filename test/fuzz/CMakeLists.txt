@@ -1,6 +1,6 @@
 # Fuzz targets (targets.hpp). With TROUPE_FUZZ (clang) each is a libFuzzer program fuzz_NAME; in
 # every other build with tests, fuzz_replay runs them over corpus/NAME, which is what finds a
-# regression. `./dev fuzz` builds and runs the former.
+# regression. `./dev check fuzz` builds and runs the former.
 
 set(fuzz_targets access_file access_record
                  connection deployment election_notification frames http_api journal jute native
@@ -41,6 +41,7 @@ add_dependencies(cpp_tests fuzz_replay)
 foreach(target IN LISTS fuzz_targets)
   add_test(NAME "fuzz:${target}"
            COMMAND fuzz_replay ${target} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${target}")
-  set_tests_properties("fuzz:${target}" PROPERTIES LABELS fuzz TIMEOUT 120
-                                                   ENVIRONMENT "${TROUPE_TEST_ENVIRONMENT}")
+  set_tests_properties(
+    "fuzz:${target}" PROPERTIES LABELS fuzz TIMEOUT 120
+                                ENVIRONMENT "TROUPE_NEEDS=fuzz_replay;${TROUPE_TEST_ENVIRONMENT}")
 endforeach()

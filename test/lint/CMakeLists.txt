@@ -13,3 +13,6 @@ set_tests_properties(tidy tidy_finds_violations unity build_scripts find_caf
 troupe_process_test(lint:finds_violations lint_test.py 300 TIER long)
 troupe_process_test(lint:skips test_skips.py 60)
 troupe_process_test(lint:dev_scripts test_dev_scripts.py 120)
+if(TARGET plugin_scheduler AND CMAKE_EXPORT_COMPILE_COMMANDS)
+  troupe_process_test(lint:dev_selection test_dev_selection.py 120)
+endif()

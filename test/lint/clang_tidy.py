@@ -110,6 +110,11 @@ def _prelude() -> tuple[str, ...]:
     return ("-include", str(PRELUDE)) if done.returncode != 0 else ()
 
 
+def parser_flags(unit: Unit) -> tuple[str, ...]:
+    """Returns all flags with which clang's tools read a source of the unit."""
+    return (*_prelude(), *unit.flags, "-fsized-deallocation")
+
+
 def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Outcome:
     """Checks `files` together with the flags of `unit`, reporting only on `reported`."""
     names = "|".join(re.sub(r"([][.^$*+?(){}|\\])", r"\\\1", str(file)) for file in reported)
@@ -121,7 +126,7 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
         done = subprocess.run(
             [PROGRAM, "--quiet", f"--config-file={root / '.clang-tidy'}",
              "--warnings-as-errors=*", f"--header-filter=^({names})$", str(main), "--",
-             *_prelude(), *unit.flags, "-fsized-deallocation", "-w", "-H"],
+             *parser_flags(unit), "-w", "-H"],
             cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
             check=False)
     system = tuple(f"{value}/" for flag, value in zip(unit.flags, unit.flags[1:])

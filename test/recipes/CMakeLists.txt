@@ -56,7 +56,7 @@ set(unstable_plugins "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>"
 add_subdirectory(upgrade)
 
 add_subdirectory(ledger)
-troupe_process_test(recipes:member_reports test_member_reports.py 180
+troupe_process_test(recipes:member_reports test_member_reports.py 180 NEEDS plugin_ledger_v2
                     ENVIRONMENT "LEDGER_PLUGINS=$<TARGET_FILE_DIR:plugin_ledger_v1>")
 
 troupe_process_test(recipes:abandoned_calls test_abandoned_calls.py 120)

@@ -13,7 +13,7 @@ if(CAF_VERSION VERSION_LESS 1)
   add_subdirectory(embedded/released)
   troupe_do_not_optimise(smallest crew foremen)
   foreach(part smallest crew foremen)
-    troupe_process_test(embedded:${part} embedded/test_released.py 300
+    troupe_process_test(embedded:${part} embedded/test_released.py 300 NEEDS ${part}
                         ARGUMENTS ${part} "${CMAKE_BINARY_DIR}" "$<TARGET_FILE_DIR:crew>")
   endforeach()
 endif()
@@ -27,7 +27,7 @@ add_subdirectory("${PROJECT_SOURCE_DIR}/configs/embedded"
 troupe_do_not_optimise(orders bookkeeper)
 function(troupe_example_test name case)
   troupe_process_test(
-    embedded:${name} embedded/test_examples.py 300 ${ARGN} ARGUMENTS ${case}
+    embedded:${name} embedded/test_examples.py 300 ${ARGN} ARGUMENTS ${case} NEEDS bookkeeper
     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}" "EXAMPLE_PROGRAMS=$<TARGET_FILE_DIR:orders>")
 endfunction()
 troupe_example_test(orders Orders)
@@ -93,5 +93,6 @@ if(TARGET plugin_scheduler)
                       ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(compat:stored_state compat/test_stored_state.py 120)
   troupe_process_test(compat:stored_histories compat/test_stored_histories.py 120)
-  troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 360 BUSY)
+  troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 360 BUSY
+                      NEEDS example_plugins)
 endif()

@@ -1,4 +1,4 @@
-# The target `simulations` builds the programs of `./dev soak`, and lists their seeded cases in the
+# The target `simulations` builds the programs of `./dev check seeds`, and lists their seeded cases in the
 # ctest folder `soak`. Those entries have no timeout, because their time grows with TROUPE_SEEDS.
 
 add_custom_target(simulations)

@@ -23,7 +23,7 @@ SHOWN_PER_KIND = 3
 
 
 def parse_arguments():
-    parser = argparse.ArgumentParser(prog="./dev abandon-test", description=__doc__)
+    parser = argparse.ArgumentParser(prog="./dev check history", description=__doc__)
     parser.add_argument("--calls", type=int, default=5000, metavar="N",
                         help="not counting their releases and retries (default: %(default)s)")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32),

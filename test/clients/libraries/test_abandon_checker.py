@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The checker of `./dev abandon-test` finds planted violations, and accepts their neighbours."""
+"""The checker of `./dev check history` finds planted violations, and accepts their neighbours."""
 
 import unittest
 

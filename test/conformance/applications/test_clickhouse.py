@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Embedded ClickHouse on Troupe, with and without Keeper's extensions; see ./dev applications.
+"""Embedded ClickHouse on Troupe, with and without Keeper's extensions.
 
-TROUPE_CHDB names the directory of the npm package chdb.
+See ./dev check applications. TROUPE_CHDB names the directory of the npm package chdb.
 """
 
 import json

@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Two Kafka brokers in ZooKeeper mode survive the controller's loss; see ./dev applications."""
+"""Two Kafka brokers in ZooKeeper mode survive the controller's loss.
+
+See ./dev check applications.
+"""
 
 import json
 import pathlib

@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Two SolrCloud nodes keep their state in Troupe, and survive a kill; see ./dev applications."""
+"""Two SolrCloud nodes keep their state in Troupe, and survive a kill.
+
+See ./dev check applications.
+"""
 
 import http.client
 import json

@@ -105,7 +105,7 @@ class ReleaseCheck(unittest.TestCase):
         (self.root / ".gitignore").write_text("build\n")
         (self.root / "dev").write_text(
             '#!/bin/sh\necho "$*" >>build/calls\necho "seeds $TROUPE_SEEDS"\n'
-            '[ ! -e "build/fail-$1" ]\n')
+            '[ ! -e "build/fail-$2" ]\n')
         (self.root / "dev").chmod(0o755)
         self.git("init")
         self.commit("0.4.0")
@@ -131,19 +131,19 @@ class ReleaseCheck(unittest.TestCase):
 
     def test_a_second_call_repeats_only_the_failed_part(self):
         first = self.git("rev-parse", "HEAD")[:8]
-        (self.root / "build" / "fail-soak").touch()
+        (self.root / "build" / "fail-seeds").touch()
         code, calls, out = self.check()
         self.assertEqual((code, len(calls)),
                          (1, sum(len(part.commands) for part in release_check.PARTS.values())))
         self.assertRegex(out, rf"seeds +FAILED +{first} +0 ")
         self.assertEqual((self.root / "build/release-check/seeds.log").read_text(), "seeds 1000\n")
-        (self.root / "build" / "fail-soak").unlink()
+        (self.root / "build" / "fail-seeds").unlink()
         second = self.commit("0.4.0")
         code, calls, out = self.check()
-        self.assertEqual((code, calls), (0, ["soak"]))
+        self.assertEqual((code, calls), (0, ["check seeds"]))
         self.assertRegex(out, rf"seeds +passed +{second} +0 ")
         self.assertRegex(out, rf"fuzz +passed +{first} +1 ")
-        self.assertEqual(self.check("fuzz")[:2], (0, ["fuzz 20"]))
+        self.assertEqual(self.check("fuzz")[:2], (0, ["check fuzz 20"]))
 
     def use_ctest(self):
         """Makes ./dev run ctest and its real closing report. The test `slow` is for integration."""
@@ -156,7 +156,7 @@ case $* in
   lint) exec test ! -e build/fail-lint ;;
   test) set -- -E slow ;;
   'test --integration') set -- -R slow ;;
-  *) set -- -R "${{2:-.}}" ;;
+  *) set -- -R "${{3:-.}}" ;;
 esac
 ctest --test-dir build "$@" 2>&1 | tee build/ctest.log
 count_results build/ctest.log

@@ -24,4 +24,5 @@ if(NOT TROUPE_TEST_OBJECTS)
 endif()
 
 troupe_process_test(recipes:data_versions test_data_versions.py 120
+                    NEEDS plugin_shows_v1 plugin_shows_v2
                     ENVIRONMENT "SHOWS_PLUGINS=${TROUPE_PLUGIN_DIR}")

@@ -3,7 +3,7 @@
 
 Tells the story of test_disaster.py with the package in the folder PACKAGES, under systemd, and adds
 the backup timer, a rotation, an upgrade and reboots. ROOT is a Debian system with systemd and the
-package's dependencies; it stays unchanged. `./dev disaster-test` prepares both.
+package's dependencies; it stays unchanged. `./dev check disaster` prepares both.
 """
 
 import os

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """usage: test_chart_life_cycle.py IMAGE_DIRECTORY [TEST...]
 
-`./dev chart-test`: the procedures of docs/operate/kubernetes.md, with the real Helm, scheduler and
+`./dev check chart`: the procedures of docs/operate/kubernetes.md, with the real Helm, scheduler and
 controllers. node.py runs the pods from the image; no kubelet runs."""
 
 import json

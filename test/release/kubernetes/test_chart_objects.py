@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""`./dev chart-check`: a real API server judges the chart's objects, and the chart refuses unsafe
-values. No pod runs."""
+"""`./dev check chart-objects`: a real API server judges the chart's objects, and the chart refuses
+unsafe values. No pod runs."""
 
 import json
 import re

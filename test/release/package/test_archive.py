@@ -1,6 +1,6 @@
 """Runs the relocatable archive on a minimal Debian: usage: test_archive.py ARCHIVE ROOT.
 
-`./dev archive-test` runs this script as root, in a private mount namespace. An overlay over ROOT
+`./dev check archive` runs this script as root, in a private mount namespace. An overlay over ROOT
 takes all changes. The server runs in that overlay, and the KDC and kazoo on this machine.
 """
 

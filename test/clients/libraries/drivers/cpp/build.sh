@@ -3,7 +3,7 @@
 set -eu
 program=$1/build/release/bin/cpp_driver
 if [ ! -x "$program" ]; then
-  echo "$program is missing; ./dev long-test and ./dev abandon-test build it"
+  echo "$program is missing; ./dev check long and ./dev check history build it"
   exit 1
 fi
 ln -s "$program" run
