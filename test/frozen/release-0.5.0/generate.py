@@ -192,7 +192,7 @@ def write_versions(program: Path, plugin: Path) -> None:
     def await_listed(text: str) -> None:
         wait_until(lambda: text in server.run("recipe", "list"), text, 60, 0.2)
 
-    server = Server(program, HERE / "versions.yaml")
+    server = Server(program, HERE / "versions.yaml.in")
     server.fill_in("PLUGIN", plugin)
     server.options["shows.max_data_version"] = 1
     with server:

@@ -102,7 +102,7 @@ class RollingUpgrade(unittest.TestCase):
 class StoredByRelease050(unittest.TestCase):
 
     def open(self, directory: str, release: int) -> None:
-        self.server = Server(servers.troupe_program(), FROZEN_0_5 / "versions.yaml")
+        self.server = Server(servers.troupe_program(), FROZEN_0_5 / "versions.yaml.in")
         self.server.fill_in("PLUGIN", PLUGINS / f"libtroupe_shows_v{release}.so")
         shutil.copytree(FROZEN_0_5 / "versions" / directory, self.server.data_dir)
         self.enterContext(self.server)
