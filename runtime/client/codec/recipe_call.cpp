@@ -100,7 +100,7 @@ kj::Promise<recipe_answer> recipe_call::send(capnp::Capability::Client to, monot
   if (method_.options) {
     const auto spent = std::chrono::duration_cast<milliseconds>(now - begun_);
     auto left = wait.value_or(timeout_);
-    if (!wait && left.count() > 0) left = std::max(left - spent, milliseconds{0});
+    if (!wait && left.count() > 0) left = std::max(left - spent, milliseconds{1});
     options_.setTimeoutMs(left.count());
     options_.setTakesBack(takes_back);
   }

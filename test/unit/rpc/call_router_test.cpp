@@ -187,7 +187,7 @@ TEST_CASE("recipe calls: a wait that goes on at the next leader has what is left
         });
   };
   CHECK(left(10'000, 8s) == 2'000);
-  CHECK(left(10'000, 12s) == 0);
+  CHECK(left(10'000, 12s) == 1);
   CHECK(left(-1, 8s) == -1);
   CHECK(left(0, 8s) == 0);
   CHECK(left(10'000, 0s) == 10'000);

@@ -60,8 +60,9 @@ inline void shorten_wait(kj::ArrayPtr<capnp::word> words, const capnp::word* end
   if (end == words.end() || fields.size() < timeout + sizeof(capnp::word)) return;
   const auto wanted = number_at(fields.begin() + timeout);
   if (wanted <= 0) return;  // not at all, or for ever
+  // The call must stay one that waits: a lock takes any other retry for a holder's renewal.
   const auto left =
-      std::max(wanted - number_at(reinterpret_cast<const kj::byte*>(end)), std::int64_t{0});
+      std::max(wanted - number_at(reinterpret_cast<const kj::byte*>(end)), std::int64_t{1});
   auto all = words.asBytes();
   auto* const into = all.begin() + (fields.begin() - all.begin()) + timeout;
   for (unsigned i = 0; i < sizeof left; ++i)
