@@ -55,8 +55,8 @@ std::optional<refusal> claims::foreign() const {
   return refusal{
       refusal_kind::foreign_node,
       below(path_, foreign_) +
-          " is not named like a lock's holder or waiter (option `dialect`): use another path, or "
-          "delete that znode if it is unused"};
+          " is not named like a lock's holder or waiter (option `dialect`). If it is a lock, wait "
+          "for its release. Otherwise use another path, or delete that znode if it is unused"};
 }
 
 claims claims::among_others(troupe::tree_view& tree, dialect how, std::string_view path) {

@@ -40,13 +40,16 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
       "\nAny write between " + since + " and " + utc_text(record.time.ms) +
       " is lost. As a result:\n"
       "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
+      "  - A lock's holder from that time works on until it reconnects or its session times out.\n"
       "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
       "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n"
       "  - Tokens that were created since are unknown; replace them, and restart their clients.\n";
   text += record.run_missed
               ? "  - Missed fire times start, even if they have run before (--run-missed).\n"
               : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
-  text += keeps_sessions ? "The source's sessions survive.\n" : "No session can resume.\n";
+  text += keeps_sessions
+              ? "The source's sessions survive, unless their clients have seen a lost write.\n"
+              : "No session can resume.\n";
   if (keeps_sessions)
     text += "They hold the locks again that they have released since; see `troupe locks`.\n";
   if (report.required_level < feature_level::v0_5)
