@@ -16,3 +16,5 @@ troupe_process_test(lint:dev_scripts test_dev_scripts.py 120)
 if(TARGET plugin_scheduler AND CMAKE_EXPORT_COMPILE_COMMANDS)
   troupe_process_test(lint:dev_selection test_dev_selection.py 120)
 endif()
+troupe_process_test(lint:pytest test_pytest.py 120 TIER integration
+                    ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
