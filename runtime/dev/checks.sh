@@ -8,7 +8,7 @@ declare -A check_commands=(
   [long]=long-test [sanitizers]=sanitize [threads]=thread-test [gcc]=gcc-test [seeds]=soak
   [fuzz]=fuzz [upgrade]=upgrade-test [history]=abandon-test [applications]=applications
   [archive]=archive-test [disaster]=disaster-test [chart-objects]=chart-check [chart]=chart-test
-  [release]=release-check
+  [subproject]=subproject-test [release]=release-check
 )
 
 list_checks() {
@@ -20,6 +20,7 @@ usage: ./dev check NAME [ARGUMENT...]
   sanitizers [PATTERN]   the C++ tests under AddressSanitizer and UndefinedBehaviorSanitizer
   threads [PATTERN]      the tests that cross threads, under ThreadSanitizer
   gcc [PATTERN]          a full build with GCC in build/gcc, and its C++ tests
+  subproject             build Troupe again inside a parent CMake project, in build/subproject
   seeds [PATTERN]        the simulations with many seeds (TROUPE_SEEDS, default 10000)
   fuzz [TARGET] [SECONDS]
                          each fuzz target, or TARGET, for SECONDS (default 60); findings become
@@ -92,6 +93,12 @@ command_gcc_test() {
     run_ctest gcc 30 -L '^(unit|simulation|fuzz)$' -LE '^long$' -R "${1:-.}"
   fi
   report_results
+}
+
+command_subproject_test() {
+  (($# == 0)) || die "./dev check subproject takes no arguments"
+  mkdir -p "$root/build/subproject"
+  TROUPE_SUBPROJECT_DIR=$root/build/subproject command_long_test '^cmake:subproject$'
 }
 
 command_abandon_test() {

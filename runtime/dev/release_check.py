@@ -46,6 +46,8 @@ PARTS = {
     "upgrade-0.4.0": Part(("check", "upgrade", "0.4.0")),
     "upgrade-0.3.0": Part(("check", "upgrade", "0.3.0")),
     "upgrade-0.2.0": Part(("check", "upgrade", "0.2.0")),
+    "upgrade-0.1.0": Part(("check", "upgrade", "0.1.0")),
+    "subproject": Part(("check", "subproject")),
     "fuzz": Part(("check", "fuzz", "20")),
     "gcc": Part(("check", "gcc"), repeat=("check", "gcc")),  # The next two parts need GCC too.
     "sanitizers": Part(("check", "sanitizers"), repeat=("check", "sanitizers")),

@@ -2,8 +2,10 @@
 # Part of ./dev: builds earlier releases, and upgrades from them.
 : "${root:?}" "${with_harness:?}"
 
-# The releases for `./dev upgrade-test` and `./dev bench --against`, and the default of the former.
-declare -A release_commits=([0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f [0.5.0]=34f78051)
+# The releases for `./dev check upgrade` and `./dev bench --against`, and the default of the former.
+declare -A release_commits=(
+  [0.1.0]=83662f8 [0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f [0.5.0]=34f78051
+)
 previous_release=0.5.0
 
 # install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
@@ -33,7 +35,7 @@ provide_release() {
 
 command_upgrade_test() {
   local release=${*:-$previous_release} prefix
-  provide_release upgrade-test "$release"
+  provide_release "check upgrade" "$release"
   build_program program_and_plugins
   export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
   export TROUPE_PROGRAM="$root/build/release/bin/troupe"
