@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/base/time.hpp>
 
 namespace troupe {
 
