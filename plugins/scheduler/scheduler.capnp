@@ -1,5 +1,5 @@
 @0x975075e6c8ae94eb;
-# The scheduler's interface, and the records in its znodes (plugins/scheduler/core/layout.hpp).
+# The scheduler's interface, and the records in its znodes (plugins/scheduler/core/znodes/layout.hpp).
 # Whatever ZooKeeper clients read or write is text instead. Rules of evolution: README.md.
 # A comment documents the declaration before it, and becomes a help text.
 
@@ -23,13 +23,15 @@ interface Scheduler {
   # A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`.
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
-               parameters :Data, now :Bool $Recipe.addedIn(5))
+               parameters :Data, now :Bool $Recipe.addedIn(5),
+               priority :Int32 = -1 $Recipe.addedIn(6))
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
                reusedKey :Bool $Recipe.addedIn(5)) $Recipe.sessionless;
   # Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
   # starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
   # earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
+  # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
