@@ -15,7 +15,7 @@ if(NOT DEFINED TROUPE_PLUGIN_TESTS OR TROUPE_PLUGIN_TESTS)
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp"
-     "${CMAKE_CURRENT_SOURCE_DIR}/core/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/codec/*.cpp"
+     "${CMAKE_CURRENT_SOURCE_DIR}/core/*/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/codec/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/leader/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*/*.cpp")
 file(GLOB_RECURSE commands CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/client/*.cpp"
@@ -40,7 +40,7 @@ if(TROUPE_PLUGIN_SHIPPED)
 endif()
 if(TROUPE_FUZZ)
   add_executable(fuzz_explanation test/fuzz/explanation_fuzz.cpp commands/explanation.cpp
-                 core/explanation_lines.cpp)
+                 core/znodes/explanation_lines.cpp)
   target_include_directories(fuzz_explanation PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
   target_link_libraries(fuzz_explanation PRIVATE Troupe::commands nlohmann_json::nlohmann_json)
   target_link_options(fuzz_explanation PRIVATE -fsanitize=fuzzer)

@@ -8,7 +8,7 @@
 #include "codec/job_reader.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
-#include "core/portable_schedule.hpp"
+#include "core/cron/portable_schedule.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/announcing.hpp"

@@ -5,7 +5,7 @@
 #include "codec/amounts.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/tasks/logs.hpp"
 #include "decisions/tasks/settle.hpp"

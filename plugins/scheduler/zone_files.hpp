@@ -7,7 +7,7 @@
 
 #include <troupe/base/result.hpp>
 
-#include "core/time_zone.hpp"
+#include "core/cron/time_zone.hpp"
 
 namespace scheduler {
 

@@ -4,7 +4,7 @@
 #include <schemas/scheduler.capnp.h>
 
 #include "codec/capnp_bytes.hpp"
-#include "core/job.hpp"
+#include "core/runs/job.hpp"
 
 namespace scheduler {
 

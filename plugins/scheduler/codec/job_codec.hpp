@@ -6,8 +6,8 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "core/job.hpp"
-#include "core/records.hpp"
+#include "core/runs/job.hpp"
+#include "core/znodes/records.hpp"
 
 namespace scheduler {
 

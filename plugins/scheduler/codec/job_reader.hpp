@@ -5,7 +5,7 @@
 
 #include <schemas/scheduler.capnp.h>
 
-#include "core/job.hpp"
+#include "core/runs/job.hpp"
 
 namespace scheduler {
 

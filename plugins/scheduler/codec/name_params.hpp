@@ -6,8 +6,8 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "codec/capnp_bytes.hpp"
-#include "core/job.hpp"
-#include "core/layout.hpp"
+#include "core/runs/job.hpp"
+#include "core/znodes/layout.hpp"
 
 namespace scheduler {
 

@@ -6,7 +6,7 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "core/records.hpp"
+#include "core/znodes/records.hpp"
 
 namespace scheduler {
 

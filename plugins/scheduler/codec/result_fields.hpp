@@ -3,8 +3,8 @@
 
 #include <schemas/scheduler.capnp.h>
 
-#include "core/task_log.hpp"
-#include "core/text.hpp"
+#include "core/znodes/task_log.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/calls/overview.hpp"
 #include "decisions/runs/outcome.hpp"
 #include "decisions/runs/task_details.hpp"

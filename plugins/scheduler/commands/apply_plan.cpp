@@ -9,7 +9,7 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/job_set.hpp"
 #include "commands/json_output.hpp"
-#include "core/dag.hpp"
+#include "core/runs/dag.hpp"
 
 namespace troupe::cli {
 namespace {

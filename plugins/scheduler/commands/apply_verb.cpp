@@ -15,7 +15,7 @@
 #include "commands/json_output.hpp"
 #include "commands/missing_workers.hpp"
 #include "commands/task_verbs.hpp"
-#include "core/cron_field.hpp"
+#include "core/cron/cron_field.hpp"
 
 namespace troupe::cli {
 namespace {

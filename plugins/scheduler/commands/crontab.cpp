@@ -9,8 +9,8 @@
 
 #include <troupe/base/text.hpp>
 
-#include "core/cron_field.hpp"
-#include "core/schedule.hpp"
+#include "core/cron/cron_field.hpp"
+#include "core/cron/schedule.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/job.hpp"
+#include "core/runs/job.hpp"
 
 namespace troupe::cli {
 

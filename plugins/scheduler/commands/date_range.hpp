@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "core/schedule.hpp"
+#include "core/cron/schedule.hpp"
 
 namespace troupe::cli {
 

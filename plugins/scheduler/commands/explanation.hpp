@@ -4,7 +4,7 @@
 #include <string>
 
 #include "commands/json_output.hpp"
-#include "core/explanation_lines.hpp"
+#include "core/znodes/explanation_lines.hpp"
 
 namespace troupe::cli {
 

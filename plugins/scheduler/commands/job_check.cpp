@@ -9,8 +9,8 @@
 #include "commands/apply_plan.hpp"
 #include "commands/crontab.hpp"
 #include "commands/json_output.hpp"
-#include "core/portable_schedule.hpp"
-#include "core/schedule_warnings.hpp"
+#include "core/cron/portable_schedule.hpp"
+#include "core/cron/schedule_warnings.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "zone_files.hpp"
 

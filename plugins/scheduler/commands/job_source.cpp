@@ -19,7 +19,7 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/crontab.hpp"
 #include "commands/job_keys.hpp"
-#include "core/portable_schedule.hpp"
+#include "core/cron/portable_schedule.hpp"
 #include "zone_files.hpp"
 
 namespace troupe::cli {

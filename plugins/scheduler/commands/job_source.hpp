@@ -9,7 +9,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/config/located.hpp>
 
-#include "core/job.hpp"
+#include "core/runs/job.hpp"
 
 namespace troupe::cli {
 

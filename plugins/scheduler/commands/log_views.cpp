@@ -11,8 +11,8 @@
 
 #include "codec/record_codec.hpp"
 #include "commands/json_output.hpp"
-#include "core/layout.hpp"
-#include "core/task_log.hpp"
+#include "core/znodes/layout.hpp"
+#include "core/znodes/task_log.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/commands/workplace.hpp>
 
-#include "core/records.hpp"
+#include "core/znodes/records.hpp"
 
 namespace troupe::cli {
 

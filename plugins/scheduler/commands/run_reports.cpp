@@ -12,7 +12,7 @@
 #include <troupe/commands/times.hpp>
 
 #include "commands/task_verbs.hpp"
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 
 namespace troupe::cli {
 namespace {

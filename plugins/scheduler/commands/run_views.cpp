@@ -20,7 +20,7 @@
 #include "commands/run_reports.hpp"
 #include "commands/task_verbs.hpp"
 #include "commands/wait_reporter.hpp"
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 
 namespace troupe::cli {
 namespace {

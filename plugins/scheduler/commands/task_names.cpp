@@ -11,7 +11,7 @@
 #include "codec/job_codec.hpp"
 #include "commands/date_range.hpp"
 #include "commands/task_verbs.hpp"
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 #include "zone_files.hpp"
 
 namespace troupe::cli {

@@ -11,7 +11,7 @@
 #include <troupe/commands/workplace.hpp>
 
 #include "client/tasks.hpp"
-#include "core/records.hpp"
+#include "core/znodes/records.hpp"
 
 namespace troupe::cli {
 

@@ -18,10 +18,10 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
-#include "core/job_inputs.hpp"
-#include "core/placement.hpp"
-#include "core/text.hpp"
-#include "core/text_fields.hpp"
+#include "core/assignment/placement.hpp"
+#include "core/runs/job_inputs.hpp"
+#include "core/znodes/text.hpp"
+#include "core/znodes/text_fields.hpp"
 
 namespace troupe::cli {
 namespace {

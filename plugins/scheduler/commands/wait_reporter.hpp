@@ -11,8 +11,8 @@
 
 #include <troupe/client/blocking_session.hpp>
 
-#include "core/layout.hpp"
-#include "core/records.hpp"
+#include "core/znodes/layout.hpp"
+#include "core/znodes/records.hpp"
 
 namespace troupe::cli {
 

@@ -28,7 +28,7 @@
 #include "commands/hidden_variable.hpp"
 #include "commands/task_names.hpp"
 #include "commands/worker_output.hpp"
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/process_launcher.hpp"
 #include "worker/secret_files.hpp"
 #include "worker/takeover_key.hpp"

@@ -5,10 +5,10 @@
 #include <limits>
 #include <list>
 
-#include "core/assignment.hpp"
-#include "core/exact_search.hpp"
-#include "core/min_cost_flow.hpp"
-#include "core/precedence.hpp"
+#include "core/assignment/assignment.hpp"
+#include "core/assignment/exact_search.hpp"
+#include "core/assignment/min_cost_flow.hpp"
+#include "core/assignment/precedence.hpp"
 
 using namespace scheduler;
 

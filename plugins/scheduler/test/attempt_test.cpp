@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 #include <rapidcheck.h>
 
-#include "core/attempt.hpp"
+#include "core/runs/attempt.hpp"
 
 using namespace scheduler;
 

@@ -3,7 +3,7 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 
 using namespace scheduler;
 

@@ -6,7 +6,7 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "core/cron_days.hpp"
+#include "core/cron/cron_days.hpp"
 #include "fuzz/targets.hpp"
 
 namespace {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/dag.hpp"
+#include "core/runs/dag.hpp"
 
 using namespace scheduler;
 

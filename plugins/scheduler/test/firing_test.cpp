@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 #include <rapidcheck.h>
 
-#include "core/firing.hpp"
+#include "core/cron/firing.hpp"
 
 using namespace scheduler;
 

@@ -2,8 +2,8 @@
 
 #include <catch2/catch.hpp>
 
-#include "core/dates.hpp"
-#include "core/text.hpp"
+#include "core/cron/dates.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/work.hpp"
 #include "triggered.hpp"

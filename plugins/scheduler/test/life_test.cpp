@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "begun.hpp"
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/calls/native.hpp"
 
 using namespace scheduler;

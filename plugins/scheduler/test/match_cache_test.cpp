@@ -4,8 +4,8 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "core/assignment.hpp"
-#include "core/spreading.hpp"
+#include "core/assignment/assignment.hpp"
+#include "core/assignment/spreading.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/workers/preempting.hpp"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/assignment.hpp"
+#include "core/assignment/assignment.hpp"
 #include "desk.hpp"
 
 using namespace scheduler;

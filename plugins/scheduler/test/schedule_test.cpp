@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "core/portable_schedule.hpp"
-#include "core/schedule.hpp"
+#include "core/cron/portable_schedule.hpp"
+#include "core/cron/schedule.hpp"
 #include "zone_files.hpp"
 
 using namespace scheduler;

@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "begun.hpp"
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 
 using namespace scheduler;
 using scheduler_tests::begun;

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "begun.hpp"
-#include "core/spreading.hpp"
+#include "core/assignment/spreading.hpp"
 
 using namespace scheduler;
 using scheduler_tests::begun;

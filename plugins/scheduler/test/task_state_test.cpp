@@ -5,7 +5,7 @@
 #include <set>
 #include <tuple>
 
-#include "core/task_state.hpp"
+#include "core/runs/task_state.hpp"
 
 using namespace scheduler;
 

@@ -11,7 +11,7 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/core/secret_masker.hpp"
 #include "worker/secret_files.hpp"
 #include "worker/task_directory.hpp"

@@ -3,7 +3,7 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "fuzz/targets.hpp"
 
 using namespace scheduler;

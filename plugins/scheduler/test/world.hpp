@@ -15,8 +15,8 @@
 
 #include "codec/record_codec.hpp"
 #include "codec/scheduler_caller.hpp"
-#include "core/layout.hpp"
-#include "core/text.hpp"
+#include "core/znodes/layout.hpp"
+#include "core/znodes/text.hpp"
 #include "metrics_scraper.hpp"
 
 namespace scheduler_tests::simulated {

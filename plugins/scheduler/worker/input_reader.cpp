@@ -6,7 +6,7 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
-#include "core/job_inputs.hpp"
+#include "core/runs/job_inputs.hpp"
 
 namespace scheduler::worker {
 namespace {

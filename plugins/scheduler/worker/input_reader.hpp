@@ -8,7 +8,7 @@
 
 #include <troupe/client/session.hpp>
 
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 #include "worker/core/task_inputs.hpp"
 
 namespace scheduler::worker {

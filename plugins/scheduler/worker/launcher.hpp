@@ -6,7 +6,7 @@
 
 #include <kj/async.h>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/core/task_inputs.hpp"
 
 namespace scheduler::worker {

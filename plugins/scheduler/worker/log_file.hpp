@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/log_writer.hpp"
 
 namespace scheduler::worker {

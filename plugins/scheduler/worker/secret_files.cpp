@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 
 namespace scheduler::worker {
 namespace {

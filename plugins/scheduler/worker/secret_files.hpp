@@ -8,7 +8,7 @@
 
 #include <troupe/base/result.hpp>
 
-#include "core/job.hpp"
+#include "core/runs/job.hpp"
 
 namespace scheduler::worker {
 

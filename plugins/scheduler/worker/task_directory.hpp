@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/core/secret_masker.hpp"
 #include "worker/core/task_inputs.hpp"
 

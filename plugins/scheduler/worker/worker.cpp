@@ -5,7 +5,7 @@
 
 #include <troupe/client/recipe.hpp>
 
-#include "core/job_filter.hpp"
+#include "core/assignment/job_filter.hpp"
 #include "worker/input_reader.hpp"
 #include "worker/open_mount.hpp"
 #include "worker/takeover_key.hpp"

@@ -8,7 +8,7 @@
 #include <troupe/base/decision.hpp>
 #include <troupe/base/ids.hpp>
 
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 
 namespace scheduler {
 

@@ -4,8 +4,8 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
-#include "core/job.hpp"
-#include "core/text.hpp"
+#include "core/runs/job.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/calls/rights.hpp"
 
 namespace scheduler {

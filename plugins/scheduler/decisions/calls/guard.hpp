@@ -7,7 +7,7 @@
 
 #include <troupe/base/decision.hpp>
 
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 #include "decisions/nodes/worker_logins.hpp"
 
 namespace scheduler {

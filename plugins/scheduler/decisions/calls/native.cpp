@@ -1,6 +1,6 @@
 #include "decisions/calls/native.hpp"
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/calls/rights.hpp"
 #include "decisions/tasks/watching.hpp"

@@ -4,7 +4,7 @@
 
 #include <troupe/base/text.hpp>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/calls/rights.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/runs.hpp"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/layout.hpp"
+#include "core/znodes/layout.hpp"
 
 namespace scheduler {
 

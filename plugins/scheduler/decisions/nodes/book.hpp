@@ -11,8 +11,8 @@
 
 #include <troupe/base/decision.hpp>
 
-#include "core/layout.hpp"
-#include "core/records.hpp"
+#include "core/znodes/layout.hpp"
+#include "core/znodes/records.hpp"
 #include "decisions/nodes/change_set.hpp"
 #include "decisions/nodes/definition_cache.hpp"
 #include "decisions/nodes/retention_hints.hpp"

@@ -1,8 +1,8 @@
 #include "decisions/nodes/definition_cache.hpp"
 
 #include "codec/job_codec.hpp"
-#include "core/dag.hpp"
-#include "core/job_inputs.hpp"
+#include "core/runs/dag.hpp"
+#include "core/runs/job_inputs.hpp"
 
 namespace scheduler {
 

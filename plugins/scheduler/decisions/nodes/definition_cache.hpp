@@ -8,8 +8,8 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "core/job.hpp"
-#include "core/readiness.hpp"
+#include "core/runs/job.hpp"
+#include "core/runs/readiness.hpp"
 
 namespace scheduler {
 

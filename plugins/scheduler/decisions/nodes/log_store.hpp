@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/task_log.hpp"
+#include "core/znodes/task_log.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

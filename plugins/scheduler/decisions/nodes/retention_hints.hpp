@@ -8,7 +8,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "core/schedule.hpp"
+#include "core/cron/schedule.hpp"
 
 namespace scheduler {
 

@@ -1,11 +1,11 @@
-/// Applies `admit` (core/admission.hpp) to a job's znodes. Every run is created here, and gets its
+/// Applies `admit` (admission.hpp) to a job's znodes. Every run is created here, and gets its
 /// turn here. Waiting runs and queued fire times form one line, in the order of their arrival.
 #pragma once
 
 #include <string>
 #include <string_view>
 
-#include "core/admission.hpp"
+#include "core/runs/admission.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

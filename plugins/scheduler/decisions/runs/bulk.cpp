@@ -4,7 +4,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "core/repair_plan.hpp"
+#include "core/runs/repair_plan.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/deleting.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/dependency.hpp"
+#include "core/runs/dependency.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/queries.hpp"

@@ -4,7 +4,7 @@
 #include <array>
 #include <charconv>
 
-#include "core/explanation_lines.hpp"
+#include "core/znodes/explanation_lines.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/history.hpp"
 #include "decisions/runs/runs.hpp"

@@ -8,7 +8,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "core/repair_plan.hpp"
+#include "core/runs/repair_plan.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"

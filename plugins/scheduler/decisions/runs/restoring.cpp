@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/runs.hpp"
 #include "decisions/tasks/life.hpp"

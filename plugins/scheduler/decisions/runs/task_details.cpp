@@ -1,6 +1,6 @@
 #include "decisions/runs/task_details.hpp"
 
-#include "core/job_inputs.hpp"
+#include "core/runs/job_inputs.hpp"
 
 namespace scheduler {
 

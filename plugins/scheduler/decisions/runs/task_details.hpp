@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "core/masking_rule.hpp"
+#include "core/runs/masking_rule.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

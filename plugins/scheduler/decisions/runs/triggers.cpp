@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "core/firing.hpp"
+#include "core/cron/firing.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/eviction.hpp"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "core/firing.hpp"
+#include "core/cron/firing.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "core/attempt.hpp"
-#include "core/dates.hpp"
-#include "core/job_inputs.hpp"
-#include "core/spreading.hpp"
-#include "core/text.hpp"
+#include "core/assignment/spreading.hpp"
+#include "core/cron/dates.hpp"
+#include "core/runs/attempt.hpp"
+#include "core/runs/job_inputs.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/restoring.hpp"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "core/task_log.hpp"
+#include "core/znodes/task_log.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "core/attempt.hpp"
+#include "core/runs/attempt.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/triggers.hpp"
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "core/attempt.hpp"
-#include "core/text.hpp"
+#include "core/runs/attempt.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

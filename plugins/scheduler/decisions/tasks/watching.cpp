@@ -5,8 +5,8 @@
 
 #include <troupe/base/znode_path.hpp>
 
-#include "core/attempt.hpp"
-#include "core/text.hpp"
+#include "core/runs/attempt.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"

@@ -6,7 +6,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
-#include "core/assignment.hpp"
+#include "core/assignment/assignment.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/bulk.hpp"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/worker_index.hpp"
+#include "core/assignment/worker_index.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

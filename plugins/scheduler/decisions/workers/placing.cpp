@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "core/precedence.hpp"
-#include "core/spreading.hpp"
+#include "core/assignment/precedence.hpp"
+#include "core/assignment/spreading.hpp"
 
 namespace scheduler {
 

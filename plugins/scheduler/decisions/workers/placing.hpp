@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "core/assignment.hpp"
+#include "core/assignment/assignment.hpp"
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/ready_index.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/assignment.hpp"
+#include "core/assignment/assignment.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/roster.hpp"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/job_inputs.hpp"
-#include "core/text.hpp"
+#include "core/runs/job_inputs.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/tasks/suspects.hpp"
 #include "decisions/workers/worker_access.hpp"
 

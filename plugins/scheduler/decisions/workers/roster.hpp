@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/worker_index.hpp"
+#include "core/assignment/worker_index.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

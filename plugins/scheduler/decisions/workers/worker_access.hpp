@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "core/job_filter.hpp"
+#include "core/assignment/job_filter.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

@@ -9,8 +9,8 @@
 
 #include <troupe/testing/sim_host.hpp>
 
-#include "core/job.hpp"
-#include "core/layout.hpp"
+#include "core/runs/job.hpp"
+#include "core/znodes/layout.hpp"
 #include "decisions/tasks/speaking.hpp"
 
 namespace scheduler_tests {

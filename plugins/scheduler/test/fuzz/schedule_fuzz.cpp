@@ -2,7 +2,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "core/schedule_warnings.hpp"
+#include "core/cron/schedule_warnings.hpp"
 #include "targets.hpp"
 
 void scheduler_tests::fuzz_schedule(std::string_view input) {

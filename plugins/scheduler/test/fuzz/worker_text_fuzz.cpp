@@ -1,6 +1,6 @@
 #include <troupe/base/check.hpp>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "targets.hpp"
 
 void scheduler_tests::fuzz_worker_text(std::string_view input) {

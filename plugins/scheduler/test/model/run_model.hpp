@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/records.hpp"
+#include "core/znodes/records.hpp"
 
 namespace scheduler_model {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/core/task_inputs.hpp"
 
 namespace scheduler::worker {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/text.hpp"
+#include "core/znodes/text.hpp"
 #include "worker/core/task_inputs.hpp"
 
 namespace scheduler::worker {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/task_log.hpp"
+#include "core/znodes/task_log.hpp"
 #include "worker/core/attempt_table.hpp"
 
 namespace scheduler::worker {

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/job.hpp"
-#include "core/masking_rule.hpp"
+#include "core/runs/job.hpp"
+#include "core/runs/masking_rule.hpp"
 
 namespace scheduler::worker {
 

@@ -5,9 +5,9 @@
 #include <map>
 #include <string>
 
-#include "core/masking_rule.hpp"
-#include "core/schedule.hpp"
-#include "core/task_state.hpp"
+#include "core/cron/schedule.hpp"
+#include "core/runs/masking_rule.hpp"
+#include "core/runs/task_state.hpp"
 
 namespace scheduler::worker {
 

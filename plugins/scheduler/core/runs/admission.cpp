@@ -1,0 +1,79 @@
+#include "core/runs/admission.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/check.hpp>
+
+namespace scheduler {
+namespace {
+
+bool is_droppable(run_source source) {
+  return source == run_source::fire_time || source == run_source::follows ||
+         source == run_source::event;
+}
+
+admission apply_overlap(const overlap_rules& rules, const job_load& load, bool is_fire_time) {
+  if (rules.policy == overlap_policy::allow) {
+    if (load.active < rules.most_active) return admission::start;
+    return is_fire_time ? admission::drop : admission::hold;
+  }
+  if (load.is_idle()) return admission::start;
+  if (rules.policy != overlap_policy::queue && !load.catching_up)
+    return rules.policy == overlap_policy::forbid ? admission::drop : admission::replace;
+  if (!is_fire_time) return admission::hold;
+  const auto limit = load.catching_up ? max_delayed_fire_times : rules.most_queued;
+  return load.queued < limit ? admission::enqueue : admission::drop;
+}
+
+admission choose_admission(const overlap_rules& rules, const job_load& load,
+                           const admission_request& request) {
+  const bool may_overlap = rules.policy == overlap_policy::allow || request.now;
+  const bool is_at_limit = load.active >= rules.most_active;
+  const auto in_turn = [&](admission if_it_cannot_wait) {
+    if (may_overlap || load.is_idle()) return admission::start;
+    return load.can_wait ? admission::wait : if_it_cannot_wait;
+  };
+  switch (request.source) {
+  case run_source::fire_time:
+  case run_source::follows:
+  case run_source::event:
+    if (request.has_replaced) return in_turn(admission::start);
+    return apply_overlap(rules, load, request.source == run_source::fire_time);
+  case run_source::failure:
+    return is_at_limit ? admission::hold : in_turn(admission::hold);
+  case run_source::manual:
+    return is_at_limit ? admission::refuse : in_turn(admission::start);
+  case run_source::backfill:
+    if (load.backfills >= std::min<std::size_t>(load.max_backfills, rules.most_active))
+      return admission::hold;
+    return in_turn(admission::hold);
+  case run_source::repair:
+    return in_turn(admission::start);
+  case run_source::queued_time:
+    if (may_overlap && is_at_limit) return admission::hold;
+    break;
+  case run_source::waiting_run:
+    break;
+  }
+  return may_overlap || !load.is_executing() ? admission::start : admission::hold;
+}
+
+}  // namespace
+
+admission admit(const overlap_rules& rules, const job_load& load,
+                const admission_request& request) {
+  TROUPE_CHECK(load.executing + load.waiting <= load.active + load.backfills,
+               "a job's load counts a run twice");
+  TROUPE_CHECK(!request.now || !is_droppable(request.source), "only an operator overrides overlap");
+  const auto verdict = choose_admission(rules, load, request);
+  TROUPE_CHECK(verdict != admission::start || !load.is_executing() || request.now ||
+                   rules.policy == overlap_policy::allow || !load.can_wait,
+               "a job would execute two runs at once");
+  TROUPE_CHECK(is_droppable(request.source) ||
+                   (verdict != admission::drop && verdict != admission::replace),
+               "a run that has to wait its turn is dropped, or replaces another");
+  TROUPE_CHECK(verdict != admission::wait || load.can_wait, "a run waits below feature level 5");
+  return verdict;
+}
+
+}  // namespace scheduler

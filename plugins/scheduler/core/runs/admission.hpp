@@ -1,0 +1,59 @@
+/// Decides what becomes of a request for a run, from any source.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "core/cron/firing.hpp"
+
+namespace scheduler {
+
+enum class run_source : std::uint8_t {
+  fire_time,
+  follows,
+  event,    ///< A znode below `events/JOB`, from a trigger or a client.
+  failure,  ///< The event of another job's `on_failure`.
+  manual,
+  backfill,
+  repair,       ///< A repair of a finished run.
+  queued_time,  ///< A fire time that got `enqueue`, and is first in line.
+  waiting_run,  ///< A run that got `wait`, and is first in line.
+};
+
+/// A job's unfinished runs and queued fire times.
+struct job_load {
+  std::size_t active = 0;     ///< The runs that count for `max_active`: all but backfills.
+  std::size_t executing = 0;  ///< The runs that have their turn, without overlapping backfills.
+  std::size_t waiting = 0;
+  std::size_t queued = 0;
+  std::size_t backfills = 0, max_backfills = 0;
+  bool catching_up = false;  ///< A backfill has delayed the job's other runs.
+  bool can_wait = true;      ///< False while a leader of release 0.4 could strand a waiting run.
+  bool is_stopping = false;  ///< Workers may still run the tasks of a deleted run.
+
+  [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
+  [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }
+};
+
+enum class admission : std::uint8_t {
+  start,
+  wait,     ///< The run is created, and starts no task before its turn.
+  enqueue,  ///< The fire time joins the job's queue.
+  hold,     ///< The request stays with its source, which offers it again.
+  replace,  ///< The caller cancels the runs that `replace` does not spare, and asks again.
+  drop,     ///< The request starts no run, and `explain` names it.
+  refuse,   ///< The caller gets an error.
+};
+
+struct admission_request {
+  run_source source = run_source::manual;
+  bool now = false;           ///< An operator has overridden `overlap`.
+  bool has_replaced = false;  ///< The caller has acted on the answer `replace`.
+};
+
+/// The limit of queued fire times while a job catches up.
+inline constexpr std::size_t max_delayed_fire_times = 1'000;
+
+admission admit(const overlap_rules& rules, const job_load& load, const admission_request& request);
+
+}  // namespace scheduler

@@ -1,0 +1,218 @@
+#include "core/runs/job.hpp"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "core/runs/dag.hpp"
+#include "core/runs/job_inputs.hpp"
+
+namespace scheduler {
+
+namespace {
+
+using troupe::failure;
+
+bool is_length(duration value) { return value >= 0 && value <= max_duration; }
+
+// Not `quoted`: a std::string argument would select std::quoted.
+std::string quote(std::string_view text) { return "\"" + std::string{text.substr(0, 80)} + "\""; }
+
+std::string bad_name(std::string_view what, std::string_view name) {
+  return "has the invalid " + std::string{what} + " " + quote(name) +
+         "; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
+}
+
+/// Empty if nothing is wrong.
+std::string problem_of_needs(const demand& needs) {
+  if (needs.needs.size() > 16 || needs.labels.size() > 16) {
+    return "needs more than 16 resources or labels; remove some";
+  }
+  for (const auto& [name, amount] : needs.needs) {
+    if (!is_name(name)) return bad_name("resource name", name);
+    if (amount < 0 || amount > (std::int64_t{1} << 50)) {
+      return "needs " + std::to_string(amount) + " of " + name + "; write 0 to 2^50";
+    }
+  }
+  if (needs.costs.size() > 64) return "has costs for more than 64 labels; remove some";
+  for (const auto& [label, cost] : needs.costs) {
+    if (!is_name(label)) return bad_name("label", label);
+    if (cost < 0 || cost > most_cost) return "has a cost that is out of range; write 0 to 10000";
+  }
+  for (const auto& label : needs.labels)
+    if (!is_name(label)) return bad_name("label", label);
+  for (const auto* name : {&needs.apart, &needs.pool, &needs.spread})
+    if (!name->empty() && !is_name(*name)) return bad_name("anti_affinity, pool or spread", *name);
+  return {};
+}
+
+std::string problem_of_limits(const task_definition& task) {
+  const auto& limits = task.limits;
+  for (const auto length :
+       {task.delay, limits.schedule_to_start, limits.start_to_close, limits.schedule_to_close,
+        limits.heartbeat, task.retry.backoff, task.retry.longest_backoff, task.promise})
+    if (!is_length(length))
+      return "has a duration that is negative or over ten years; write 0 to ten years";
+  if (task.retry.most_attempts == 0 || task.retry.most_attempts > 1000) {
+    return "has max_attempts " + std::to_string(task.retry.most_attempts) + "; write 1 to 1000";
+  }
+  if (task.retry.growth_percent < 100 || task.retry.growth_percent > 1000) {
+    return "has a growth_percent that is out of range; write 100 to 1000";
+  }
+  if (task.retry.errors.size() > 32) return "has more than 32 error rules; remove some";
+  return {};
+}
+
+std::string problem_of(const task_definition& task) {
+  if (task.payload.size() > most_payload) {
+    return "has a payload of " + std::to_string(task.payload.size()) + " bytes; at most " +
+           std::to_string(most_payload) + " are allowed, so move the content to a file";
+  }
+  if (task.command.size() > most_payload) {
+    return "has a command of " + std::to_string(task.command.size()) + " bytes; at most " +
+           std::to_string(most_payload) + " are allowed, so move the content to a file";
+  }
+  if (task.command.find('\0') != std::string::npos)
+    return "has a command with a zero byte; remove that byte";
+  if (task.priority < least_priority || task.priority > most_priority) {
+    return "has priority " + std::to_string(task.priority) + "; write 0 (lowest) to 9 (highest)";
+  }
+  if (task.weight == 0 || task.weight > 1000)
+    return "has a weight that is out of range; write 1 to 1000";
+  if (task.most_items > most_tasks) return "has a max_items above the limit of 1000; lower it";
+  if (task.shards > 0 && !task.each_of.empty()) {
+    return "has both shards and for_each; remove one of them";
+  }
+  if (auto problem = problem_of_limits(task); !problem.empty()) return problem;
+  return problem_of_needs(task.needs);
+}
+
+std::string problem_of_upstream(const task_definition& task, const std::set<std::string>& names) {
+  std::set<std::string> seen;
+  for (const auto& before : task.upstream) {
+    if (!names.contains(before))
+      return "depends on " + quote(before) +
+          ", which is not a task of this job; correct its depends_on";
+    if (!seen.insert(before).second) return "depends on " + quote(before) + " twice; name it once";
+  }
+  if (!task.near.empty() && !seen.contains(task.near)) {
+    return "is near " + quote(task.near) + ", which is not in its depends_on; add it there";
+  }
+  if (!task.each_of.empty() && !seen.contains(task.each_of)) {
+    return "has for_each " + quote(task.each_of) + ", which is not in its depends_on; add it there";
+  }
+  return {};
+}
+
+std::string problem_of(const job_definition& job) {
+  if (!is_name(job.name)) return "it " + bad_name("name", job.name);
+  if (job.tasks.empty() || job.tasks.size() > most_tasks) {
+    return "it has " + std::to_string(job.tasks.size()) + " tasks; write 1 to " +
+           std::to_string(most_tasks);
+  }
+  if (tasks_at_first(job) > most_tasks) {
+    return "it has more than " + std::to_string(most_tasks) +
+           " tasks, shards included; use fewer shards, or split the job";
+  }
+  for (const auto length : {job.spread, job.misfire.tolerance, job.misfire.start_deadline,
+                            job.grace, job.cancel_grace, job.promise})
+    if (!is_length(length))
+      return "it has a duration that is negative or over ten years; write 0 to ten years";
+  if (job.misfire.most_missed > 100) return "max_missed is above the limit of 100; lower it";
+  if (job.overlap.most_active == 0 || job.overlap.most_active > 100 ||
+      job.overlap.most_queued > 100) {
+    return "max_active must be 1 to 100, and max_queued 0 to 100";
+  }
+  if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660; lower it";
+  if (job.follows.size() > most_followed) {
+    return "it follows more than " + std::to_string(most_followed) + " jobs; remove some";
+  }
+  for (std::size_t i = 0; i < job.follows.size(); ++i) {
+    if (!is_name(job.follows[i])) return "`follows` " + bad_name("job name", job.follows[i]);
+    if (std::count(job.follows.begin(), job.follows.end(), job.follows[i]) > 1) {
+      return "it follows " + quote(job.follows[i]) + " twice; name it once";
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+std::size_t tasks_at_first(const job_definition& job) noexcept {
+  auto tasks = job.tasks.size();
+  for (const auto& one : job.tasks)
+    tasks += one.shards;
+  return tasks;
+}
+
+std::string_view first_key_of_level_4(const job_definition& job) noexcept {
+  if (!job.env.empty()) return "env";
+  if (!job.secrets.empty()) return "secrets";
+  for (const auto& task : job.tasks) {
+    if (!task.env.empty()) return "env";
+    if (!task.secrets.empty()) return "secrets";
+  }
+  if (!job.parameters.empty()) return "parameters";
+  if (!job.skip_dates.empty()) return "skip_dates";
+  if (job.on_failure != failure_action{}) return "on_failure";
+  return job.job_set.empty() ? "" : "job_set";
+}
+
+std::string_view first_key_of_level_5(const job_definition& job) noexcept {
+  for (const auto& task : job.tasks) {
+    if (task.wait_for_children) return "wait_for_children";
+    if (task.cron_environment) return "cron_environment";
+    if (task.strict_secrets || job.strict_secrets) return "strict_secrets";
+  }
+  if (!job.on_failure.receiver.empty()) return "on_failure.receiver";
+  return job.unique_keys ? "unique_keys" : "";
+}
+
+troupe::result<bool> check_job(const job_definition& job) {
+  const auto name = "job " + quote(job.name) + ": ";
+  if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};
+  std::set<std::string> names;
+  for (const auto& task : job.tasks) {
+    if (!is_name(task.name)) return failure{name + "a task " + bad_name("name", task.name)};
+    if (!names.insert(task.name).second) {
+      return failure{name + "two tasks are named " + quote(task.name) + "; rename one of them"};
+    }
+  }
+  for (const auto& task : job.tasks) {
+    auto problem = problem_of(task);
+    if (problem.empty()) problem = problem_of_upstream(task, names);
+    if (!problem.empty()) return failure{name + "the task " + quote(task.name) + " " + problem};
+  }
+  if (auto problem = problem_of_inputs(job); !problem.empty()) return failure{name + problem};
+  if (const auto cycle = find_cycle(job.tasks)) {
+    std::string text = name + "its dependencies form a cycle: ";
+    for (std::size_t i = 0; i < cycle->size(); ++i)
+      text += (i == 0 ? "" : " -> ") + (*cycle)[i];
+    return failure{text + "; remove one of these dependencies"};
+  }
+  return true;
+}
+
+troupe::result<bool> check_new_job(const job_definition& job) {
+  if (auto checked = check_job(job); !checked) return checked;
+  for (const auto& task : job.tasks) {
+    for (const auto& rule : task.retry.errors) {
+      if (is_length(rule.backoff)) continue;
+      return failure{"job " + quote(job.name) + ": the task " + quote(task.name) +
+                     " has a backoff for the error class " + quote(rule.error_class) +
+                     " that is negative or over ten years; write 0 to ten years"};
+    }
+    if (task.each_of.empty()) continue;
+    const auto many = std::any_of(job.tasks.begin(), job.tasks.end(), [&](const auto& one) {
+      return one.name == task.each_of && (one.shards > 0 || !one.each_of.empty());
+    });
+    if (!many) continue;
+    return failure{"job " + quote(job.name) + ": the task " + quote(task.name) + " has for_each " +
+                   quote(task.each_of) +
+                   ", which is fanned out itself and so has no items; add a task between them that "
+                   "produces the items"};
+  }
+  return true;
+}
+
+}  // namespace scheduler

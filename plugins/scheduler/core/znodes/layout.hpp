@@ -1,0 +1,96 @@
+/// Where everything is in the tree.
+///
+///     <root>/jobs/<job>                      which definition counts
+///           /jobs/<job>/<revision>           a definition; never changes
+///           /triggers                        the fence with which new jobs begin; lost fire times
+///           /triggers/<job>                  when it is due, which runs are active
+///           /triggers/<job>/dropped          instants that became no runs
+///           /runs/<job>/<run>                a run
+///           /runs/<job>/<run>/<task>         a task
+///           /runs/<job>/<run>/~params        what the run was given
+///           /runs/<job>/<run>/~bulk          progress of a cancellation, rerun or deletion
+///           /workers/<worker>                ephemeral, written by the worker
+///           /inbox/<worker>                  what it has
+///           /inbox/<worker>/<assignment>     a task that it has; text
+///           /inbox/<worker>/<assignment>/report  what it says about it; text
+///           /ready/<class>/<priority>/<chunk>/<task>   an index
+///           /timers/<bucket>/<chunk>/<who>             an index
+///           /events/<job>/<key>              written by plain clients: begins a run
+///           /once/<name>                     who did what once
+///           /pools/<pool>                    limits
+///           /history/<job>                   up to where runs were evicted
+///           /history/<job>/<yyyymmdd>/<run>  what became of it; also <yyyymmdd>-0001, ...
+///           /asked/<session>                 ephemeral; answers to calls that may be made again
+///                                            (persistent for calls without a session)
+///           /.sdk/logs, /.sdk/logs-by-age    the output of attempts; closed to clients
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/cron/schedule.hpp"
+
+namespace scheduler {
+
+/// Names a task: nightly, 20261122T050000Z, pack or pack~7 (the eighth of many).
+struct task_name {
+  std::string job, run, task;
+  bool operator==(const task_name&) const = default;
+};
+
+/// The name of an assignment, and of a task in the indexes: job.run.task. Also the key by which a
+/// worker makes its outside effects idempotent.
+inline std::string entry_of(const task_name& task) {
+  return task.job + "." + task.run + "." + task.task;
+}
+/// Nothing for other texts.
+std::optional<task_name> task_of(std::string_view entry);
+
+/// The name of the run for an instant: 20261122T050000Z, with milliseconds where they are not
+/// zero. Equal instants have equal names, so firing twice is found out.
+std::string run_of(instant due);
+/// The name of the run that somebody asked for with a key of their own.
+std::string run_of_key(std::string_view key);
+/// The instant of a run that `run_of` named; nothing for other names.
+std::optional<instant> due_of(std::string_view run);
+/// Whether something may be a run's name.
+bool is_run(std::string_view text) noexcept;
+/// The folder of a day: 20261122.
+std::string day_of(instant when);
+
+/// The name of the pool of all tasks.
+inline constexpr std::string_view all_tasks = "~all";
+
+/// The name of a run's `bulk_record`.
+inline constexpr std::string_view bulk_znode = "~bulk";
+
+/// The paths below a root, which is the mount of the recipe.
+class layout {
+public:
+  explicit layout(std::string root) : root_(std::move(root)) {}
+
+  [[nodiscard]] const std::string& root() const noexcept { return root_; }
+  [[nodiscard]] std::string folder(std::string_view name) const;
+  [[nodiscard]] std::string job(std::string_view job) const;
+  [[nodiscard]] std::string definition(std::string_view job, std::uint32_t revision) const;
+  [[nodiscard]] std::string trigger(std::string_view job) const;
+  [[nodiscard]] std::string dropped(std::string_view job) const;
+  [[nodiscard]] std::string runs(std::string_view job) const;
+  [[nodiscard]] std::string run(std::string_view job, std::string_view run) const;
+  [[nodiscard]] std::string bulk(std::string_view job, std::string_view run) const;
+  [[nodiscard]] std::string task(const task_name& task) const;
+  [[nodiscard]] std::string worker(std::string_view worker) const;
+  [[nodiscard]] std::string inbox(std::string_view worker) const;
+  [[nodiscard]] std::string assignment(std::string_view worker, const task_name& task) const;
+  [[nodiscard]] std::string pool(std::string_view pool) const;
+  [[nodiscard]] std::string events(std::string_view job) const;
+  [[nodiscard]] std::string once(std::string_view name) const;
+  [[nodiscard]] std::string history(std::string_view job) const;
+
+private:
+  std::string root_;
+};
+
+}  // namespace scheduler

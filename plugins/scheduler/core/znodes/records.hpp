@@ -1,0 +1,251 @@
+/// What the scheduler remembers, one struct per kind of node (layout.hpp). All times are in
+/// milliseconds since the Unix epoch; 0 means "not". The times of tasks and their attempts are
+/// elapsed time, and all others are calendar time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/assignment/placement.hpp"
+#include "core/runs/dropped.hpp"
+#include "core/runs/job.hpp"
+#include "core/runs/task_state.hpp"
+
+namespace scheduler {
+
+/// jobs/<job>: which of its definitions counts.
+struct job_record {
+  std::uint32_t revision = 0;  ///< the newest
+  bool paused = false;
+  bool deleted = false;                ///< what is left of it goes in pieces
+  std::vector<std::string> followers;  ///< jobs whose runs follow those of this one
+  bool operator==(const job_record&) const = default;
+};
+
+/// How clock steps and pauses affect a job's fire times.
+struct schedule_gaps {
+  duration clock_offset = 0;   ///< The sum of the steps that the schedule has followed.
+  instant missed_until = 0;    ///< Fire times up to here are missed, whatever the tolerance.
+  instant repeated_until = 0;  ///< Fire times up to here come again after a step backwards.
+  instant stepped_at = 0;      ///< When the newest step forwards was noticed.
+  duration step = 0;           ///< The size of that step.
+  bool operator==(const schedule_gaps&) const = default;
+};
+
+struct backfill_options {
+  bool now = false;    ///< The runs neither wait for the job's other runs, nor delay them.
+  bool force = false;  ///< The range includes the fire times that may have run without a record.
+  std::string user = {};
+  bool operator==(const backfill_options&) const = default;
+};
+
+/// triggers/<job>: when it is due, and which of its runs are not over.
+struct trigger_record {
+  instant last = 0;                 ///< the newest instant that was dealt with
+  instant next = 0;                 ///< the next one; 0: none
+  std::vector<std::string> active;  ///< runs, oldest first
+  std::vector<instant> queued;      ///< instants that wait for a run to end
+  instant backfill_from = 0;        ///< the next instant of a range that is made up for; 0: none
+  instant backfill_until = 0;
+  std::uint32_t backfill_active = 0;   ///< of its runs, so many at a time
+  std::string timer;                   ///< the path of its entry among the timers; empty: none
+  std::vector<std::string> following;  ///< runs of other jobs that are to be followed
+  /// Of the tasks of new runs. Runs that are gone had none above it, so that whoever still works on
+  /// one of them has no right to another one with the same name.
+  std::uint64_t fence = 1;
+  schedule_gaps gaps = {};
+  std::string newest_finished = {};  ///< Of the finished runs, the one that began last.
+  instant newest_begun = 0;          ///< When that run began.
+  bool failing = false;              ///< That run has failed.
+  instant last_success = 0;          ///< When a run last ended with success.
+  bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
+  backfill_options backfill = {};
+  instant stopping_until = 0;  ///< Workers may still run a deleted run's tasks; elapsed time.
+  /// In the parent znode: the end of the newest lost interval. In a job's znode: the parent's
+  /// value when the job's newest backfill began.
+  instant lost_until = 0;
+  std::vector<instant> held = {};  ///< Fire times that may have run in a lost interval; ascending.
+  bool operator==(const trigger_record&) const = default;
+};
+
+/// The numbers are those of schemas/scheduler.capnp.
+enum class run_state : std::uint8_t { active, succeeded, failed, cancelled };
+enum class run_cause : std::uint8_t { trigger, request, backfill, upstream, event };
+
+/// runs/<job>/<run>.
+struct run_record {
+  std::uint32_t revision = 0;  ///< of the job's definition
+  instant due = 0;             ///< the instant that it stands for
+  instant begun = 0;
+  instant ended = 0;
+  run_state state = run_state::active;
+  run_cause cause = run_cause::trigger;
+  std::uint32_t tasks = 0;  ///< also those that came from items
+  std::uint32_t over = 0;
+  std::uint32_t failed = 0;  ///< dead
+  std::uint32_t cancelled = 0;
+  bool withdrawn = false;  ///< cancelled: workers are asked to give up what they have of it
+  bool overdue = false;    ///< it is later than promised, and that was told
+  std::string timer = {};  ///< Path of the timer of its SLA, or of a refused announcement.
+  /// Set once the run stays beyond `keep_runs` (history.hpp): its end, in elapsed time.
+  instant retained_end = 0;
+  instant repaired = 0;    ///< When a repair last made it active again, in elapsed time.
+  bool announced = false;  ///< It had failed before that repair, and no task has died since.
+  bool waiting = false;    ///< It is active, but starts no task before its turn (admission.hpp).
+  bool overlaps = false;   ///< It belongs to a backfill that does not take turns.
+  bool handles_failure = false;  ///< Another job's `on_failure` has started it.
+  instant released = 0;          ///< When it last stopped waiting, in elapsed time.
+  std::string started_by = {}, repaired_by = {};  ///< Users; empty without a login.
+  bool operator==(const run_record&) const = default;
+};
+
+/// The numbers are stored. A rerun first resets its tasks to BLOCKED, and then releases them.
+enum class bulk_phase : std::uint8_t { cancel, reset, release, remove };
+
+/// A repair's action on one task of the definition and its items. The numbers are stored.
+enum class repair_step : std::uint8_t {
+  keep,
+  unsuccessful,   ///< Repeats those that have ended without success.
+  skipped,        ///< Repeats those that a dependency rule has skipped.
+  all,            ///< Repeats all; a fanned-out task waits for its upstream tasks again.
+  new_items,      ///< Like `all`, but deletes the items, because their source is repeated.
+  succeed_items,  ///< Marks the dead and cancelled items as succeeded.
+  skip_items,     ///< Skips the dead and cancelled items.
+  drop_items,     ///< Deletes the items, and keeps the outcome of their group. Needs level 5.
+};
+inline constexpr std::size_t repair_steps = 8;
+
+/// runs/<job>/<run>/~bulk: an operation on the whole run that takes several transactions. It has a
+/// znode of its own because a leader of release 0.1.0 would drop new fields of the run's record.
+struct bulk_record {
+  bulk_phase phase = bulk_phase::cancel;
+  reason why = reason::cancel_requested;  ///< The reason that cancelled tasks get.
+  std::uint32_t definition = 0;           ///< Earlier tasks of the job's definition are done.
+  std::uint32_t position = 0;             ///< How many of that task and its items are done.
+  /// Each task has a step for `reset`. Empty means `unsuccessful`; other plans need level 4.
+  std::vector<repair_step> plan = {};
+  bool operator==(const bulk_record&) const = default;
+};
+
+/// One attempt of a task, for its history.
+struct attempt_record {
+  std::uint32_t number = 0;
+  std::uint64_t fence = 0;
+  std::string worker;
+  instant assigned = 0;
+  instant started = 0;
+  instant ended = 0;
+  reason why = reason::created;  ///< how it ended
+  std::string error;
+  std::string explanation;  ///< why this worker: the alternatives with their scores
+  std::string log = {};     ///< where the worker keeps what it wrote meanwhile, in its own words
+  std::string note = {};    ///< The worker's remark, such as that it has masked the result.
+  bool operator==(const attempt_record&) const = default;
+};
+/// Older ones are forgotten.
+inline constexpr std::size_t most_attempts_kept = 10;
+
+/// runs/<job>/<run>/<task>. What does not change is in the job's definition.
+struct task_record {
+  task_state state = task_state::blocked;
+  reason why = reason::created;
+  std::uint32_t definition = 0;  ///< number of its definition in the job
+  std::uint32_t attempt = 0;     ///< 0 before the first
+  std::uint32_t losses = 0;      ///< attempts whose worker was lost
+  /// Attempts that do not count: losses, what was given back or taken away, those before a rerun.
+  std::uint32_t forgiven = 0;
+  std::uint64_t fence = 1;  ///< only who has this one may say anything about the task
+  std::int32_t priority = 0;
+  instant first_ready = 0;                  ///< schedule-to-close counts from here
+  instant ready = 0;                        ///< schedule-to-start counts from here
+  instant until = 0;                        ///< end of SCHEDULED, RETRY_WAIT, LOST and CANCELLING
+  instant heartbeat = 0;                    ///< the last sign of life
+  task_state before = task_state::blocked;  ///< PAUSED: where it comes back to
+  upstream_counts upstream;
+  std::uint32_t items = 0;  ///< of a task that is many: how many; its own record waits for them
+  bool expanded = false;    ///< it is many, and they exist
+  std::string item;         ///< of one of many: its item
+  std::string progress;     ///< what the worker said last
+  std::string result;       ///< of SUCCEEDED
+  std::string place;        ///< the path of its entry among the ready ones; empty: none
+  std::string timer;        ///< the path of its entry among the timers; empty: none
+  std::vector<attempt_record> attempts;  ///< oldest first; the last one is the present one
+  bool overdue = false;                  ///< it is later than promised, and that was told
+  /// It is many, and they have yet to go, be skipped or be cancelled; its timer is due.
+  bool behind = false;
+  /// A repair repeats the inputs of its current attempt, or of the items of this ended group.
+  bool stale = false;
+  bool operator==(const task_record&) const = default;
+};
+inline constexpr std::size_t most_result = 64 * 1024;  ///< bytes
+inline constexpr std::size_t most_item = 4 * 1024;     ///< bytes
+inline constexpr std::size_t max_note_bytes = 256;
+inline constexpr std::size_t most_words = 1024;        ///< bytes of an error or of progress
+
+/// workers/<id>, ephemeral and written by the worker: text that a plain client can write.
+struct worker_record {
+  std::uint32_t slots = 1;
+  std::int64_t load = 0;  ///< what it has to do beside our tasks
+  resources capacity;
+  std::vector<std::string> labels;
+  bool draining = false;  ///< it takes no new tasks
+  std::vector<std::string> jobs = {};  ///< The patterns of `job_filter::named`.
+  std::vector<std::string> features = {};  ///< Such as `env`, and its `worker_kind`.
+  bool operator==(const worker_record&) const = default;
+};
+
+/// inbox/<worker>: what the worker has.
+struct holding_record {
+  std::uint64_t session = 0;  ///< the worker's, when it was last seen
+  bool gone = false;          ///< its session ended; what it had is being taken back
+  std::uint32_t tasks = 0;
+  std::int64_t load = 0;
+  resources used;
+  std::vector<std::string> apart;
+  /// It says when it begins a task; only then is it known which of them wait.
+  bool begins = false;
+  resources spread = {};  ///< tasks by their groups (spreading.hpp)
+  std::vector<std::string> users = {};  ///< The users of access control that `session` belongs to.
+  bool is_unrestricted = false;         ///< The session has every grant.
+  bool operator==(const holding_record&) const = default;
+};
+
+/// ready/<class>: tasks of a job that ask for the same; <class> is the job, a hash of this, and the
+/// `class_suffix` of `needs.kind`.
+struct class_record {
+  std::string job;
+  demand needs;
+  std::uint32_t weight = 1;
+  std::string obstacle;  ///< why none of them could be placed when it was last tried
+  bool operator==(const class_record&) const = default;
+};
+
+/// history/<job>: up to where the history has gaps, because runs were evicted. Needs level 5.
+struct eviction_record {
+  instant fire_time = 0;  ///< The newest fire time whose run was evicted.
+  instant keyed_end = 0;  ///< The latest end of an evicted run that had a key.
+  instant at = 0;         ///< The last eviction, in elapsed time.
+  bool operator==(const eviction_record&) const = default;
+};
+
+/// once/<name>: the newest slot that somebody has, and who.
+struct once_record {
+  std::int64_t slot = 0;
+  std::uint64_t session = 0;
+  instant at = 0;
+  bool operator==(const once_record&) const = default;
+};
+
+/// Of a pool that is only counted.
+inline constexpr std::uint32_t no_limit = 0xffff'ffff;
+
+/// pools/<pool>; pools/~all is about all tasks.
+struct pool_record {
+  std::uint32_t limit = 0;  ///< tasks that workers may have at a time, or `no_limit`
+  std::uint32_t used = 0;
+  bool paused = false;
+  bool operator==(const pool_record&) const = default;
+};
+
+}  // namespace scheduler
