@@ -169,7 +169,8 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 // StartRun: Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
 // same key starts no second run until its run is deleted or has been over for `keep_runs`. The key
 // is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the
-// key. Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
+// key. Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why. A
+// `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -785,6 +786,8 @@ type TasksStartRunParams struct {
 	Key        string `json:"key,omitempty"`
 	Now        *bool  `json:"now,omitempty"`
 	Parameters []byte `json:"parameters,omitempty"`
+	// Default: -1.
+	Priority *int64 `json:"priority,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }

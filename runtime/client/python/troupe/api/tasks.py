@@ -255,18 +255,21 @@ class Tasks(_api.Calls[_api.CallerT]):
 
     @_api.method
     def start_run(self, *, job: str, key: str | None = None, now: bool | None = None,
-                  parameters: bytes | None = None,
+                  parameters: bytes | None = None, priority: int | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
         """Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
         same key starts no second run until its run is deleted or has been over for `keep_runs`. The
         key is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run
         had the key. Unless `now` is set, the run waits its turn under the job's `overlap`;
-        `waiting` says why.
+        `waiting` says why. A `priority` from 0 to 9, highest first, replaces the priorities of the
+        run's tasks.
 
+        priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "start_run", StartRunResult, {
-            "job": job, "key": key, "now": now, "parameters": parameters, "wait_ms": wait_ms})
+            "job": job, "key": key, "now": now, "parameters": parameters, "priority": priority,
+            "wait_ms": wait_ms})
 
 
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]

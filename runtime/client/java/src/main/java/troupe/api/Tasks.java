@@ -200,7 +200,8 @@ public final class Tasks {
    * Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
    * starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
    * earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
-   * Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
+   * Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why. A
+   * `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -1060,12 +1061,15 @@ public final class Tasks {
     private String key;
     private Boolean now;
     private byte[] parameters;
+    private Long priority;
     private Long waitMs;
     /** Required. */
     public StartRunParams job(String value) { job = value; return this; }
     public StartRunParams key(String value) { key = value; return this; }
     public StartRunParams now(boolean value) { now = value; return this; }
     public StartRunParams parameters(byte[] value) { parameters = value; return this; }
+    /** Default: -1. */
+    public StartRunParams priority(long value) { priority = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public StartRunParams waitMs(long value) { waitMs = value; return this; }
   }
