@@ -3,7 +3,7 @@
 import functools
 import os
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Literal
 
 from ._config import Config
@@ -169,17 +169,21 @@ class Client:
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
-               name_prefix: str = "") -> Callable[[TaskFunction], Worker]:
+               name_prefix: str = "", resources: Mapping[str, int] | None = None,
+               load: float | Callable[[], float] = 0) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
         a `secrets_dir` takes tasks that have secrets.
 
         `name_prefix` replaces the host in the worker's unique name. A team passes its own name.
+
+        `resources` are the amounts that the worker's tasks share. The scheduler prefers workers
+        with a low `load`: a number, or a function that is called every second in another thread.
         """
         component = self._choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions.core, component, function, slots, labels,
-                                       jobs, secrets_dir, name_prefix)
+                                       jobs, secrets_dir, name_prefix, resources, load)
 
     def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

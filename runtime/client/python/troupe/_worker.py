@@ -2,7 +2,7 @@
 
 import os
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, cast
 
 from ._core import worker
@@ -54,10 +54,12 @@ class Worker:
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
-                 secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "") -> None:
+                 secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
+                 resources: Mapping[str, int] | None = None,
+                 load: float | Callable[[], float] = 0) -> None:
         self._function = function
         self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs,
-                                   secrets_dir, name_prefix)
+                                   secrets_dir, name_prefix, resources, load)
 
     def __call__(self, task: Task) -> Any:
         return self._function(task)

@@ -9,7 +9,7 @@ import socket
 import time
 import traceback
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,7 @@ from .port import Mutex
 from .runner import Runner
 from .session import RenewedSession, Session, Sessions
 from .task_command import RETURNED_NOTE, CommandCheck
+from .worker_load import Load, LoadMeter, check_load
 
 POLL_MS = 1000  # A poll reports a cancellation only when its wait is over.
 SESSION_CHECK_S = 0.25
@@ -37,7 +38,7 @@ class _Registration:
     """A worker's name, and the session that has it. The name is unique, and outlasts sessions."""
 
     def __init__(self, sessions: Sessions, component: Component, settings: Json,
-                 secrets_dir: Path | None, name_prefix: str) -> None:
+                 secrets_dir: Path | None, name_prefix: str, load: Load) -> None:
         #: In which the worker has last registered. None before the first registration.
         self.session: Session | None = None
         self.port = sessions.port
@@ -53,27 +54,49 @@ class _Registration:
         host = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
         self._name = f"{name_prefix or host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
         self._closed = self.port.event()
+        self.load = LoadMeter(self.port, load, self._closed)
+        self._sent_load: int | None = None  # None if the last registration has failed.
+
+    @property
+    def has_new_load(self) -> bool:
+        return self.load.value != self._sent_load
 
     async def renew(self, is_draining: bool) -> Session:
-        """Registers if the session or `is_draining` has changed. Only one caller may call it."""
+        """Registers if the session, the load or `is_draining` has changed. It has one caller."""
         session = await self._own()
         if (session, is_draining) != (self.session, self._is_draining):
             # A server checks settings more strictly than a record. They lack the features, so the
             # worker takes no task yet.
             if self.session is None:
                 await self.call_in(session, "register", **self._settings, draining=True)
-            await self.call_in(session, "register", record=self._record(is_draining))
+            await self._register(session, is_draining)
             self.session, self._is_draining = session, is_draining
+        elif self.has_new_load:
+            is_retry = self._sent_load is None
+            try:
+                await self._register(session, is_draining)
+            except INTERRUPTIONS:
+                raise
+            except Error as error:  # For example, a quota is full.
+                if not is_retry:
+                    log.warning("the worker goes on, but cannot update its load: %s", error)
         return session
 
-    def _record(self, is_draining: bool) -> str:
+    async def _register(self, session: Session, is_draining: bool) -> None:
+        load, self._sent_load = self.load.value, None
+        await self.call_in(session, "register", record=self._record(is_draining, load))
+        self._sent_load = load
+
+    def _record(self, is_draining: bool, load: int) -> str:
         """Servers before 0.4.0 refuse or drop the setting `features`, but store a record as it is.
 
         The features therefore take effect as soon as the servers are upgraded.
         """
         secrets = "" if self.secrets_dir is None else ",secrets,masking"
-        fields = {**self._settings, "draining": "yes" if is_draining else "no",
+        fields = {**self._settings, "load": load, "draining": "yes" if is_draining else "no",
                   "features": f"env{secrets},no-commands"}
+        for resource in fields.pop("resources"):
+            fields[f"resource-{resource['name']}"] = resource["amount"]
         return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
                        for key, value in fields.items())
 
@@ -347,7 +370,8 @@ class _Attempts:
     async def poll(self, is_draining: bool, runner: Runner) -> None:
         """Waits for a change of the assignments, and starts or cancels attempts to match."""
         session = await self._registration.renew(is_draining)
-        with idling(lambda: bool(self._attempts) or runner.is_stopping):
+        with idling(lambda: bool(self._attempts) or runner.is_stopping
+                    or self._registration.has_new_load):
             inbox = (await self._registration.call_in(
                 session, "poll", known=[name for name, _, _ in self._attempts],
                 wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
@@ -385,7 +409,9 @@ class Worker:
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
-                 secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "") -> None:
+                 secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
+                 resources: Mapping[str, int] | None = None, load: Load = 0) -> None:
+        check_load(load)
         if slots < 1:
             raise ValueError(f"a worker needs at least one slot, not {slots}")
         if secrets_dir is not None and not os.path.isdir(secrets_dir):
@@ -395,8 +421,11 @@ class Worker:
         self._component = component
         self._function = function
         self._name_prefix = name_prefix
-        self._settings: Json = {"slots": slots,
-                                "labels": [labels] if isinstance(labels, str) else list(labels)}
+        self._load = load
+        self._settings: Json = {
+            "slots": slots, "labels": [labels] if isinstance(labels, str) else list(labels),
+            "resources": [{"name": name, "amount": amount}
+                          for name, amount in (resources or {}).items()]}
         if jobs:  # A server of release 0.2.0 does not know the field.
             self._settings["jobs"] = [jobs] if isinstance(jobs, str) else list(jobs)
         self._slots = sessions.port.mutex(slots)
@@ -411,11 +440,12 @@ class Worker:
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
         registration = _Registration(self._sessions, self._component, self._settings,
-                                     self._secrets_dir, self._name_prefix)
+                                     self._secrets_dir, self._name_prefix, self._load)
         attempts = _Attempts(registration, self._function, self._slots)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
             try:
+                await registration.load.start()
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
                     try:
                         await attempts.poll(is_draining, runner)

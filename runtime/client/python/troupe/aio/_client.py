@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 import os
-from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence
 from typing import Any, Generic, Literal, TypeVar
 
 from .._core import client, components, locks
@@ -14,6 +14,7 @@ from .._core.session import RenewedSession, Session
 from .._core.transport import Transport
 from .._core.watch import Watch
 from .._core.worker import Task, Worker
+from .._core.worker_load import Load
 from .._fork import Origin
 from .._lifecycle import Limits
 from .._tls import File
@@ -186,7 +187,8 @@ class Client(client.Client):
 
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
-               name_prefix: str = "") -> Callable[[TaskFunction], Worker]:
+               name_prefix: str = "", resources: Mapping[str, int] | None = None,
+               load: Load = 0) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. The function gets a
@@ -194,10 +196,14 @@ class Client(client.Client):
         that have secrets.
 
         `name_prefix` replaces the host in the worker's unique name. A team passes its own name.
+
+        `resources` are the amounts that the worker's tasks share. The scheduler prefers workers
+        with a low `load`: a number, or a function that is called every second. A function that
+        waits must be `async`.
         """
         component = self._components.choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions, component, function, slots, labels, jobs,
-                                       secrets_dir, name_prefix)
+                                       secrets_dir, name_prefix, resources, load)
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""
