@@ -7,6 +7,7 @@
 #include "codec/result_fields.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/calls/native.hpp"
+#include "decisions/nodes/restored_workers.hpp"
 #include "decisions/tasks/logs.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "decisions/tasks/speaking.hpp"
@@ -74,6 +75,7 @@ void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
   const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
   in.with.common().logins->note(in.call.session, in.call.who);
   in.with.common().touched->workers.insert(string_of(params.getWorker()));  // For a new login.
+  confirm_worker(in.with, string_of(params.getWorker()));
   std::vector<std::string_view> names, known;
   auto list = results.initAssignments(list_size(inbox));
   for (unsigned i = 0; i < list.size(); ++i) {

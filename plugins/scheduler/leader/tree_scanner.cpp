@@ -2,6 +2,8 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "decisions/nodes/restored_workers.hpp"
+
 namespace scheduler {
 namespace {
 
@@ -30,6 +32,8 @@ void tree_scanner::add_steps(step_kind kind, const names& subjects) {
 }
 
 void tree_scanner::start() {
+  silent_workers_.retry =
+      term_.actor.after(silent_worker_delay, [this] { confirm_silent_workers({}); });
   read_page(start_, "begin", begin_to_lead, [this](const names& workers) {
     add_steps(step_kind::greet, workers);
     scan_inboxes();
@@ -96,6 +100,13 @@ void tree_scanner::read_schedules(const std::string& after_job) {
     add_steps(step_kind::fire, page.to_fire);
     if (page.jobs.size() == most_jobs_at_once) return read_schedules(page.jobs.back());
     if (schedules_.finish()) scan_schedules();
+  });
+}
+
+void tree_scanner::confirm_silent_workers(const std::string& after_worker) {
+  const auto confirm = [=](book& with) { return confirm_workers_after(with, after_worker); };
+  read_page(silent_workers_, "workers", confirm, [this](const std::string& next) {
+    if (!next.empty()) confirm_silent_workers(next);
   });
 }
 

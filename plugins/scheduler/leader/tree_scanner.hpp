@@ -50,13 +50,14 @@ private:
   void load_zones_and_start(const names& jobs);
   void read_inboxes(const std::shared_ptr<const names>& inboxes, const inbox_place& from);
   void read_schedules(const std::string& after_job);
+  void confirm_silent_workers(const std::string& after_worker);
   void log_start_error(const std::string& reason);
   void log_unreadable_jobs(const names& problems) const;
 
   const term_context& term_;
   leader_loop& loop_;
   const std::function<void()> advance_;
-  scan start_, inboxes_, schedules_, jobs_;
+  scan start_, inboxes_, schedules_, jobs_, silent_workers_;
   std::string start_error_;
 };
 

@@ -1,6 +1,7 @@
 /// The rules after a restore that the model does not cover.
 #include <catch2/catch.hpp>
 
+#include "decisions/nodes/restored_workers.hpp"
 #include "decisions/runs/backfill_report.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/restoring.hpp"
@@ -180,6 +181,24 @@ TEST_CASE("a restore revokes a large inbox, except a task whose outcome is store
   mount.put_node(inbox + "/pay.k-1.t~5/report", "state: succeeded\nattempt: 1\nfence: 1\n\n");
   mount.restore();
   CHECK(mount.node_names(inbox) == std::set<std::string>{"pay.k-1.t~5"});
+}
+
+TEST_CASE("restored workers get tasks only once they are confirmed") {
+  restored_mount mount;
+  for (std::uint64_t session = 1; session <= 300; ++session)
+    mount.worker("w" + std::to_string(session), session, session == 99 ? "slots: 1" : "jobs: x");
+  auto contents = mount.tree.contents();
+  contents.last_zxid = troupe::zxid::of(7, 1).value;
+  mount.tree.restore(contents);
+  mount.restore();
+  mount.decide([](book& with) { request_run(with, {"pay", "1", "", false}); });
+  const auto assign = [](book& with) { return assign_batch(with, {.workers = 300}).given_out; };
+  CHECK(mount.decide(assign) == 0);
+  std::string after;  // The only worker of the job is the last one of the second page.
+  do {
+    after = mount.decide([&](book& with) { return confirm_workers_after(with, after); });
+  } while (!after.empty());
+  CHECK(mount.decide(assign) == 1);
 }
 
 }  // namespace

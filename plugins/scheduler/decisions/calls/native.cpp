@@ -3,6 +3,7 @@
 #include "core/znodes/text.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/calls/rights.hpp"
+#include "decisions/nodes/restored_workers.hpp"
 #include "decisions/tasks/watching.hpp"
 
 namespace scheduler {
@@ -28,7 +29,12 @@ void register_worker(book& with, const std::string& worker, const std::string& r
     refuse(error_code::bad_arguments, "worker \"" + worker + "\": " + read.error().message);
   }
   const auto path = with.paths().worker(worker);
-  const auto facts = with.tree().node(path);
+  auto facts = with.tree().node(path);
+  // A worker can neither resume nor close the session that a backup has brought back.
+  if (facts && facts->stat.ephemeral_owner != session && is_unconfirmed(with, *facts)) {
+    must(with.tree().remove(path, troupe::any_version), "remove", path);
+    facts.reset();
+  }
   if (facts && facts->stat.ephemeral_owner != session) {
     refuse(error_code::node_exists,
            "the worker \"" + worker + "\" is registered by session " +

@@ -5,6 +5,7 @@
 
 #include "core/runs/job_inputs.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/nodes/restored_workers.hpp"
 #include "decisions/tasks/suspects.hpp"
 #include "decisions/workers/worker_access.hpp"
 
@@ -15,6 +16,7 @@ std::optional<indexed_worker> available_worker(book& with, const std::string& id
   const auto facts = with.tree().node(with.paths().worker(id));
   if (!facts || !facts->stat.ephemeral_owner || !is_name(id)) return std::nullopt;
   if (!with.tree().is_open(facts->stat.ephemeral_owner)) return std::nullopt;
+  if (is_unconfirmed(with, *facts)) return std::nullopt;
   const auto said = read_worker(facts->data.view());
   if (!said || said->draining) return std::nullopt;
   indexed_worker worker;

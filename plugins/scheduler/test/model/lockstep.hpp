@@ -9,6 +9,7 @@
 
 #include "../desk.hpp"
 #include "comparison.hpp"
+#include "decisions/nodes/restored_workers.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/explaining.hpp"
@@ -97,6 +98,7 @@ public:
     do {
       decide([&, position = next](book& with) { next = handle_restore(with, info, position); });
     } while (!next.empty());
+    server.decide([](book& with) { confirm_workers_after(with, {}); });
     for (const auto& name : assigned)
       follow_attempt(name);
   }
