@@ -13,7 +13,6 @@ namespace scheduler {
 
 namespace {
 
-constexpr std::size_t most_flow_tasks = 256;
 /// Bounds of one arc, so that no sum overflows: 256 × (10^9 × 256) × (10^5 + 1) < 2^63.
 constexpr std::int64_t most_arc_cost = 1'000'000'000;
 

@@ -9,6 +9,8 @@
 
 namespace scheduler {
 
+inline constexpr std::size_t most_flow_tasks = 256;
+
 /// The exact answer for equal weights with labels: every slot of a worker is a place of its own,
 /// with the load that it finds. Nothing if that takes more arcs than `most_arcs`.
 std::optional<assignment> pair_by_flow(const std::vector<open_task>& tasks,

@@ -114,8 +114,9 @@ public:
     }
     if (fitting_.empty()) return 0;
     std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
-    const auto room = room_in_pool(with_, std::string{all_tasks}, limits_.tasks);
-    const auto chosen = candidates_of(with_, fitting_, room);
+    const auto room = room_in_pool(with_, std::string{all_tasks}, window_);
+    auto chosen = candidates_of(with_, fitting_, room);
+    trim_lookahead(chosen, limits_.tasks);
     hand_out_all(chosen, workers_for(chosen));
     for (const auto& id : receivers_)
       cache_.refresh_worker(with_, id);
@@ -152,7 +153,10 @@ private:
     if (verdict.state != kind_state::unmatched && !kind_of_class(name)) return requeue(name, kind);
     if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
     cache_.record(name, kind.what, verdict, true);
-    list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
+    if (is_planned_ahead(kind.what.needs) && verdict.closest.free_slots >= limits_.tasks)
+      list_heads(with_, kind, window_, window_);
+    else
+      list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
     listed_ += kind.listed;
     fitting_.push_back(std::move(kind));
   }
@@ -229,7 +233,8 @@ private:
     for (const auto& task : chosen)
       tasks.push_back(task_of_kind(task.of->what, task.matters));
     const auto given = place(with_, chosen, tasks, workers);
-    for (std::size_t i = 0; i < chosen.size() && with_.copied < most_copied; ++i) {
+    const auto count = std::min(chosen.size(), limits_.tasks);  // The others only reserve slots.
+    for (std::size_t i = 0; i < count && with_.copied < most_copied; ++i) {
       if (!given[i]) continue;
       const auto& name = chosen[i].which->name;
       auto* task = task_at(*chosen[i].which);
@@ -247,6 +252,7 @@ private:
   book& with_;
   const batch_limits& limits_;
   match_cache& cache_;
+  const std::size_t window_ = planning_window(limits_.tasks, cache_.workers().totals());
   std::vector<waiting_class> fitting_;
   worker_index::id_set receivers_;
   std::size_t listed_ = 0, assigned_ = 0, requeued_ = 0;

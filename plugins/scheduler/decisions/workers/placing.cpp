@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "core/assignment/min_cost_flow.hpp"
 #include "core/assignment/precedence.hpp"
 #include "core/assignment/spreading.hpp"
 
@@ -17,8 +18,12 @@ constexpr std::int64_t far_away = 1'000;
 /// What it costs to do a task on a worker, beside the load that it finds there.
 std::int64_t cost_of(const demand& needs, const std::string& near, const open_worker& worker) {
   std::int64_t cost = needs.costs.empty() ? 0 : most_cost;
-  for (const auto& [label, one] : needs.costs)
-    if (label == worker.id || worker.labels.contains(label)) cost = std::min(cost, one);
+  const auto consider = [&](const std::string& label) {
+    if (const auto found = needs.costs.find(label); found != needs.costs.end())
+      cost = std::min(cost, found->second);
+  };
+  consider(worker.id);
+  std::ranges::for_each(worker.labels, consider);
   if (!near.empty() && near != worker.id) cost += far_away;
   return std::min(cost, most_cost);
 }
@@ -85,6 +90,28 @@ std::vector<std::size_t> those_placed(const assignment& given) {
 }
 
 }  // namespace
+
+std::size_t planning_window(std::size_t batch, const worker_totals& workers) {
+  constexpr std::size_t max_pairs = 65'536;  // Of a task and a worker. It bounds the flow's time.
+  const auto open_workers = std::max<std::size_t>(workers.workers - workers.full, 1);
+  return std::max(batch, std::min({most_flow_tasks, workers.free_slots, max_pairs / open_workers}));
+}
+
+bool is_planned_ahead(const demand& needs) {
+  return !needs.costs.empty() && needs.needs.empty() && needs.apart.empty();
+}
+
+void trim_lookahead(std::vector<candidate>& chosen, std::size_t batch) {
+  if (chosen.size() <= batch) return;
+  // The tasks of one class gain nothing by changing places.
+  const bool has_one_class = std::ranges::all_of(
+      chosen, [&](const candidate& task) { return task.of == chosen.front().of; });
+  const auto is_needless = [&](const candidate& task) {
+    return has_one_class || !is_planned_ahead(task.of->what.needs);
+  };
+  const auto lookahead = chosen.begin() + static_cast<std::ptrdiff_t>(batch);
+  chosen.erase(std::remove_if(lookahead, chosen.end(), is_needless), chosen.end());
+}
 
 std::string near_whom(book& with, const task_name& name) {
   const auto* task = with.task(name);

@@ -1,9 +1,11 @@
 /// Which of the tasks that may be given out goes to which worker.
 #pragma once
 
+#include <cstddef>
 #include <vector>
 
 #include "core/assignment/assignment.hpp"
+#include "core/assignment/worker_index.hpp"
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/ready_index.hpp"
 
@@ -15,6 +17,17 @@ struct candidate {
   const waiting_class::one* which;
   importance matters;
 };
+
+/// Returns how many tasks one decision plans for, although it assigns only the first `batch`. Those
+/// would otherwise take cheap slots that later tasks need more. The rest of an optimal plan is
+/// optimal for the remaining slots, so the next decision plans again, and no plan is stored.
+std::size_t planning_window(std::size_t batch, const worker_totals& workers);
+
+/// Whether such a task has costs, and a minimum-cost flow places it exactly.
+bool is_planned_ahead(const demand& needs);
+
+/// Removes the candidates after the first `batch` that cannot improve the plan.
+void trim_lookahead(std::vector<candidate>& chosen, std::size_t batch);
 
 /// The worker that did the task upstream that this one wants to be near; empty: none.
 std::string near_whom(book& with, const task_name& name);
