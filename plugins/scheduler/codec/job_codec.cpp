@@ -249,6 +249,15 @@ troupe::blob encode(const job_definition& job) {
   });
 }
 
+std::optional<std::string> definition_size_error(const job_definition& job) {
+  constexpr std::size_t max_definition_bytes = 0xfffff;
+  const auto bytes = encode(job).size();
+  if (bytes <= max_definition_bytes) return std::nullopt;
+  return "job \"" + job.name + "\": its definition takes " + std::to_string(bytes) +
+         " bytes, but the limit is " + std::to_string(max_definition_bytes) +
+         "; move long commands and payloads to files, or split the job";
+}
+
 std::optional<job_definition> decode_job(std::string_view bytes) {
   return decoded<wire::Job>(bytes, [](wire::Job::Reader root) { return job_of(root); });
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include <troupe/base/blob.hpp>
@@ -13,6 +14,9 @@ namespace scheduler {
 
 troupe::blob encode(const job_definition& job);
 troupe::blob encode(const class_record& what);
+
+/// Returns an error if the encoded definition does not fit a znode.
+std::optional<std::string> definition_size_error(const job_definition& job);
 
 /// Nothing if the bytes are not what `encode` made, by this or a later version. Whether the
 /// definition makes sense is for `check_job`.

@@ -133,6 +133,7 @@ void check_definition(book& with, const job_definition& job,
     if (with.definition(job.name, record->revision).job == job) return;
     check_room_for_definition(with, job.name);
   }
+  if (const auto error = definition_size_error(job)) refuse(error_code::bad_arguments, *error);
   check_follows(with, job, pending);
 }
 
