@@ -1,5 +1,5 @@
 // Package troupe is a client of Troupe's HTTP API: the tree, watches, locks, elections, queues,
-// workers and service instances. The package api has typed calls for all other methods.
+// jobs, workers and service instances. The package api has typed calls for all other methods.
 //
 // A Client uses one member until that fails, and repeats an interrupted write with an idempotency
 // key, so the write takes effect once. Goroutines may share a Client.
@@ -55,6 +55,7 @@ type Client struct {
 	shared     *renewedSession
 	sessions   sync.Map // Its keys are the sessions that Close must end.
 	components components
+	runs       *runMonitor
 }
 
 // Connect opens a session. ctx limits only the connecting.
@@ -86,6 +87,7 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	t.http.MaxIdleConnsPerHost, t.http.IdleConnTimeout = 16, 20*time.Second // The server allows 30 s.
 	t.http.DialContext = dial
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.runs = newRunMonitor(c)
 	c.shared = c.newRenewedSession(false)
 	if _, err := c.shared.get(ctx); err != nil {
 		c.Close()

@@ -14,9 +14,11 @@ from ._core.services import Balancer
 from ._core.subtree import MirroredZnode
 from ._core.terms import Term
 from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, LockLost, LockTimeout,
-                      MaxOutageExceeded, NoAuth, NodeExists, NoNode, OutcomeUnknown, Quarantined,
-                      SessionExpired, Stopped, TlsError, Unavailable)
+                      MaxOutageExceeded, NoAuth, NodeExists, NoNode, NoResult, OutcomeUnknown,
+                      Quarantined, RunCancelled, RunFailed, RunTimeout, SessionExpired, Stopped,
+                      TlsError, Unavailable)
 from ._groups import Assignment, Group, Membership, MemberStatus, View
+from ._jobs import Job, Run
 from ._locks import HeldLock, Lock
 from ._login import CleartextTokenWarning
 from ._picker import Instance
@@ -34,10 +36,11 @@ __all__ = [
     "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken",
     "CleartextTokenWarning", "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
     "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group",
-    "GroupStats", "HeldLock", "Instance", "Latch", "Lock", "LockLost", "LockTimeout",
+    "GroupStats", "HeldLock", "Instance", "Job", "Latch", "Lock", "LockLost", "LockTimeout",
     "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed", "Mirror",
-    "MirroredZnode", "NoAuth", "NoNode", "NodeExists", "OutcomeUnknown", "Page", "Quarantined",
-    "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision", "Service", "Session",
-    "SessionExpired", "Stat", "Stopped", "Sync", "Task", "Term", "TlsError", "Topic", "TopicStats",
-    "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
+    "MirroredZnode", "NoAuth", "NoNode", "NoResult", "NodeExists", "OutcomeUnknown", "Page",
+    "Quarantined", "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision", "Run",
+    "RunCancelled", "RunFailed", "RunTimeout", "Service", "Session", "SessionExpired", "Stat",
+    "Stopped", "Sync", "Task", "Term", "TlsError", "Topic", "TopicStats", "Trigger", "Triggers",
+    "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
 ]

@@ -11,6 +11,7 @@ from ._core import client, components, locks, watch
 from ._core.mirror import Mirror, OnChange
 from ._core.terms import Term
 from ._groups import Group
+from ._jobs import Job
 from ._locks import Lock
 from ._queues import Queue
 from ._services import Service
@@ -184,6 +185,10 @@ class Client:
         component = self._choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions.core, component, function, slots, labels,
                                        jobs, secrets_dir, name_prefix, resources, load)
+
+    def job(self, name: str, *, recipe: str | None = None) -> Job:
+        """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
+        return Job(self._core.job(name, recipe=recipe))
 
     def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

@@ -111,6 +111,35 @@ class Quarantined(Error):
     code = "quarantined"
 
 
+class RunTimeout(Error):
+    """The wait for a run has timed out. The run continues."""
+
+    code = "timed_out"
+
+
+class RunFailed(Error):
+    """A task of the run has failed, and has no attempts left."""
+
+    code = "run_failed"
+
+    def __init__(self, message: str, problem: Json | None = None) -> None:
+        super().__init__(message, problem)
+        self.task: str = self.problem.get("task", "")
+        self.error: str = self.problem.get("error", "")  #: That of the task's last attempt.
+
+
+class RunCancelled(Error):
+    """The run was cancelled."""
+
+    code = "run_cancelled"
+
+
+class NoResult(Error):
+    """The run has ended without the requested result. The message gives the reason."""
+
+    code = "no_result"
+
+
 _BY_CODE = {kind.code: kind for kind in (
     NoNode, NodeExists, BadVersion, NoAuth, AuthFailed, SessionExpired, Unavailable, OutcomeUnknown,
     Fenced, Quarantined)}

@@ -1,18 +1,22 @@
 """The part of a client that is the same with and without asyncio."""
 
+import functools
 import uuid
 from collections.abc import Sequence
 
 from .._errors import NoNode
+from .._fork import PerProcess
 from .._lifecycle import Limits
 from .._login import Login
 from .._tls import File, new_context
 from .._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
 from ..api import Call
-from .components import QUEUES, SERVICES, Components
+from .components import QUEUES, SERVICES, TASKS, Components
+from .jobs import Job
 from .port import Port
 from .queues import Queue, Unclaimed
 from .registrations import Registrations
+from .run_monitor import RunMonitor
 from .services import Service
 from .session import Sessions
 from .terms import Terms
@@ -37,7 +41,7 @@ def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | 
 
 
 class Client:
-    """The tree, and the entry points to elections, queues and services."""
+    """The tree, and the entry points to elections, jobs, queues and services."""
 
     def __init__(self, transport: Transport, limits: Limits) -> None:
         self._transport = transport
@@ -45,6 +49,7 @@ class Client:
         self._registrations = Registrations(self._sessions)
         self._unclaimed: list[Unclaimed] = []
         self._components = Components(transport)
+        self._run_monitor = PerProcess(functools.partial(RunMonitor, self._sessions))
 
     async def get(self, path: str) -> Znode:
         """Reads a znode's data."""
@@ -142,6 +147,10 @@ class Client:
     def observe(self, name: str) -> Terms:
         """Returns an iterator over an election's current term, and each new term or value."""
         return Terms(self._sessions, self._components.find_lock, name)
+
+    def job(self, name: str, *, recipe: str | None = None) -> Job:
+        """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
+        return Job(self._sessions, self._run_monitor, self._components.choose(recipe, TASKS), name)
 
     def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

@@ -7,6 +7,7 @@
 Its exceptions and values, such as `troupe.NoNode` and `troupe.Stat`, are those of `troupe`.
 """
 
+from .._core.jobs import Job, Run
 from .._core.locks import HeldLock
 from .._core.messages import Message
 from .._core.mirror import Mirror
@@ -17,5 +18,5 @@ from .._core.watch import Watch
 from .._core.worker import Task, Worker
 from ._client import Client, Recipe, connect
 
-__all__ = ["Client", "HeldLock", "Message", "Mirror", "Queue", "Recipe", "Service", "Session",
-           "Task", "Watch", "Worker", "connect"]
+__all__ = ["Client", "HeldLock", "Job", "Message", "Mirror", "Queue", "Recipe", "Run", "Service",
+           "Session", "Task", "Watch", "Worker", "connect"]

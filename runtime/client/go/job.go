@@ -1,0 +1,329 @@
+package troupe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sort"
+	"strings"
+
+	"troupe.example/troupe/api"
+)
+
+const (
+	// Up to this size, reading a run's tasks is cheaper than describe_job, which reads the job's runs.
+	smallRunTasks = 8
+	fannedOut     = "upstream_done" // The reason of a task that has succeeded through its items.
+)
+
+// RunState is the state in which a run has ended.
+type RunState = api.TasksRunFactsState
+
+// The results of Run.Wait.
+const (
+	RunSucceeded = api.TasksRunFactsStateSucceeded
+	RunFailed    = api.TasksRunFactsStateFailed
+	RunCancelled = api.TasksRunFactsStateCancelled
+)
+
+// The errors of Run.Result, as targets for errors.Is.
+var (
+	ErrRunFailed    = &Error{Code: "run_failed"} // errors.As finds its *TaskFailure.
+	ErrRunCancelled = &Error{Code: "run_cancelled"}
+	// ErrNoResult means that the task was skipped or is fanned out, that the run has several final
+	// tasks, or that it has moved to the history.
+	ErrNoResult = &Error{Code: "no_result"}
+)
+
+// TaskFailure is the cause of ErrRunFailed.
+type TaskFailure struct {
+	Task    string
+	Message string // The error of the task's last attempt.
+}
+
+func (f *TaskFailure) Error() string { return f.Message }
+
+// Job is a job of the scheduler. Change its fields before its first use. api.Tasks has the other
+// methods.
+type Job struct {
+	Name      string
+	Component string // If it is empty, the client finds the component.
+
+	client *Client
+}
+
+// StartOptions are the optional settings of a run.
+type StartOptions struct {
+	Key      string // If it has a run already, Start returns that run unchanged. By default random.
+	Priority *int   // From 0 to 9, highest first. It replaces the priorities of the run's tasks.
+}
+
+// Job returns the handle of a job. It sends no request.
+func (c *Client) Job(name string) *Job { return &Job{Name: name, client: c} }
+
+// Run returns the handle of the run that was started with key. It sends no request.
+func (j *Job) Run(key string) *Run { return &Run{job: *j, key: key} }
+
+func (j *Job) tasks() api.Tasks { return api.Tasks{Caller: j.client, Component: j.Component} }
+
+// Start starts a run. Without parameters, the run has those of the job. With ErrOutcomeUnknown, Start
+// also returns the handle, whose key makes another Start safe.
+func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions) (*Run, error) {
+	run := j.Run(orDefault(options.Key, randomID()))
+	request := api.TasksStartRunParams{Job: j.Name, Key: run.key, Parameters: parameters}
+	if priority := options.Priority; priority != nil {
+		if *priority < 0 || *priority > 9 {
+			return nil, newError(&Error{Code: "bad_arguments"},
+				"the priority %d is invalid; pass 0 (lowest) to 9 (highest)", *priority)
+		}
+		request.Priority = api.Ptr(int64(*priority))
+	}
+	switch _, err := j.tasks().StartRun(ctx, request); {
+	case isAny(err, ErrOutcomeUnknown, ErrSessionExpired):
+		// The key makes this safe, also in a new session.
+		if _, err := j.tasks().StartRun(ctx, request); err != nil {
+			return run, newError(ErrOutcomeUnknown, "%v may have started; start it again with the key %s (%w)",
+				run, run.key, withoutCode(ctx, err))
+		}
+	case options.Priority != nil && isUnsupported(err):
+		return nil, newError(&Error{Code: "unimplemented"}, "%v was not started, because a priority needs "+
+			"release 0.6.0 on all members; upgrade them, or omit it (%w)", run, err)
+	case err != nil:
+		return nil, err
+	}
+	return run, nil
+}
+
+// withoutCode keeps err from matching ErrUnavailable, which promises that nothing has changed.
+func withoutCode(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return errors.New(err.Error())
+}
+
+// Run is the handle of a run. Goroutines may share it.
+type Run struct {
+	job Job
+	key string
+}
+
+// Key returns the key from which Job.Run makes the handle again.
+func (r *Run) Key() string { return r.key }
+
+// Name returns the run's name for workers and for api.Tasks.
+func (r *Run) Name() string { return "k-" + r.key }
+
+func (r *Run) String() string { return "run " + r.Name() + " of job " + r.job.Name }
+
+// Wait waits for the run's end, also through outages. The end of ctx leaves the run going, and gives
+// an error that matches ctx.Err(). ErrNoNode means that the run does not exist.
+func (r *Run) Wait(ctx context.Context) (RunState, error) {
+	ended, err := r.job.client.runs.wait(ctx, r)
+	if err != nil {
+		return "", err
+	}
+	return ended.Summary.State, nil
+}
+
+// Result waits as Wait does, and returns the result of task, or for "" of the only final task. It
+// returns ErrRunFailed or ErrRunCancelled, unless the named task has succeeded. See also ErrNoResult.
+func (r *Run) Result(ctx context.Context, task string) ([]byte, error) {
+	found, err := r.succeededTask(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	if found.Reason == fannedOut {
+		return nil, newError(ErrNoResult, "task %s of %v is fanned out; call Results, or name an item such as %s~0",
+			found.name, r, found.name)
+	}
+	return found.Result, nil
+}
+
+// Results is like Result, but returns one result for each item of a fanned-out task, in order.
+func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
+	found, err := r.succeededTask(ctx, task)
+	if err != nil {
+		return nil, err
+	}
+	if found.Reason != fannedOut {
+		return [][]byte{found.Result}, nil
+	}
+	results := make([][]byte, found.Items)
+	for i := range results {
+		item, err := r.task(ctx, fmt.Sprint(found.name, "~", i))
+		if err != nil {
+			return nil, err
+		}
+		results[i] = item.Result
+	}
+	return results, nil
+}
+
+// Cancel cancels the run, unless it has ended. Wait returns once its tasks have stopped.
+func (r *Run) Cancel(ctx context.Context) error {
+	_, err := r.job.tasks().Control(ctx, api.TasksControlParams{
+		Action: api.TasksControlParamsActionCancelRun, Job: r.job.Name, Run: r.Name()})
+	if errors.Is(err, ErrNoNode) { // The run is missing, or in the history.
+		_, err = r.describe(ctx)
+	}
+	return err
+}
+
+// describe returns a result that has a Summary, or an error.
+func (r *Run) describe(ctx context.Context) (api.TasksDescribeRunResult, error) {
+	found, err := r.job.tasks().DescribeRun(ctx, api.TasksDescribeRunParams{Job: r.job.Name, Run: r.Name()})
+	if err == nil && found.Summary == nil { // The text says why the run was dropped.
+		err = newError(ErrNoNode, "%s", strings.TrimSpace(found.Text))
+	}
+	if errors.Is(err, ErrNoNode) {
+		err = newError(ErrNoNode, "%v was deleted, has expired or was never started (%w)", r, err)
+	}
+	return found, err
+}
+
+func (r *Run) waitEnded(ctx context.Context) error {
+	kind := errTimedOut
+	if errors.Is(ctx.Err(), context.Canceled) {
+		kind = &Error{Code: "cancelled"}
+	}
+	return newError(kind, "the wait for %v has ended (%w), which does not stop the run; wait again, or cancel it",
+		r, ctx.Err())
+}
+
+// read repeats action through an outage.
+func (r *Run) read(ctx context.Context, action func() error) error {
+	err := r.job.client.retry(ctx, "the wait for "+r.String(), action)
+	if err != nil && ctx.Err() != nil {
+		return r.waitEnded(ctx)
+	}
+	return err
+}
+
+type namedTask struct {
+	name string
+	api.TasksDescribeTaskResult
+}
+
+func (r *Run) task(ctx context.Context, name string) (namedTask, error) {
+	found := namedTask{name: name}
+	err := r.read(ctx, func() (err error) {
+		found.TasksDescribeTaskResult, err = r.job.tasks().DescribeTask(ctx,
+			api.TasksDescribeTaskParams{Job: r.job.Name, Run: r.Name(), Task: name})
+		return err
+	})
+	return found, err
+}
+
+// succeededTask waits for the run's end, and returns the task or the reason why it has no result.
+func (r *Run) succeededTask(ctx context.Context, name string) (namedTask, error) {
+	found, err := r.selectTask(ctx, name)
+	if errors.Is(err, ErrNoNode) { // The run may just have been archived or deleted.
+		return r.selectTask(ctx, name)
+	}
+	return found, err
+}
+
+func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ error) {
+	ended, err := r.job.client.runs.wait(ctx, r)
+	if err != nil {
+		return found, err
+	}
+	succeeded := ended.Summary.State == RunSucceeded
+	switch {
+	case !succeeded && (name == "" || ended.Summary.Archived):
+		return found, r.failure(ctx, ended, name)
+	case ended.Summary.Archived:
+		return found, newError(ErrNoResult, "%v has succeeded, but has moved to the history, which keeps no "+
+			"results; read them sooner, or raise the option keep_runs", r)
+	case name == "":
+		if name, err = r.finalTask(ctx, ended); err != nil {
+			return found, err
+		}
+	}
+	if found, err = r.task(ctx, name); err != nil || found.State == "succeeded" {
+		return found, err
+	}
+	if !succeeded {
+		return found, r.failure(ctx, ended, name)
+	}
+	return found, newError(ErrNoResult, "task %s of %v is %s, so it has no result", name, r, found.State)
+}
+
+// failure explains a run that has not succeeded. Among its dead tasks, it prefers wanted.
+func (r *Run) failure(ctx context.Context, ended api.TasksDescribeRunResult, wanted string) error {
+	if ended.Summary.State == RunCancelled {
+		return newError(ErrRunCancelled, "%v was cancelled", r)
+	}
+	var dead api.TasksTaskFacts
+	for _, task := range ended.Tasks {
+		if task.State == "dead" && task.Reason != "upstream_rule" && (dead.Task == "" || task.Task == wanted) {
+			dead = task
+		}
+	}
+	if dead.Task == "" { // The list of a large run is incomplete.
+		return newError(ErrRunFailed, "%v has failed; see `troupe tasks logs %s %s`", r, r.job.Name, r.Name())
+	}
+	details, err := r.task(ctx, dead.Task)
+	if err != nil && len(dead.Attempts) > 0 { // The history has only the start of the message.
+		details.Error = dead.Attempts[len(dead.Attempts)-1].Error
+	}
+	return newError(ErrRunFailed, "task %s of %v has failed: %w", dead.Task, r,
+		&TaskFailure{dead.Task, orDefault(details.Error, dead.Reason)})
+}
+
+func (r *Run) finalTask(ctx context.Context, ended api.TasksDescribeRunResult) (string, error) {
+	if len(ended.Tasks) == 1 && ended.Summary.Tasks == 1 {
+		return ended.Tasks[0].Task, nil
+	}
+	graph, err := r.graph(ctx, ended)
+	if err != nil {
+		return "", err
+	}
+	isUpstream := map[string]bool{}
+	for _, task := range graph {
+		for _, name := range task.DependsOn {
+			isUpstream[name] = true
+		}
+	}
+	var final []string
+	for _, task := range graph {
+		if !isUpstream[task.Name] {
+			final = append(final, task.Name)
+		}
+	}
+	sort.Strings(final)
+	switch len(final) {
+	case 0:
+		return "", newError(ErrNoNode, "%v is being deleted", r)
+	case 1:
+		return final[0], nil
+	}
+	return "", newError(ErrNoResult, "%v has %d final tasks; name one, such as %s or %s",
+		r, len(final), final[0], final[1])
+}
+
+// graph returns the names and dependencies of the run's tasks, without the items of fan-outs.
+func (r *Run) graph(ctx context.Context, ended api.TasksDescribeRunResult) (graph []api.TasksTask, _ error) {
+	if ended.Summary.Tasks > smallRunTasks {
+		err := r.read(ctx, func() error {
+			job, err := r.job.tasks().DescribeJob(ctx,
+				api.TasksDescribeJobParams{Job: r.job.Name, Revision: &ended.Summary.Revision})
+			if job.Definition != nil {
+				graph = job.Definition.Tasks
+			}
+			return err
+		})
+		return graph, err
+	}
+	for _, task := range ended.Tasks {
+		if !strings.Contains(task.Task, "~") {
+			details, err := r.task(ctx, task.Task)
+			if err != nil {
+				return nil, err
+			}
+			graph = append(graph, api.TasksTask{Name: task.Task, DependsOn: details.DependsOn})
+		}
+	}
+	return graph, nil
+}

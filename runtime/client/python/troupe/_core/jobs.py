@@ -1,0 +1,220 @@
+"""Handles for the scheduler's jobs and runs (docs/recipes/submitting-work.md)."""
+
+import contextlib
+import json
+import time
+import uuid
+from collections.abc import Callable
+
+from .._errors import (Error, NoNode, NoResult, OutcomeUnknown, RunCancelled, RunFailed, RunTimeout,
+                       SessionExpired)
+from .._lifecycle import INTERRUPTIONS, Intent, Outage
+from .._log import log
+from .._values import Json, bytes_in, to_bytes
+from .calls import UNSUPPORTED, Calls
+from .components import Component
+from .run_monitor import RunMonitor
+from .session import Sessions
+
+# Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's runs.
+SMALL_RUN_TASKS = 8
+FANNED_OUT = "upstream_done"  # The reason of a task that has succeeded through its items.
+
+
+class Job:
+    """Made by `Client.job`."""
+
+    def __init__(self, sessions: Sessions, monitor: Callable[[], RunMonitor], component: Component,
+                 name: str) -> None:
+        self.name = name
+        self._sessions = sessions
+        self._monitor = monitor
+        self._component = component
+        self._call = Calls(sessions.shared, component, job=name)
+
+    async def start(self, parameters: object = None, *, key: str | None = None,
+                    priority: int | None = None) -> "Run":
+        """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
+
+        If `key` has a run already, that run is returned unchanged. The default key is random. A
+        `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
+        """
+        run = self.run(uuid.uuid4().hex if key is None else key)
+        fields: Json = {"key": run.key}
+        if isinstance(parameters, (bytes, str)):
+            fields["parameters"] = to_bytes(parameters)
+        elif parameters is not None:
+            fields["parameters"] = json.dumps(parameters, ensure_ascii=False, allow_nan=False)
+        if priority is not None:
+            if priority not in range(10):
+                raise Error(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)",
+                            {"code": "bad_arguments"})
+            fields["priority"] = priority
+        try:
+            await self._call("start_run", **fields)
+        except (OutcomeUnknown, SessionExpired):
+            await self._start_again(run, fields)
+        except Error as error:
+            if priority is None or error.code not in UNSUPPORTED:
+                raise
+            raise Error(f"{run} was not started, because a priority needs release 0.6.0 on all "
+                        f"members; upgrade them, or omit it ({error})",
+                        {"code": "unimplemented"}) from error
+        return run
+
+    async def _start_again(self, run: "Run", fields: Json) -> None:
+        """The key makes this safe, also in a new session."""
+        try:
+            await self._call("start_run", **fields)
+        except Error as error:
+            raise OutcomeUnknown(f"{run} may have started; start it again with the key {run.key} "
+                                 f"({error})", {"key": run.key}) from error
+
+    def run(self, key: str) -> "Run":
+        """Returns the handle of the run that was started with this key. It sends no request."""
+        return Run(self, key)
+
+
+class Run:
+    """Made by `Job.start` and `Job.run`. Timeouts are seconds, and None sets no limit."""
+
+    def __init__(self, job: Job, key: str) -> None:
+        self.job = job.name
+        self.key = key
+        self.name = f"k-{key}"  #: The run's name for workers and for the scheduler's methods.
+        self._job = job
+
+    def __repr__(self) -> str:
+        return f"run {self.name} of job {self.job}"
+
+    async def wait(self, *, timeout: float | None = None) -> str:
+        """Waits for the run's end, and returns "succeeded", "failed" or "cancelled".
+
+        The wait continues through outages. RunTimeout leaves the run going. NoNode means that the
+        run does not exist.
+        """
+        return str((await self._await_end(timeout))["summary"]["state"])
+
+    async def result(self, task: str | None = None, *, timeout: float | None = None) -> bytes:
+        """Waits as `wait` does, and returns the result of `task`, or else of the only final task.
+
+        Raises RunFailed or RunCancelled, unless the named task has succeeded. Raises NoResult for a
+        skipped or fanned-out task, among several final tasks, and for a run in the history.
+        """
+        name, details = await _ResultReader(self, timeout).succeeded_task(task)
+        if details["reason"] == FANNED_OUT:
+            raise NoResult(f"task {name} of {self} is fanned out; call `results`, or name an item "
+                           f"such as {name}~0")
+        return bytes_in(details, "result")
+
+    async def results(self, task: str | None = None, *,
+                      timeout: float | None = None) -> list[bytes]:
+        """Like `result`, but returns one result for each item of a fanned-out task, in order."""
+        reader = _ResultReader(self, timeout)
+        name, details = await reader.succeeded_task(task)
+        if details["reason"] != FANNED_OUT:
+            return [bytes_in(details, "result")]
+        return [bytes_in(await reader.task(f"{name}~{index}"), "result")
+                for index in range(details["items"])]
+
+    async def cancel(self) -> None:
+        """Cancels the run, unless it has ended. `wait` returns once its tasks have stopped."""
+        try:
+            await self._job._call("control", action="cancel_run", run=self.name)
+        except NoNode:  # The run is missing, or in the history.
+            await self._job._call("describe_run", run=self.name)
+
+    async def _await_end(self, timeout: float | None) -> Json:
+        try:
+            found = await self._job._monitor().wait(self._job._component, self.job, self.name,
+                                                    timeout)
+        except NoNode as error:
+            raise NoNode(f"{self} was deleted, has expired or was never started ({error})",
+                         error.problem) from None
+        if found is None:
+            raise self._timed_out()
+        return found
+
+    def _timed_out(self) -> RunTimeout:
+        return RunTimeout(f"the wait for {self} has timed out, which does not stop the run; wait "
+                          "again, or cancel it")
+
+
+class _ResultReader:
+    """The reads of one call of `result` or `results`, which share its timeout."""
+
+    def __init__(self, run: Run, timeout: float | None) -> None:
+        self._run = run
+        self._timeout = timeout
+        self._start = time.monotonic()
+        self._sessions = run._job._sessions
+        self._outage = Outage(f"the wait for {run}", self._sessions.limits, log.warning)
+
+    async def succeeded_task(self, name: str | None) -> tuple[str, Json]:
+        """Waits for the run's end. Returns the task's name and details, or raises why it cannot."""
+        ended = await self._run._await_end(self._timeout)
+        try:
+            return await self._select(ended, name)
+        except NoNode:  # The run may just have been archived or deleted.
+            return await self._select(await self._run._await_end(self._timeout), name)
+
+    async def task(self, name: str) -> Json:
+        return await self._read("describe_task", run=self._run.name, task=name)
+
+    async def _select(self, ended: Json, name: str | None) -> tuple[str, Json]:
+        is_archived = ended["summary"].get("archived")
+        if not name or is_archived:
+            await self._require_success(ended, name)
+        if is_archived:
+            raise NoResult(f"{self._run} has succeeded, but has moved to the history, which keeps "
+                           "no results; read them sooner, or raise the option keep_runs")
+        name = name or await self._final_task(ended)
+        details = await self.task(name)
+        if details["state"] != "succeeded":
+            await self._require_success(ended, name)
+            raise NoResult(f"task {name} of {self._run} is {details['state']}, so it has no result")
+        return name, details
+
+    async def _require_success(self, ended: Json, wanted: str | None) -> None:
+        if ended["summary"]["state"] == "succeeded":
+            return
+        if ended["summary"]["state"] == "cancelled":
+            raise RunCancelled(f"{self._run} was cancelled")
+        dead = [task for task in ended["tasks"]
+                if task["state"] == "dead" and task["reason"] != "upstream_rule"]
+        if not dead:  # The list of a large run is incomplete.
+            raise RunFailed(f"{self._run} has failed; see `troupe tasks logs {self._run.job} "
+                            f"{self._run.name}`")
+        task = next((each for each in dead if each["task"] == wanted), dead[0])
+        error = task["attempts"][-1]["error"] if task["attempts"] else ""
+        with contextlib.suppress(NoNode):  # The history has only the start of the message.
+            error = (await self.task(task["task"]))["error"]
+        error = error or task["reason"]
+        raise RunFailed(f"task {task['task']} of {self._run} has failed: {error}",
+                        {"task": task["task"], "error": error})
+
+    async def _final_task(self, ended: Json) -> str:
+        names: list[str] = [task["task"] for task in ended["tasks"] if "~" not in task["task"]]
+        if ended["summary"]["tasks"] > SMALL_RUN_TASKS:
+            job = await self._read("describe_job", revision=ended["summary"]["revision"])
+            tasks = job["definition"]["tasks"]
+            names = [task["name"] for task in tasks]
+        else:
+            tasks = [await self.task(name) for name in names] if len(names) > 1 else []
+        final = sorted(set(names).difference(*(task.get("depends_on") or () for task in tasks)))
+        if len(final) != 1:
+            raise NoResult(f"{self._run} has {len(final)} final tasks; name one, such as "
+                           + " or ".join(final[:2]))
+        return final[0]
+
+    async def _read(self, method: str, **parameters: object) -> Json:
+        while True:
+            try:
+                result = await self._run._job._call(method, **parameters)
+                self._outage.succeeded(time.monotonic())
+                return result
+            except INTERRUPTIONS as error:
+                if self._timeout is not None and time.monotonic() >= self._start + self._timeout:
+                    raise self._run._timed_out() from error
+                pause = self._outage.failed(error, time.monotonic(), Intent.WORK, is_stopping=False)
+                await self._sessions.port.wait(self._sessions.closed, pause)
