@@ -13,6 +13,11 @@ namespace {
 
 using troupe::client::fault;
 
+/// A round has about 2 MiB at most, so it does not hold up the heartbeats of other attempts.
+constexpr std::size_t results_per_round = 32;
+/// Every reply answers some reads, unless a single znode exceeds the server's limit.
+constexpr int max_input_repeats = 1'000;
+
 [[noreturn]] void cannot_read(const std::string& path, std::string_view reason) {
   const auto text = "the worker cannot read " + path + ": " + std::string{reason};
   kj::throwFatalException(
@@ -60,14 +65,18 @@ public:
   }
 
 private:
-  /// A missing znode reads as empty.
-  kj::Promise<std::string> get(const std::string& path) {
+  /// A missing znode reads as empty. The session combines the reads of all attempts, and the server
+  /// refuses those that do not fit into its reply, so they are repeated.
+  kj::Promise<std::string> get(const std::string& path, int repeats = 0) {
     return session_->submit(troupe::read_op{troupe::get_data_op{path}})
-        .then([path](troupe::client::answer&& got) {
-          if (!got.ok() && got.why.what != fault::no_node)
+        .then([this, path, repeats](troupe::client::answer&& got) -> kj::Promise<std::string> {
+          if (got.ok() || got.why.what == fault::no_node) return std::string{got.read.data.view()};
+          if (got.why.what != fault::too_large)
             cannot_read(path, std::string{to_string(troupe::client::to_error_code(got.why.what))} +
                                   "; check the worker's permissions and its connection");
-          return std::string{got.read.data.view()};
+          if (repeats == max_input_repeats)
+            cannot_read(path, "it does not fit into a reply; raise native.max_reply_bytes");
+          return get(path, repeats + 1);
         });
   }
 
@@ -88,32 +97,37 @@ private:
       inputs_.stdout_masking = allowed_masking(job, *task, true);
       inputs_.wait_for_children = task->wait_for_children;
       inputs_.cron_environment = task->cron_environment;
-      return read_results(task->upstream);
+      unread_ = task->upstream;
+      return read_results();
     });
   }
 
+  kj::Promise<void> read_results() {
+    if (unread_.empty()) return kj::READY_NOW;
+    const auto count = std::min(unread_.size(), results_per_round);
+    auto reads = kj::heapArrayBuilder<kj::Promise<void>>(count);
+    for (; reads.size() < count; unread_.pop_back())
+      reads.add(read_result(unread_.back()));
+    return kj::joinPromises(reads.finish()).then([this] { return read_results(); });
+  }
+
   /// A fanned-out task has no result of its own, so its items are read in its place.
-  kj::Promise<void> read_results(const std::vector<std::string>& names) {
-    auto reads = kj::heapArrayBuilder<kj::Promise<void>>(names.size());
-    for (const auto& name : names) {
-      const auto path = paths_.task({task_.job, task_.run, name});
-      reads.add(get(path).then([this, name, path](const std::string& bytes) {
-        auto record = record_from<task_record>(path, bytes);
-        std::vector<std::string> items;
-        for (std::uint32_t i = 0; record.expanded && i < record.items; ++i)
-          items.push_back(name + "~" + std::to_string(i));
-        if (!record.expanded && record.state == task_state::succeeded)
-          inputs_.upstream[name] = std::move(record.result);
-        return read_results(items);
-      }));
-    }
-    return kj::joinPromises(reads.finish());
+  kj::Promise<void> read_result(const std::string& name) {
+    const auto path = paths_.task({task_.job, task_.run, name});
+    return get(path).then([this, name, path](const std::string& bytes) {
+      auto record = record_from<task_record>(path, bytes);
+      for (std::uint32_t i = 0; record.expanded && i < record.items; ++i)
+        unread_.push_back(name + "~" + std::to_string(i));
+      if (!record.expanded && record.state == task_state::succeeded)
+        inputs_.upstream[name] = std::move(record.result);
+    });
   }
 
   const std::shared_ptr<troupe::client::session> session_;
   const layout paths_;
   const task_name task_;
   task_inputs inputs_;
+  std::vector<std::string> unread_;  ///< Upstream tasks and items.
 };
 
 }  // namespace
