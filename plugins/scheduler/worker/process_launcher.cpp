@@ -17,6 +17,7 @@
 
 #include "worker/core/command_output.hpp"
 #include "worker/core/secret_masker.hpp"
+#include "worker/interpreter.hpp"
 #include "worker/log_file.hpp"
 #include "worker/secret_files.hpp"
 #include "worker/task_directory.hpp"
@@ -124,6 +125,12 @@ void add_cron_variables(variables& all) {
   all.emplace("SHELL", "/bin/sh");
 }
 
+std::string search_path_of(const variables& added) {
+  if (const auto own = added.find("PATH"); own != added.end()) return own->second;
+  const auto* const inherited = std::getenv("PATH");
+  return inherited != nullptr ? inherited : "/usr/bin:/bin";
+}
+
 }  // namespace
 
 class process_launcher::execution {
@@ -183,10 +190,9 @@ private:
     add_to_logs(account_for_masking(report, keeps_result_ ? extent : masking::none,
                                     file ? result_masking_ : stdout_masking_,
                                     items.extent != masking::none));
-    if (!termination_.empty()) {
-      add_to_logs(log_remark(termination_));
-      report.note += (report.note.empty() ? "" : "; ") + termination_;
-    }
+    if (!termination_.empty()) add_to_logs(log_remark(termination_));
+    for (const auto& remark : {fallback_, termination_})
+      if (!remark.empty()) report.note += (report.note.empty() ? "" : "; ") + remark;
     if (!report.note.empty()) owner_.settings_.log("troupe: " + name_ + ": " + report.note + "\n");
     return report;
   }
@@ -220,14 +226,30 @@ private:
         {payload.get(), stdout_.write_end(), stderr_.write_end()},
         settings.kill_after_ms,
         directory_.path()};
-    if (options.words.empty()) options.words = {"/bin/sh", "-c", "--", inputs.command};
     if (is_like_cron) options.directory = all.at("HOME");
+    if (options.words.empty()) options.words = words_for(inputs.command, all, options.directory);
     options.inherits_environment = !is_like_cron;
     options.waits_for_descendants = inputs.wait_for_children;
     if (const auto timeout = task.limits.start_to_close; timeout > 0)
       options.max_lifetime_ms = timeout - timeout_margin_ms;
     options.reports_events = true;
     return {options, owner_.signals_};
+  }
+
+  /// The interpreter gets the script as an argument, because TMPDIR may be mounted with `noexec`.
+  std::vector<std::string> words_for(const std::string& command, const variables& added,
+                                     const std::string& working_directory) {
+    if (command.starts_with("#!")) {
+      auto words = find_interpreter(command, search_path_of(added), working_directory);
+      if (words) {
+        words->push_back(directory_.write_script(command));
+        return std::move(*words);
+      }
+      fallback_ = masked(words.error().message, secrets_).text +
+                  ", so /bin/sh runs the command; install one, or correct the #! line";
+      add_to_logs(log_remark(fallback_).substr(1));  // No unfinished line precedes it.
+    }
+    return {"/bin/sh", "-c", "--", command};
   }
 
   void add_to_logs(std::string_view bytes) {
@@ -262,6 +284,7 @@ private:
   const bool keeps_result_;
   const masking result_masking_, stdout_masking_;
   std::string termination_;  ///< Names the descendants that were terminated.
+  std::string fallback_;     ///< Says why /bin/sh runs a command with a `#!` line.
   const variables secrets_;
   secret_masker stdout_masker_{secrets_}, stderr_masker_{secrets_};
   const task_directory directory_;

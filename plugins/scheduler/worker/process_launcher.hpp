@@ -17,7 +17,7 @@
 namespace scheduler::worker {
 
 struct process_settings {
-  /// The program for every task. If it is empty, /bin/sh runs each task's `command`.
+  /// The program for every task. If it is empty, each task's `command` runs.
   std::vector<std::string> program;
   std::string worker;  ///< The value of TROUPE_WORKER.
   int kill_after_ms = 0;

@@ -101,6 +101,12 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
   if (!task.date.empty()) variables_.emplace_back("TROUPE_DATE", task.date);
 }
 
+std::string task_directory::write_script(const std::string& command) const {
+  auto script = path_ + "/command";
+  write_input_file(script, command);
+  return script;
+}
+
 masked_text task_directory::read_items(const scheduler::variables& secrets) const {
   return read_output_file(path_ + "/items", max_items_bytes, secrets).value_or(masked_text{});
 }

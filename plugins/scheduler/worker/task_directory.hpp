@@ -23,6 +23,9 @@ public:
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] std::string payload_file() const { return path_ + "/payload"; }
+  /// Stores a command for its interpreter, and returns the file's path.
+  /// @throws std::system_error
+  [[nodiscard]] std::string write_script(const std::string& command) const;
   /// The environment variables that describe the task and name its files.
   [[nodiscard]] const std::vector<std::pair<std::string, std::string>>& variables() const {
     return variables_;
