@@ -7,6 +7,9 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
+
+from kazoo.client import KazooClient
 
 from support.api import Api
 from support.case import main
@@ -138,6 +141,51 @@ class AfterRestore(CommandCase):
                              ["stale"])
             self.assertGreater(fence(), lost_fence)
             self.assertGreater(token(), lost_token)
+
+    def test_a_new_task_does_not_go_to_a_worker_that_no_longer_exists(self):
+        self.define("once", {"name": "t", "command": "true", "max_losses": 0})
+        ended = self.api.session(40_000)
+        ended.call("tasks", "register", worker="ended", jobs=["once"]).ok()
+        self.back_up()
+        self.copy_directory()
+        for source in ("saved --replace", "--from-data-dir copy"):
+            self.restore(source)
+            self.troupe("tasks", "run", "once", "--key=1")
+            live = self.api.session(40_000)
+            live.call("tasks", "register", worker="live", jobs=["once"]).ok()
+            polled = live.call("tasks", "poll", worker="live", wait_ms=5000).ok().json
+            self.assertEqual([task["attempt"] for task in polled["assignments"]], [1])
+        ended.call("tasks", "poll", worker="ended", wait_ms=0).ok()  # It was only cut off.
+        self.assertEqual(live.call("tasks", "register", worker="ended").outcome[1], "node_exists")
+
+    def test_a_worker_returns_before_its_restored_session_has_expired(self):
+        client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}", session_timeout=40))
+        worker = client.worker(jobs=["back"])(lambda task: None)
+        thread = threading.Thread(target=worker.run)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(worker.stop)
+        self.define("back", {"name": "t", "max_losses": 0})
+        self.troupe("tasks", "run", "back", "--wait")
+        self.api.session(30_000).call("tasks", "register", worker="witness", jobs=["none"]).ok()
+        self.back_up()
+        with self.assertLogs("troupe", "WARNING") as log:
+            self.restore()
+            wait_until(lambda: "has reconnected" in str(log.output), "the worker's return")
+        self.troupe("tasks", "run", "back", "--wait")
+        self.assertIn("witness", self.troupe("tasks", "workers").stdout)
+
+    def test_a_surviving_worker_that_makes_no_calls_gets_tasks_again(self):
+        self.define("quiet", {"name": "t"})
+        client = KazooClient(f"127.0.0.1:{self.server.port}", timeout=30)
+        client.start()
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        client.create("/troupe/tasks/workers/quiet", b"jobs: quiet\n", ephemeral=True)
+        self.restore(f"--from-data-dir {self.server.data_dir}")
+        self.troupe("tasks", "run", "quiet", "--key=1")
+        wait_until(lambda: client.retry(client.exists, "/troupe/tasks/inbox/quiet/quiet.k-1.t"),
+                   "the assignment", 90, poll_s=0.5)
 
     def test_an_owner_whose_release_was_lost_gets_a_new_token(self):
         def acquire():
