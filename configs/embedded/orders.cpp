@@ -36,7 +36,7 @@ int main() {
   caf::actor_system system{config};
   const troupe::embed::deployment deployment{system, troupe::embed::yaml::file("orders.yaml")};
   const troupe::endpoint server{deployment};  // For remote servers: server{"db-1:2190", ...}
-  queues::spawn_pool(system, server, {.queue = "orders", .size = 3},
+  queues::spawn_pool(system, server, {.queue = "orders", .concurrency = 3},
                      [&system, server] { return system.spawn(clerk, server); });
   return deployment.ended().get().clean ? 0 : 1;
 }
