@@ -17,6 +17,8 @@ sections:
       action: Follow `reason`.
     scheduler_command_unused:
       meaning: A pool of actors got a task that has a `command`, and does not run that command.
+    scheduler_load_unknown:
+      meaning: The load function of a pool of actors has thrown. The pool keeps its last load.
     scheduler_event_refused:
       meaning: A znode below `events/` was invalid and was removed.
       action: Correct it and create it again.

@@ -349,6 +349,9 @@ void serve_read_log(call_context& in, calls::ReadLogParams::Reader params,
 
 void plan_call(calls::PollParams::Reader params, call_plan& plan) {
   plan.polling_worker = checked_name("worker", params.getWorker());
+  // An inbox has at most 10,000 entries, so a longer list differs from it in any case.
+  for (const auto name : params.getKnown())
+    if (plan.known.size() <= 10'000) plan.known.insert(string_of(name));
 }
 
 void plan_call(calls::ReportParams::Reader params, call_plan& plan) {

@@ -1,8 +1,10 @@
 /// The methods of the interface Scheduler.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,6 +13,7 @@
 #include "decisions/calls/rights.hpp"
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/work.hpp"
 
 namespace scheduler {
 
@@ -25,13 +28,30 @@ struct call_plan {
   bool adds_work = false;          ///< A full tree or mount refuses the call.
   bool announces_failures = false;  ///< The actor must first find the trigger component.
   call_object object;
+  std::multiset<std::string> known;  ///< The assignments that the polling worker knows.
+};
+
+/// The assignment step that the leader offers to a report.
+struct offered_step {
+  work request;
+  /// How many runs of the decision have reached the step. Only the first one takes it.
+  std::atomic<int> uses = 0;
+};
+
+/// What a worker learns about its inbox from a call, as names of assignments.
+struct inbox_news {
+  std::multiset<std::string> listed = {};  ///< By `poll`.
+  std::vector<std::string> ended = {}, next = {};  ///< By `report`.
+  bool may_be_retry = false;  ///< The reply to an earlier report may have been lost.
 };
 
 /// The first argument of a handler.
 struct call_context {
   book& with;
   const troupe::sdk::recipe_call& call;
-  bool unchanged = false;  ///< Set by `poll` if the worker already knows the results.
+  offered_step* offer = nullptr;
+  inbox_news inbox = {};
+  std::size_t assigned = 0;  ///< The tasks that the offered step has given to any worker.
 };
 
 /// Both functions throw `bad_call` for invalid parameters.

@@ -73,8 +73,11 @@ interface Scheduler {
   # times out.
 
   report @8 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, reports :List(Report))
-         -> (hearings :List(Hearing) $Recipe.jsonName("replies")) $Recipe.needsSession;
+         -> (hearings :List(Hearing) $Recipe.jsonName("replies"),
+             next :List(NextTask) $Recipe.addedIn(6)) $Recipe.needsSession;
   # Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
+  # For a worker with the feature `next-task`, a call that ends an attempt may also assign tasks.
+  # It returns them in `next`, and a waiting `poll` does not end for them.
 
   listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates),
                fromMs :Int64 $Recipe.timestamp,
@@ -305,7 +308,8 @@ struct WorkerSettings {
   jobs @5 :List(Text);          # The only jobs to take; empty means all. A name may end in `*`.
   features @6 :List(Text) $Recipe.addedIn(4);
   # What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that has
-  # a command and no labels, and with `only-commands` no task without a command.
+  # a command and no labels, and with `only-commands` no task without a command. With `next-task`,
+  # `report` may return further tasks.
 }
 
 struct Assignment {
@@ -325,6 +329,12 @@ struct Assignment {
   secrets @13 :List(Text);      # The names of the job's and the task's secrets.
   fireTime @14 :Text;           # The run's fire time in the job's zone, in RFC 3339 form.
   date @15 :Text;               # The date of `fire_time`, as YYYY-MM-DD.
+}
+
+struct NextTask {
+  assignment @0 :Assignment;
+  details @1 :TaskDetails;
+  # What `describe_task` returns, without `payload` and `item`. If this is absent, call that method.
 }
 
 struct Variable {

@@ -44,7 +44,7 @@ struct worker_options {
   bool shell = false;
   std::vector<std::string> program, labels, resources, jobs, allowed_env;
   std::string name, mount, log_directory, secrets_directory;
-  std::uint32_t slots = 1;
+  std::uint32_t slots = 1, load = 0;
   double kill_after_s = 10, max_outage_s = unlimited_outage;
 };
 
@@ -76,6 +76,7 @@ std::string default_worker_name() {
 scheduler::worker_record record_of(const worker_options& options) {
   scheduler::worker_record record;
   record.slots = options.slots;
+  record.load = options.load;
   record.features = workers::worker_features(options.secrets_directory);
   record.features.emplace_back(scheduler::processes_feature);
   if (options.shell) record.features.emplace_back(scheduler::shell_feature);
@@ -323,6 +324,11 @@ void add_worker_verb(command_host& host) {
                       "After `--`: run this program for every task, with the payload on stdin");
   command.add_option("--slots", options->slots, "The maximum number of tasks that run at a time")
       ->between(1, 10'000)
+      ->show_default();
+  command
+      .add_option("--load", options->load,
+                  "The load from other work; tasks prefer workers with a low load")
+      ->between(0, 1'000'000'000)
       ->show_default();
   command
       .add_option("--label,--labels", options->labels,

@@ -9,7 +9,7 @@ namespace scheduler {
 namespace {
 
 call_reply run_call(troupe::decision_tree& tree, const settings& common, const served_call& served,
-                    const troupe::sdk::recipe_call& call, const call_plan& plan) {
+                    const troupe::sdk::recipe_call& call, const call_plan& plan, offered_step* offer) {
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
@@ -21,7 +21,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     const auto grant = demand_right(tree, common.paths, call.who, served.needs, plan.object);
     if (plan.adds_work) tree.spare_reserve();
     book with{tree, common, call.number};
-    call_context in{with, call};
+    call_context in{with, call, offer};
     try {
       reply.bytes = served.run(in);
     } catch (const troupe::sdk::bad_call& wrong) {
@@ -33,13 +33,16 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
       with.commit();
     }
     // A method that is idempotent anyway needs a record only for a key that its client has sent.
-    const bool has_key = call.scope && call.scope != troupe::retry_scope::member;
+    // Returned tasks would be outdated at a retry, so the worker's poll delivers them then.
+    const bool has_key =
+        call.scope && call.scope != troupe::retry_scope::member && in.inbox.next.empty();
     // A delayed `register` would undo the worker's next one.
     if (served.keeps_results || served.needs == right::to_work || (served.writes && has_key))
       record.remember(reply.bytes, {}, {&grant, 1});
     if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
     reply.seen = std::move(with.seen);
-    reply.waits = in.unchanged;
+    reply.inbox = std::move(in.inbox);
+    reply.assigned = in.assigned;
   }
   if (plan.awaits)
     reply.waits = tree.node(common.paths.bulk(plan.awaits->job, plan.awaits->run)).has_value();
@@ -53,7 +56,7 @@ void submit_call(const term_context& term, const planned_call& planned,
   term.transact(
       planned.served->method.name,
       [common = term.shared.snapshot(), planned](troupe::decision_tree& tree) {
-        return run_call(tree, *common, *planned.served, planned.call, planned.plan);
+        return run_call(tree, *common, *planned.served, planned.call, planned.plan, planned.offer.get());
       },
       std::move(then));
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 
 #include "leader/term_context.hpp"
 #include "methods.hpp"
@@ -12,12 +13,15 @@ struct planned_call {
   troupe::sdk::recipe_call call;
   const served_call* served = nullptr;
   call_plan plan = {};
+  std::shared_ptr<offered_step> offer = {};  ///< Only for a report.
 };
 
 struct call_reply {
   troupe::blob bytes;
   tally seen = {};
-  bool waits = false;  ///< A bulk operation is unfinished, or a poll has found nothing new.
+  bool waits = false;  ///< A bulk operation is unfinished.
+  inbox_news inbox = {};
+  std::size_t assigned = 0;
 };
 
 using call_outcome = troupe::sdk::decided<call_reply>;

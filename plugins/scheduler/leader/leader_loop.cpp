@@ -176,6 +176,17 @@ std::optional<step_batch> leader_loop::next_decision() {
   return in_flight_;
 }
 
+std::optional<work> leader_loop::assignment_for(const std::string& reporter) {
+  if (state_ != loop_state::batching || quarantine_.excluded().contains(paths_.folder("ready")))
+    return std::nullopt;
+  auto batch = backlog_.feed().request_for(reporter);
+  if (!batch) return std::nullopt;
+  auto request = default_request(options_);
+  request.assign = true;
+  request.batch = std::move(*batch);
+  return request;
+}
+
 step_batch leader_loop::finish_decision() {
   TROUPE_CHECK(in_flight_.has_value(), "an outcome belongs to the decision in flight");
   check_invariants();

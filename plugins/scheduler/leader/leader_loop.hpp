@@ -96,6 +96,11 @@ public:
   /// Returns true if the loop has quarantined the cause, so that a retry of the call may succeed.
   bool on_call_failed(const decision_failure& failure, troupe::monotonic_time now);
 
+  /// The assignment step that a worker's report may take in its own decision, if any.
+  [[nodiscard]] std::optional<work> assignment_for(const std::string& reporter);
+  /// Such a step has run, and has not been committed.
+  void on_assignment_undone() { on_policy_change(); }
+
   /// The returned decision is in flight until `on_committed` or `on_failed`.
   [[nodiscard]] std::optional<step_batch> next_decision();
   [[nodiscard]] loop_effects take_effects() { return std::exchange(effects_, {}); }

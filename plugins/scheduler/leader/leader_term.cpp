@@ -36,7 +36,7 @@ void leader_term::on_change(const troupe::sdk::recipe_change& event) {
   if (change.parent == "jobs" || change.parent == "triggers")
     jobs_.mark_changed(std::string{change.name});
   if (change.parent == "inbox" && !change.rest.empty() && !change.rest.ends_with("/report"))
-    polls_.on_inbox_change(std::string{change.name});
+    polls_.on_inbox_change(change);
   loop_.on_change(change);
   advance();
 }
@@ -122,12 +122,34 @@ void leader_term::on_work_done(const work_done& done) {
 
 void leader_term::serve(const planned_call& planned) {
   term_.metrics.reports.add(planned.plan.reports);
-  if (planned.plan.polling_worker.empty()) return decide_call(planned);
-  polls_.add(planned);
+  if (!planned.plan.polling_worker.empty()) return polls_.add(planned);
+  if (planned.plan.reports == 0) return decide_call(planned);
+  auto report = planned;
+  if (auto step = loop_.assignment_for(planned.plan.object.name)) {
+    report.offer = std::make_shared<offered_step>();
+    report.offer->request = std::move(*step);
+  }
+  decide_call(report);
+}
+
+bool leader_term::end_report(const planned_call& planned, const call_outcome& outcome) {
+  const bool has_failed = outcome.value == nullptr;
+  polls_.end_report(planned.plan.object.name, has_failed ? inbox_news{} : outcome.value->inbox);
+  const int uses = planned.offer ? planned.offer->uses.load() : 0;
+  if (uses > (has_failed ? 0 : 1)) {
+    loop_.on_assignment_undone();
+    advance();
+  }
+  if (!has_failed) term_.metrics.given_out.add(outcome.value->assigned);
+  if (!has_failed || uses == 0) return true;
+  decide_call({planned.call, planned.served, planned.plan});
+  return false;
 }
 
 void leader_term::decide_call(const planned_call& planned) {
+  if (planned.plan.reports > 0) polls_.begin_report(planned.plan.object.name);
   submit_call(term_, planned, [this, planned](const call_outcome& outcome) {
+    if (planned.plan.reports > 0 && !end_report(planned, outcome)) return;
     const auto number = planned.call.number;
     if (outcome.value == nullptr) {
       if (!loop_.on_call_failed(failure_in(outcome), term_.now()))

@@ -42,6 +42,8 @@ private:
   void on_work_done(const work_done& done);
   void serve(const planned_call& planned);
   void decide_call(const planned_call& planned);
+  /// Returns false if the report has failed with its assignment step, and is repeated without it.
+  bool end_report(const planned_call& planned, const call_outcome& outcome);
   void end_bulk_calls(const loop_effects::bulk_outcome& outcome);
   /// Turns what a committed decision did into metrics, log events and alerts.
   void publish(const tally& seen);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
+
 namespace scheduler {
 
 void poll_table::add(const planned_call& planned) {
@@ -13,6 +15,7 @@ void poll_table::add(const planned_call& planned) {
   by_worker_.emplace(plan.polling_worker, number);
   auto& poll = polls_[number];
   poll.planned = planned;
+  poll.known.swap(poll.planned.plan.known);
   poll.is_expired = plan.timeout_ms == 0;
   if (!poll.is_expired) {
     const auto wait = plan.timeout_ms < 0 ? max_wait_ms : std::min(plan.timeout_ms, max_wait_ms);
@@ -31,10 +34,41 @@ bool poll_table::remove(std::uint64_t number) {
   return true;
 }
 
-void poll_table::on_inbox_change(const std::string& worker) {
+std::vector<poll_table::open_poll*> poll_table::polls_of(const std::string& worker) {
+  std::vector<open_poll*> found;
   for (auto entry = by_worker_.lower_bound({worker, 0});
        entry != by_worker_.end() && entry->first == worker; ++entry)
-    read(polls_.at(entry->second));
+    found.push_back(&polls_.at(entry->second));
+  return found;
+}
+
+void poll_table::on_inbox_change(const mount_change& change) {
+  const std::string worker{change.name};
+  for (auto* poll : polls_of(worker)) {
+    if ((change.created || change.deleted) && reporting_.contains(worker))
+      poll->deferred[std::string{change.rest}] = change.created;
+    else
+      read(*poll);
+  }
+}
+
+void poll_table::end_report(const std::string& worker, const inbox_news& news) {
+  const auto report = reporting_.extract(worker);
+  TROUPE_CHECK(!report.empty(), "a report ends after it has begun");
+  for (auto* poll : polls_of(worker)) {
+    const auto is_known = [poll](const std::string& name) { return poll->known.contains(name); };
+    if (news.may_be_retry && poll->relies_on_reply) poll->is_expired = true;
+    // A poll that has not seen the ended attempts may be an idle one, with a long wait.
+    if (!news.next.empty() && std::ranges::all_of(news.ended, is_known)) {
+      for (const auto& name : news.ended)
+        poll->known.erase(name);
+      poll->known.insert(news.next.begin(), news.next.end());
+      poll->relies_on_reply = true;
+    }
+    const auto is_news = [&](const auto& change) { return is_known(change.first) != change.second; };
+    const bool has_news = std::ranges::any_of(std::exchange(poll->deferred, {}), is_news);
+    if (has_news || (poll->is_expired && poll->state == poll_state::waiting)) read(*poll);
+  }
 }
 
 void poll_table::read(open_poll& poll) {
@@ -52,7 +86,7 @@ void poll_table::on_read(std::uint64_t number, const call_outcome& outcome) {
   const auto found = polls_.find(number);
   if (found == polls_.end()) return;
   auto& poll = found->second;
-  if (outcome.value != nullptr && outcome.value->waits) {
+  if (outcome.value != nullptr && outcome.value->inbox.listed == poll.known) {
     if (std::exchange(poll.state, poll_state::waiting) == poll_state::outdated) return read(poll);
     if (!poll.is_expired) return;
   }

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "leader/call_decision.hpp"
 
@@ -18,7 +19,11 @@ public:
   void add(const planned_call& planned);
   /// Does not answer the call. Returns false if it does not wait here.
   bool remove(std::uint64_t number);
-  void on_inbox_change(const std::string& worker);
+  void on_inbox_change(const mount_change& change);
+  /// A decision's changes arrive before its outcome, so the worker's polls now wait for that.
+  void begin_report(const std::string& worker) { reporting_.insert(worker); }
+  /// A poll does not end for a change that the report's reply carries.
+  void end_report(const std::string& worker, const inbox_news& news);
   [[nodiscard]] std::size_t size() const noexcept { return polls_.size(); }
 
 private:
@@ -32,14 +37,20 @@ private:
     poll_state state = poll_state::waiting;
     bool is_expired = false;  ///< The call is answered even without a change.
     troupe::sdk::timer timeout = {};
+    std::multiset<std::string> known = {};  ///< From the call, and from later replies to reports.
+    bool relies_on_reply = false;           ///< A reply has changed `known`.
+    /// The assignments that came (true) or went during a report.
+    std::map<std::string, bool> deferred = {};
   };
 
+  std::vector<open_poll*> polls_of(const std::string& worker);
   void read(open_poll& poll);
   void on_read(std::uint64_t number, const call_outcome& outcome);
 
   const term_context& term_;
   std::map<std::uint64_t, open_poll> polls_;
   std::set<std::pair<std::string, std::uint64_t>> by_worker_;  ///< An index of `polls_`.
+  std::multiset<std::string> reporting_;  ///< The worker of each report in flight.
 };
 
 }  // namespace scheduler

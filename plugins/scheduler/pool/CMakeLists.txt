@@ -2,7 +2,7 @@
 # the state machine of `troupe worker`.
 add_library(
   troupe_task_pool SHARED
-  task_pool.cpp ../core/znodes/text.cpp ../core/znodes/text_fields.cpp
+  task_pool.cpp conversions.cpp ../core/znodes/text.cpp ../core/znodes/text_fields.cpp
   ../worker/core/attempt_table.cpp ../worker/core/command_output.cpp
   ../worker/core/log_outbox.cpp ../worker/core/secret_masker.cpp ../worker/secret_files.cpp)
 target_link_libraries(troupe_task_pool PUBLIC Troupe::server plugin_scheduler_structs)

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include <caf/actor_system.hpp>
-#include <caf/deep_to_string.hpp>
+#include <caf/send.hpp>
 
-#include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 #include <troupe/patterns/task_pool.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "pool/conversions.hpp"
 #include "worker/core/attempt_table.hpp"
 #include "worker/core/command_output.hpp"
 #include "worker/core/log_outbox.hpp"
@@ -24,117 +24,38 @@
 namespace troupe::tasks {
 namespace {
 
-namespace attempts = ::scheduler::worker;
-using ::scheduler::assignment_text;
-using ::scheduler::report_text;
+using namespace detail;
 
 /// A cancellation does not end a poll, so a pool that has tasks looks for one at this interval.
 constexpr milliseconds busy_poll{1'000};
 constexpr milliseconds idle_poll{30'000};
+constexpr milliseconds load_interval{1'000};
 
 constexpr const char* unused_command =
     "the task's command is not run, because its labels have sent it to a handler";
 constexpr const char* returned_command =
     "a handler has returned the task, because its command needs `troupe worker --shell`";
 
-std::string shortened(std::string_view text) {
-  return std::string{utf8_prefix(text, ::scheduler::most_words)};
-}
-
-/// Adds each secret as CAF prints it in the context of an error, with escaped characters.
-::scheduler::variables with_escaped_forms(const ::scheduler::variables& secrets) {
-  auto all = secrets;
-  for (const auto& value : attempts::printed_forms(secrets)) {
-    // CAF does not escape a string that starts with a quote, so this one starts with a letter.
-    const auto quoted = caf::deep_to_string("x" + value);
-    if (quoted.starts_with("\"x")) all["escaped " + value] = quoted.substr(2, quoted.size() - 3);
-  }
-  return all;
-}
-
-result<work_result> without_secrets(const result<work_result>& answer,
-                                    const ::scheduler::variables& secrets) {
-  if (!answer)
-    return failure{attempts::masked(answer.error().message, with_escaped_forms(secrets)).text};
-  work_result clean{.output = attempts::masked(answer->output, secrets).text,
-                    .error_class = attempts::masked(answer->error_class, secrets).text,
-                    .retry = answer->retry};
-  for (const auto& item : answer->items)
-    clean.items.push_back(attempts::masked(item, secrets).text);
-  return clean;
-}
-
-report_text report_of(const result<work_result>& answer) {
-  if (!answer) return attempts::failure_report("actor", shortened(answer.error().message));
-  if (!answer->error_class.empty()) {
-    auto report =
-        attempts::failure_report(shortened(answer->error_class), shortened(answer->output));
-    report.retry = answer->retry;
-    return report;
-  }
-  // A report that exceeds the size of a call would be repeated for ever.
-  std::size_t item_bytes = 0;
-  for (const auto& item : answer->items)
-    item_bytes += item.size() + sizeof(std::uint64_t);
-  if (answer->output.size() > ::scheduler::most_result || item_bytes > attempts::max_items_bytes) {
-    auto report = attempts::failure_report(
-        "result-too-large", "the answer is too large; return a result of at most " +
-                                std::to_string(::scheduler::most_result) +
-                                " bytes, and items of at most " +
-                                std::to_string(attempts::max_items_bytes) +
-                                " bytes in all, counting 8 extra bytes for each item");
-    report.retry = false;
-    return report;
-  }
-  report_text report;
-  report.state = report_text::what::succeeded;
-  report.body = answer->output;
-  report.items = answer->items;
-  return report;
-}
-
-report_info to_request(const attempts::outgoing_report& outgoing) {
-  const auto& text = outgoing.report;
-  // A 0.4.0 leader ignores a note in the text form, but may refuse the field.
-  if (!text.note.empty()) return {.name = outgoing.name, .text = ::scheduler::write_report(text)};
-  return {.name = outgoing.name,
-          .state = static_cast<report_state>(text.state),
-          .attempt = text.attempt,
-          .fence = text.fence,
-          .output = text.body,
-          .error_class = text.error_class,
-          .retry = text.retry,
-          .items = text.items};
-}
-
-assignment_text to_entry(const assignment& received) {
-  ::scheduler::variables env;
-  for (const auto& entry : received.env)
-    env[entry.name] = entry.value;
-  return {.task = {received.job, received.run, received.task},
-          .attempt = received.attempt,
-          .fence = received.fence,
-          .cancelled = received.cancelled,
-          .limits = {.start_to_close = received.timeout.count(),
-                     .heartbeat = received.heartbeat_timeout.count()},
-          .payload = received.payload,
-          .item = received.item,
-          .env = std::move(env),
-          .secrets = received.secrets,
-          .fire_time = received.fire_time,
-          .date = received.date};
-}
-
-attempts::task_inputs inputs_of(const describe_task_result& details) {
-  // A lost attempt may have started in an earlier session, so it must not start again.
-  const bool is_lost = details.state == "lost";
-  return {.command = details.command,
-          .parameters = details.parameters,
-          .upstream = {},
-          .grace = details.worker_grace.count(),
-          .state = is_lost ? ::scheduler::task_state::lost : ::scheduler::task_state::assigned,
-          .was_started = is_lost || details.state == "running",
-          .result_masking = ::scheduler::masking_named(details.masking)};
+/// Answers the last load with the current one. The function may block, so the actor is detached.
+caf::behavior load_reader(const std::string& worker, const std::function<std::int64_t()>& function) {
+  return {[worker, function, is_failing = std::make_shared<bool>()](std::int64_t last) {
+    std::string reason;
+    try {
+      const auto load = std::clamp<std::int64_t>(function(), 0, 1'000'000'000);
+      *is_failing = false;
+      return load;
+    } catch (const std::exception& error) {
+      reason = error.what();
+    } catch (...) {
+      reason = "an exception of an unknown type";
+    }
+    if (!std::exchange(*is_failing, true))
+      sdk::log::warning("scheduler_load_unknown",
+                        {{"worker", worker},
+                         {"reason", reason},
+                         {"do", "fix the pool's `load_function`; the last load stays until then"}});
+    return last;
+  }};
 }
 
 /// The logs of a pool's attempts, which the actors write from their own threads.
@@ -164,6 +85,13 @@ public:
     keep_whole_errors();
   }
 
+  void on_exit() override {
+    if (load_reader_) caf::anon_send_exit(load_reader_, caf::exit_reason::user_shutdown);
+    load_reader_ = nullptr;
+    pool_.load_function = nullptr;  // It may hold handles that refer to this actor.
+    worker_pool::on_exit();
+  }
+
 private:
   static ::scheduler::instant now_ms() {
     const auto elapsed = std::chrono::steady_clock::now().time_since_epoch();
@@ -180,6 +108,7 @@ private:
                                       .jobs = pool_.jobs,
                                       .features = attempts::worker_features(pool_.secrets_dir)};
     record.features.emplace_back(::scheduler::handler_feature);
+    record.features.emplace_back(::scheduler::next_task_feature);
     for (const auto& [name, quantity] : pool_.resources)
       record.capacity[name] = quantity;
     auto text = ::scheduler::write_worker(record);
@@ -203,7 +132,48 @@ private:
   }
 
   /// After a restart, the registration fails until the previous session of this name has expired.
-  void on_session() override { send_registration(registration()); }
+  void on_session() override {
+    if (pool_.load_function && !load_reader_) return start_reading_load();
+    sent_load_ = pool_.load;
+    send_registration(registration());
+  }
+
+  /// Waits briefly for the first value, so that a busy pool does not register as idle.
+  void start_reading_load() {
+    load_reader_ = system().spawn<caf::detached>(
+        [worker = pool_.worker, function = pool_.load_function] { return load_reader(worker, function); });
+    awaits_load_ = true;
+    after(load_interval, [this] { stop_awaiting_load(); });
+    read_load();
+  }
+
+  void stop_awaiting_load() {
+    if (std::exchange(awaits_load_, false)) on_session();
+  }
+
+  void read_load() {
+    this->request(load_reader_, caf::infinite, pool_.load).then([this](std::int64_t load) {
+      pool_.load = load;
+      stop_awaiting_load();
+      is_load_due_ = sent_load_ != load;
+      send_next(now_ms());
+      after(load_interval, [this] { read_load(); });
+    });
+  }
+
+  /// A refused update holds up no report, and is repeated after the next reading.
+  void send_load() {
+    is_sending_ = true;
+    sent_load_ = pool_.load;
+    call(registration(), [this](const call_result<register_result>& registered) {
+      if (!registered) {
+        warn(registered.error());
+        sent_load_.reset();
+      }
+      is_sending_ = is_load_due_ = false;
+      advance();
+    });
+  }
 
   void send_registration(const register_& request) {
     call(request, [this, request](const call_result<register_result>& registered) {
@@ -216,13 +186,14 @@ private:
       if (!registered) return retry(registered.error(), [this] { on_session(); });
       is_registered_ = true;
       table_.registered();
+      table_.begin_poll();  // Without names, the first poll returns any assignment at once.
       poll_inbox({});
       advance();
     });
   }
 
   void on_session_end() override {
-    is_registered_ = is_sending_ = false;
+    is_registered_ = is_sending_ = awaits_load_ = false;
     table_.session_lost(now_ms());
     advance();
   }
@@ -239,14 +210,11 @@ private:
            // The registration may be the cause, for example if its znode was deleted.
            if (!polled) return retry(polled.error(), [this] { on_session(); });
            std::vector<assignment_text> inbox;
-           std::vector<std::string> names;
-           for (const auto& received : polled->assignments) {
+           for (const auto& received : polled->assignments)
              inbox.push_back(to_entry(received));
-             names.push_back(received.name);
-           }
            table_.assigned(inbox);
            advance();
-           poll_inbox(std::move(names));
+           poll_inbox(table_.begin_poll());
          });
   }
 
@@ -254,7 +222,8 @@ private:
     const auto now = now_ms();
     const auto next = table_.step(now);
     for (const auto id : next.prepare)
-      read_inputs(id, table_.assignment(id).task);
+      prepare(id);
+    returned_.clear();
     for (const auto id : next.start)
       start_attempt(id);
     for (const auto id : next.stop)
@@ -294,6 +263,16 @@ private:
       }
       advance();
     });
+  }
+
+  void prepare(attempts::attempt_id id) {
+    const auto& entry = table_.assignment(id);
+    for (const auto& [received, details] : returned_) {
+      if (details && details->command.empty() && received->fence == entry.fence &&
+          received->name == ::scheduler::entry_of(entry.task))
+        return table_.prepared(id, inputs_of(*details));
+    }
+    read_inputs(id, entry.task);
   }
 
   void read_inputs(attempts::attempt_id id, const ::scheduler::task_name& name) {
@@ -388,6 +367,7 @@ private:
       return send_in_turn(registration(),
                           [this](const register_result&) { is_drain_announced_ = true; });
     }
+    if (is_load_due_ && !table_.is_draining()) return send_load();
     auto output = logs_->locked([&](auto& outbox) { return outbox.take(now); });
     if (output.empty()) return send_reports(now);
     send_output(std::move(output));
@@ -429,6 +409,11 @@ private:
         const auto reply = std::min(answer.replies.at(i), hearing::invalid);
         table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
       }
+      std::vector<assignment_text> next;
+      for (const auto& returned : answer.next)
+        next.push_back(to_entry(returned.assignment.value()));
+      table_.continued(batch, next);
+      returned_ = answer.next;
     });
   }
 
@@ -447,9 +432,14 @@ private:
     });
   }
 
-  const pool_options pool_;
+  pool_options pool_;  ///< `load` is the last one that was read.
+  caf::actor load_reader_;
+  std::optional<std::int64_t> sent_load_;  ///< Empty after a failed update.
+  bool is_load_due_ = false;
+  bool awaits_load_ = false;  ///< The first session has not registered yet.
   const std::string takeover_key_ = attempts::random_takeover_key();
   attempts::attempt_table table_;
+  std::vector<next_task> returned_;  ///< By a report, for the `advance` that follows it.
   const std::shared_ptr<shared_outbox> logs_ = std::make_shared<shared_outbox>();
   std::optional<::scheduler::instant> alarm_;  ///< The deadline of the earliest pending timer.
   bool is_registered_ = false;                 ///< In the current session.

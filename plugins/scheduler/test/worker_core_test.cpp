@@ -59,6 +59,42 @@ TEST_CASE("worker: an outdated inbox does not run a finished task again", "[work
   CHECK(table.unreported() == 0);
 }
 
+TEST_CASE("worker: a returned task starts once, and only a later poll withdraws it", "[worker]") {
+  attempt_table table{1};
+  const auto first = assignment_for("a"), next = assignment_for("b");
+  table.assigned({first});
+  answer_all(table, 0);
+  table.ended(1, success());
+  const auto sent = table.take_reports(0);
+  const bool poll_comes_first = GENERATE(false, true);
+  if (poll_comes_first) table.assigned({next});
+  table.responded(sent.at(0), report_response::accepted, 0);
+  table.continued(sent, {next});
+  CHECK(answer_all(table, 0).start == ids{2});
+  CHECK(table.unreported() == 0);
+  if (!poll_comes_first) table.assigned({first});  // The poll is older than the report.
+  CHECK(table.step(0).stop.empty());
+  CHECK(table.begin_poll().front() == "job.k-1.b");
+  table.assigned({});
+  CHECK(table.step(0).stop == ids{2});
+}
+
+TEST_CASE("worker: an attempt that has disappeared is reported when it has stopped", "[worker]") {
+  attempt_table table{1};
+  table.assigned({assignment_for("running"), assignment_for("waiting")});
+  answer_all(table, 0);
+  table.assigned({});
+  REQUIRE(table.take_reports(0).size() == 1);
+  CHECK(table.take_reports(0).at(0).name == "job.k-1.waiting");
+  answer_all(table, 0, report_response::stale);
+  CHECK(table.begin_poll().empty());
+  table.ended(1, success());
+  table.assigned({});
+  CHECK(table.take_reports(0).at(0).report.state == report_state::cancelled);
+  answer_all(table, 0, report_response::stale);
+  CHECK(table.unreported() == 0);
+}
+
 TEST_CASE("worker: a task waits until its previous command has ended", "[worker]") {
   attempt_table table{2};
   table.assigned({assignment_for("a")});

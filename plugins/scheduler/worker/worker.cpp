@@ -48,7 +48,9 @@ std::string withdrawal_reason(bool is_offline, bool is_draining) {
 worker::worker(worker_settings settings, client::environment around, launcher& commands,
                worker_log& log)
     : settings_(std::move(settings)), around_(around), commands_(commands), log_(log),
-      table_(settings_.record.slots) {}
+      table_(settings_.record.slots) {
+  settings_.record.features.emplace_back(next_task_feature);
+}
 
 kj::Promise<std::size_t> worker::run() {
   auto drained = new_signal(drained_);
@@ -160,6 +162,7 @@ kj::Promise<void> worker::serve() {
                      if (!paths.empty()) log_.mount_is_open(paths);
                    })
                    .attach(kj::cp(session_)));
+  table_.begin_poll();  // Without names, the first poll returns any assignment at once.
   return poll({}).exclusiveJoin(send());
 }
 
@@ -184,14 +187,14 @@ kj::Promise<void> worker::recover(kj::Exception&& error) {
   return around_.timer.afterDelay(outage_.next_pause(jitter_()).count() * kj::NANOSECONDS);
 }
 
-kj::Promise<void> worker::poll(const std::vector<assignment_text>& known) {
+kj::Promise<void> worker::poll(const std::vector<std::string>& known) {
   const bool is_idle = known.empty() && table_.running() + table_.unreported() == 0;
   return calls_->poll(known, is_idle ? idle_poll_ms : busy_poll_ms)
       .then([this](const std::vector<assignment_text>& inbox) {
         outage_.call_succeeded();
         table_.assigned(inbox);
         advance();
-        return poll(inbox);
+        return poll(table_.begin_poll());
       });
 }
 
@@ -233,9 +236,10 @@ kj::Promise<void> worker::send_reports(std::vector<outgoing_report> reports) {
   if (reports.empty()) return kj::READY_NOW;
   auto responses = calls_->report(reports);
   return responses.then(
-      [this, reports = std::move(reports)](const std::vector<report_response>& received) {
+      [this, reports = std::move(reports)](const report_reply& received) {
         for (std::size_t i = 0; i < reports.size(); ++i)
-          table_.responded(reports[i], received[i], now());
+          table_.responded(reports[i], received.responses[i], now());
+        table_.continued(reports, received.next);
         advance();
       });
 }
@@ -249,7 +253,7 @@ void worker::advance() {
   for (const auto id : next.start)
     start(id);
   for (const auto id : next.stop)
-    stops_.at(id)->fulfill();
+    stop(id);
   if (wake_sender_.get() != nullptr) wake_sender_->fulfill();
 
   alarm_.cancel("replaced");
@@ -284,19 +288,6 @@ void worker::prepare(attempt_id id) {
 void worker::start(attempt_id id) {
   log_.started(table_.assignment(id));
   outbox_.started(id, table_.assignment(id));
-  auto stop = new_signal(stops_[id]).then([this, task = table_.assignment(id), began = now()] {
-    auto reason = withdrawal_reason(is_offline_, table_.is_draining());
-    // The table has read the clock before `began`, possibly in the previous millisecond.
-    if (const auto limit = task.limits.start_to_close; limit > 0 && now() + 1 >= began + limit)
-      reason = "it has exceeded the task's timeout of " + std::to_string(limit) +
-               " ms; make the task faster, or raise its `timeout`";
-    else if (rejection_)
-      reason = "the server has rejected the worker's credentials";
-    else if (expiry_)
-      reason = "the outage has exceeded --max-outage";
-    report("stopping " + entry_of(task.task) + " attempt " + std::to_string(task.attempt) + ": " +
-           reason);
-  });
   const auto free_slot = [this, id] {
     if (table_.in_background() >= settings_.max_background) return;
     table_.went_to_background(id);
@@ -304,7 +295,7 @@ void worker::start(attempt_id id) {
   };
   tasks_.add(commands_
                  .run(
-                     table_.assignment(id), table_.inputs(id), kj::mv(stop),
+                     table_.assignment(id), table_.inputs(id), new_signal(stops_[id]),
                      [this, id](std::string_view bytes) { add_output(id, bytes); }, free_slot)
                  .then([this, id](report_text&& outcome) {
                    log_.ended(table_.assignment(id), table_.was_stopped(id) ? nullptr : &outcome);
@@ -313,6 +304,21 @@ void worker::start(attempt_id id) {
                    table_.ended(id, std::move(outcome));
                    advance();
                  }));
+}
+
+void worker::stop(attempt_id id) {
+  const auto& task = table_.assignment(id);
+  auto reason = withdrawal_reason(is_offline_, table_.is_draining());
+  if (table_.is_overdue(id, now()))
+    reason = "it has exceeded the task's timeout of " + std::to_string(task.limits.start_to_close) +
+             " ms; make the task faster, or raise its `timeout`";
+  else if (rejection_)
+    reason = "the server has rejected the worker's credentials";
+  else if (expiry_)
+    reason = "the outage has exceeded --max-outage";
+  report("stopping " + entry_of(task.task) + " attempt " + std::to_string(task.attempt) + ": " +
+         reason);
+  stops_.at(id)->fulfill();
 }
 
 void worker::add_output(attempt_id id, std::string_view bytes) {

@@ -82,7 +82,7 @@ private:
   void note_lost_session();
   void report(const std::string& message);
   kj::Promise<void> recover(kj::Exception&& error);
-  kj::Promise<void> poll(const std::vector<assignment_text>& known);
+  kj::Promise<void> poll(const std::vector<std::string>& known);
   /// Sends output, reports, and the record when it changes, one call at a time.
   kj::Promise<void> send();
   kj::Promise<void> send_output(std::vector<outgoing_log> batch);
@@ -92,6 +92,7 @@ private:
   void advance();
   void prepare(attempt_id id);
   void start(attempt_id id);
+  void stop(attempt_id id);
   void add_output(attempt_id id, std::string_view bytes);
 
   void taskFailed(kj::Exception&& error) override;

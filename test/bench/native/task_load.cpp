@@ -1,8 +1,8 @@
 // Load of a scheduler by native workers: how many steps from state to state its tasks make.
 // Usage: task_bench HOST:PORT WORKERS SLOTS SECONDS [MIN_TASKS]
-// Each worker waits in `poll` for what it is given, and reports all of that as begun, and then as
-// done, several parcels in one call. Three steps a task: ASSIGNED, RUNNING, SUCCEEDED; that it
-// became READY is not counted. Prints one JSON object.
+// Each worker reports its tasks as begun, and then as done, several in one call. It polls unless
+// that reply has further tasks. Three steps a task: ASSIGNED, RUNNING, SUCCEEDED; that it became
+// READY is not counted. Prints one JSON object.
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -105,7 +105,7 @@ public:
       : link_(io, server), name_(std::move(name)), all_(all) {
     auto ask = link_.scheduler().registerRequest();
     ask.setWorker(name_);
-    ask.setRecord("slots: " + std::to_string(slots) + "\n");
+    ask.setRecord("slots: " + std::to_string(slots) + "\nfeatures: next-task\n");
     ask.send().wait(io.waitScope);
   }
 
@@ -116,15 +116,9 @@ public:
     ask.setWorker(name_);
     return ask.send().then([this](capnp::Response<wire::Scheduler::PollResults>&& found) {
       std::vector<held> mine;
-      for (const auto one : found.getAssignments()) {
-        const auto bytes = one.getText().asChars();
-        mine.push_back({one.getName(), claim_in({bytes.begin(), bytes.size()})});
-      }
-      // In one connection, so the server hears them in this order.
-      auto begun = report(mine, "running");
-      return report(mine, "succeeded").then([this, begun = kj::mv(begun)]() mutable {
-        return begun.then([this] { return work(); });
-      });
+      for (const auto one : found.getAssignments())
+        mine.push_back(held_of(one));
+      return execute(mine);
     });
   }
 
@@ -140,7 +134,22 @@ private:
     return std::string{text.substr(from, text.find('\n', fence) + 1 - from)};
   }
 
-  kj::Promise<void> report(const std::vector<held>& mine, const std::string& state) {
+  static held held_of(wire::Assignment::Reader assignment) {
+    const auto bytes = assignment.getText().asChars();
+    return {assignment.getName(), claim_in({bytes.begin(), bytes.size()})};
+  }
+
+  kj::Promise<void> execute(const std::vector<held>& mine) {
+    // In one connection, so the server hears them in this order.
+    auto begun = report(mine, "running").ignoreResult();
+    return report(mine, "succeeded")
+        .then([this, begun = kj::mv(begun)](std::vector<held>&& next) mutable {
+          return begun.then([this, tasks = std::move(next)] { return tasks.empty() ? work() : execute(tasks); });
+        });
+  }
+
+  /// Returns the next tasks.
+  kj::Promise<std::vector<held>> report(const std::vector<held>& mine, const std::string& state) {
     auto ask = link_.scheduler().reportRequest();
     ask.setWorker(name_);
     auto reports = ask.initReports(static_cast<unsigned>(mine.size()));
@@ -152,6 +161,10 @@ private:
     return ask.send().then([this](capnp::Response<wire::Scheduler::ReportResults>&& heard) {
       for (const auto one : heard.getHearings())
         ++(one == wire::Hearing::ACCEPTED ? all_.accepted : all_.refused);
+      std::vector<held> next;
+      for (const auto one : heard.getNext())
+        next.push_back(held_of(one.getAssignment()));
+      return next;
     });
   }
 

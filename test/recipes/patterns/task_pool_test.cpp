@@ -1,4 +1,6 @@
+#include <atomic>
 #include <fstream>
+#include <stdexcept>
 
 #include <caf/actor_ostream.hpp>
 
@@ -46,7 +48,27 @@ TEST_CASE("task pool: it runs tasks by priority within its size, and stores resu
 
   caf::anon_send(first.worker, tasks::work_result{"output"});
   CHECK(world.await_state("high", "succeeded").result == "output");
-  CHECK(world.started->pop().job.task == "low");
+  const auto second = world.started->pop();
+  CHECK(second.job.task == "low");
+  CHECK(second.job.parameters == "for May");
+}
+
+TEST_CASE("task pool: its load follows a function, which may throw", "[embed]") {
+  tasks::task heavy{.name = "heavy"};
+  heavy.labels = {"measured"};
+  task_pool_world world{std::vector{heavy}};
+  const auto load = std::make_shared<std::atomic<std::int64_t>>(0);
+  tasks::pool_options options{.worker = "bob", .load = 7, .labels = heavy.labels};
+  options.load_function = [load] { return *load > 0 ? load->load() : throw std::runtime_error{"unknown"}; };
+  world.keep(tasks::spawn_pool(world.app.system, world.servers, options,
+                               world.workers<tasks::work_result>(world.started)));
+  const auto running = world.started->pop();
+  CHECK(world.call(tasks::list_workers{}).workers.back().load == 7);
+  *load = 50;
+  world.call_until(tasks::list_workers{},
+                   [](const auto& page) { return page.workers.back().load == 50; });
+  caf::anon_send(running.worker, tasks::work_result{});
+  CHECK(world.await_state("heavy", "succeeded").attempt == 1);
 }
 
 TEST_CASE("task pool: it gets a task with a command only through a label", "[embed]") {

@@ -54,6 +54,7 @@ troupe::result<report_text> read_report(std::string_view text);
 /// The values of `worker_record::features`.
 inline constexpr std::string_view env_feature = "env", secrets_feature = "secrets";
 inline constexpr std::string_view masking_feature = "masking", processes_feature = "processes";
+inline constexpr std::string_view next_task_feature = "next-task";
 
 /// Whether `text` is a job's name, or the start of one followed by `*`.
 bool is_job_pattern(std::string_view text) noexcept;

@@ -1,6 +1,7 @@
 #include "decisions/workers/assigning.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include <troupe/base/znode_path.hpp>
@@ -118,11 +119,15 @@ public:
     auto chosen = candidates_of(with_, fitting_, room);
     trim_lookahead(chosen, limits_.tasks);
     hand_out_all(chosen, workers_for(chosen));
-    for (const auto& id : receivers_)
+    for (const auto& [id, tasks] : receivers_)
       cache_.refresh_worker(with_, id);
     for (const auto& kind : fitting_)
       examine_again(kind);
     return assigned_;
+  }
+
+  std::vector<task_name> take_tasks_of(const std::string& worker) {
+    return std::move(receivers_[worker]);
   }
 
 private:
@@ -243,7 +248,7 @@ private:
       const auto why = explain(tasks, workers, given, i, alternatives_kept);
       on_behalf_of(chosen[i].of->path,
                    [&] { hand_out(with_, name, *task, worker, explanation_of(why, workers)); });
-      receivers_.insert(worker);
+      receivers_[worker].push_back(name);
       ++assigned_;
       progressed_ = true;
     }
@@ -254,7 +259,7 @@ private:
   match_cache& cache_;
   const std::size_t window_ = planning_window(limits_.tasks, cache_.workers().totals());
   std::vector<waiting_class> fitting_;
-  worker_index::id_set receivers_;
+  std::map<std::string, std::vector<task_name>> receivers_;
   std::size_t listed_ = 0, assigned_ = 0, requeued_ = 0;
   bool progressed_ = false;  ///< If not, another batch with the same kinds would do the same.
 };
@@ -263,12 +268,16 @@ private:
 
 batch_reply assign_batch(book& with, const batch_limits& limits, const batch_request& request) {
   const auto cache = request.cache ? request.cache : std::make_shared<match_cache>();
-  const auto number = cache->begin_batch(with, request.changes, request.confirmed);
+  std::uint64_t number = 0;
+  if (request.reporter.empty())
+    number = cache->begin_batch(with, request.changes, request.confirmed);
+  else
+    cache->begin_unnumbered_batch(with, request.changes);
   if (request.woken) cache->queue_fitting_kinds();
-  std::size_t assigned = 0;
-  if (cache->read_changed_workers(with, limits.workers))
-    assigned = assignment_batch{with, limits, *cache}.run();
+  assignment_batch batch{with, limits, *cache};
+  const auto assigned = cache->read_changed_workers(with, limits.workers) ? batch.run() : 0;
   batch_reply reply{cache->workers().totals(), number, assigned, cache->has_work()};
+  reply.for_reporter = batch.take_tasks_of(request.reporter);
   reply.crowded = cache->count(kind_state::crowded);
   reply.stuck =
       reply.crowded + cache->count(kind_state::unmatched) + cache->count(kind_state::pool_full);

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "decisions/nodes/book.hpp"
 #include "decisions/workers/match_cache.hpp"
@@ -23,6 +25,8 @@ struct batch_request {
   std::uint64_t confirmed = 0;  ///< The number of the last committed batch.
   change_set changes = {};      ///< Since the request of that batch.
   bool woken = false;           ///< False if this batch only continues the last one.
+  /// Set if the batch is part of this worker's report, and so runs between the loop's batches.
+  std::string reporter = {};
 };
 
 /// The totals are those of the whole mount after the batch.
@@ -32,6 +36,7 @@ struct batch_reply : worker_totals {
   bool has_more = false;               ///< Another batch is due, even if nothing changes.
   std::size_t classes = 0, stuck = 0;  ///< that wait, and that fit no worker
   std::size_t crowded = 0;             ///< The stuck classes that preemption might help.
+  std::vector<task_name> for_reporter = {};
 };
 
 /// Gives the tasks that matter most to the workers that fit, so that Σ importance × load is small.

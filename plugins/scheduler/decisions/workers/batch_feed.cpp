@@ -29,6 +29,15 @@ const batch_request& batch_feed::next_request() {
   return request_;
 }
 
+std::optional<batch_request> batch_feed::request_for(const std::string& reporter) const {
+  constexpr std::size_t max_changes = 16;
+  const auto changes = pending_.workers.size() + pending_.kinds.size() + pending_.jobs.size() +
+                       pending_.pools.size();
+  if (request_.confirmed == 0 || pending_.everything || changes > max_changes) return std::nullopt;
+  return batch_request{
+      .cache = request_.cache, .changes = pending_, .woken = true, .reporter = reporter};
+}
+
 void batch_feed::confirm(const batch_reply& reply) {
   request_ = {.cache = request_.cache, .confirmed = reply.number};
 }

@@ -1,13 +1,15 @@
 /// The actor's side of assignment: it collects the changes for the next batch.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "decisions/workers/assigning.hpp"
 
 namespace scheduler {
 
-/// Lasts for one term of a leader, which runs one batch at a time.
+/// Lasts for one term of a leader, whose loop runs one batch at a time.
 class batch_feed {
 public:
   /// Notes the change of the znode `MOUNT/folder/name/rest`. Returns whether it calls for a batch.
@@ -21,6 +23,9 @@ public:
   const batch_request& next_request();
   /// The batch of the last request has been committed.
   void confirm(const batch_reply& reply);
+  /// The request for a batch within a worker's report. The loop's next batch gets the same changes.
+  /// Returns nothing if they are too many for a call.
+  [[nodiscard]] std::optional<batch_request> request_for(const std::string& reporter) const;
 
 private:
   change_set pending_;

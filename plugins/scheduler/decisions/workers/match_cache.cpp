@@ -14,16 +14,27 @@ namespace scheduler {
 
 std::uint64_t match_cache::begin_batch(book& with, change_set changes, std::uint64_t confirmed) {
   TROUPE_CHECK(confirmed <= batches_, "a confirmed batch has used this cache");
-  if (confirmed != batches_) changes.add(std::move(last_read_));
+  if (confirmed != batches_) changes.add(std::move(numbered_read_ ? *numbered_read_ : last_read_));
+  numbered_read_.reset();
+  if (batches_++ == 0) changes.everything = true;
+  take_changes(with, std::move(changes));
+  return batches_;
+}
+
+void match_cache::begin_unnumbered_batch(book& with, change_set changes) {
+  TROUPE_CHECK(batches_ > 0, "the first batch has a number");
+  if (!numbered_read_) numbered_read_ = std::move(last_read_);
+  take_changes(with, std::move(changes));
+}
+
+void match_cache::take_changes(book& with, change_set changes) {
   changes.add(std::exchange(*with.common().touched, {}));
   note_quarantines(with, changes);
-  if (batches_++ == 0) changes.everything = true;
   last_read_ = {.everything = changes.everything};
   workers_.comparisons = 0;
   if (changes.everything) list_everything(with, changes);
   next_round_.merge(changes.workers);
   queue_kinds(changes);
-  return batches_;
 }
 
 void match_cache::note_quarantines(book& with, change_set& changes) {

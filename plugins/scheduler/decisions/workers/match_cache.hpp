@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -39,6 +40,8 @@ class match_cache {
 public:
   /// Begins a batch and returns its number. `confirmed` is that of the last committed batch.
   std::uint64_t begin_batch(book& with, change_set changes, std::uint64_t confirmed);
+  /// Begins a batch that counts as committed. If it fails, a later batch must read everything.
+  void begin_unnumbered_batch(book& with, change_set changes);
   /// Reads up to `limit` changed workers. Returns false if more must be read before assigning.
   bool read_changed_workers(book& with, std::size_t limit);
   /// Returns whether the worker differs from its cached state.
@@ -68,6 +71,7 @@ private:
   };
   using kinds_by_turn = std::map<std::uint64_t, const cached_kind*>;
 
+  void take_changes(book& with, change_set changes);
   void note_quarantines(book& with, change_set& changes);
   void list_everything(book& with, change_set& changes);
   void queue_kinds(const change_set& changes);
@@ -81,7 +85,9 @@ private:
   std::map<kind_state, kinds_by_turn> by_state_;
   kinds_by_turn queue_;
   std::set<std::string> quarantined_;
-  change_set last_read_;  ///< By the batch with the number `batches_`.
+  change_set last_read_;  ///< By the current or last batch.
+  /// What the batch with the number `batches_` has read, once an unnumbered one has followed it.
+  std::optional<change_set> numbered_read_;
   std::uint64_t batches_ = 0, turns_ = 0;
 };
 

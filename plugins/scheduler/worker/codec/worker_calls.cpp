@@ -11,6 +11,19 @@
 #include "codec/capnp_bytes.hpp"
 
 namespace scheduler::worker {
+namespace {
+
+assignment_text parse_assignment(wire::Assignment::Reader received) {
+  auto assignment = read_assignment(string_of(received.getText()));
+  if (!assignment)
+    kj::throwFatalException(
+        kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                      kj::str("the worker cannot parse the assignment ", received.getName().cStr(),
+                              "; upgrade the worker, or report this as a bug")});
+  return std::move(*assignment);
+}
+
+}  // namespace
 
 worker_calls::worker_calls(troupe::client::session& session, std::string mount, std::string worker)
     : scheduler_(troupe::client::recipe_access::call(session, std::move(mount),
@@ -27,30 +40,22 @@ kj::Promise<void> worker_calls::register_worker(const worker_record& record,
 }
 
 kj::Promise<std::vector<assignment_text>>
-worker_calls::poll(const std::vector<assignment_text>& known, duration timeout) {
+worker_calls::poll(const std::vector<std::string>& known, duration timeout) {
   auto request = scheduler_.castAs<wire::Scheduler>().pollRequest();
   request.initCall().setTimeoutMs(timeout);
   request.setWorker(text_of(worker_));
   auto names = request.initKnown(static_cast<unsigned>(known.size()));
   for (unsigned i = 0; i < names.size(); ++i)
-    names.set(i, text_of(entry_of(known[i].task)));
+    names.set(i, text_of(known[i]));
   return request.send().then([](auto&& response) {
     std::vector<assignment_text> inbox;
-    for (const auto each : response.getAssignments()) {
-      auto assignment = read_assignment(string_of(each.getText()));
-      if (!assignment)
-        kj::throwFatalException(
-            kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                          kj::str("the worker cannot parse the assignment ", each.getName().cStr(),
-                                  "; upgrade the worker, or report this as a bug")});
-      inbox.push_back(std::move(*assignment));
-    }
+    for (const auto each : response.getAssignments())
+      inbox.push_back(parse_assignment(each));
     return inbox;
   });
 }
 
-kj::Promise<std::vector<report_response>>
-worker_calls::report(const std::vector<outgoing_report>& reports) {
+kj::Promise<report_reply> worker_calls::report(const std::vector<outgoing_report>& reports) {
   auto request = scheduler_.castAs<wire::Scheduler>().reportRequest();
   request.setWorker(text_of(worker_));
   auto list = request.initReports(static_cast<unsigned>(reports.size()));
@@ -64,7 +69,10 @@ worker_calls::report(const std::vector<outgoing_report>& reports) {
       responses.push_back(
           static_cast<report_response>(std::min(each, wire::Hearing::NOT_UNDERSTOOD)));
     responses.resize(count, report_response::not_understood);
-    return responses;
+    report_reply reply{std::move(responses), {}};
+    for (const auto each : response.getNext())
+      reply.next.push_back(parse_assignment(each.getAssignment()));
+    return reply;
   });
 }
 

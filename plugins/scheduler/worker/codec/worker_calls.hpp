@@ -14,6 +14,11 @@
 
 namespace scheduler::worker {
 
+struct report_reply {
+  std::vector<report_response> responses;  ///< One for each report.
+  std::vector<assignment_text> next;
+};
+
 /// The calls are repeated across connections and leaders while the session lives. A refusal is an
 /// exception, which `troupe::client::problem_of` decodes.
 class worker_calls {
@@ -24,10 +29,9 @@ public:
   kj::Promise<void> register_worker(const worker_record& record, const std::string& takeover_key);
   /// Returns the worker's assignments as soon as their names differ from those in `known`, and at
   /// the latest after `timeout`.
-  kj::Promise<std::vector<assignment_text>> poll(const std::vector<assignment_text>& known,
+  kj::Promise<std::vector<assignment_text>> poll(const std::vector<std::string>& known,
                                                  duration timeout);
-  /// Returns one response for each report.
-  kj::Promise<std::vector<report_response>> report(const std::vector<outgoing_report>& reports);
+  kj::Promise<report_reply> report(const std::vector<outgoing_report>& reports);
   kj::Promise<void> append_logs(const std::vector<outgoing_log>& batch);
 
 private:

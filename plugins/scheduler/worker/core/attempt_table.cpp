@@ -48,6 +48,33 @@ void attempt_table::session_lost(instant now) {
     if (one.state < phase::running) one = {one.assignment};
 }
 
+std::vector<std::string> attempt_table::begin_poll() {
+  std::vector<std::string> names;
+  for (auto& [id, one] : attempts_) {
+    if (one.in_inbox == listing::gone) continue;
+    one.in_inbox = listing::listed;
+    names.push_back(entry_of(one.assignment.task));
+  }
+  return names;
+}
+
+void attempt_table::continued(const std::vector<outgoing_report>& sent,
+                              const std::vector<assignment_text>& next) {
+  if (next.empty()) return;
+  // No poll ends for these. If an outdated one lists them, the scheduler refuses a second start.
+  for (const auto& report : sent) {
+    const auto found = attempts_.find(report.id);
+    if (found != attempts_.end() && found->second.state == phase::done) attempts_.erase(found);
+  }
+  for (const auto& task : next) {
+    const auto is_task = [&](const auto& entry) {
+      return is_same_attempt(entry.second.assignment, task);
+    };
+    if (std::ranges::none_of(attempts_, is_task))
+      attempts_[next_id_++] = {.assignment = task, .in_inbox = listing::recent};
+  }
+}
+
 void attempt_table::assigned(const std::vector<assignment_text>& inbox) {
   std::vector<bool> is_known(inbox.size());
   for (auto entry = attempts_.begin(); entry != attempts_.end();) {
@@ -57,10 +84,13 @@ void attempt_table::assigned(const std::vector<assignment_text>& inbox) {
     });
     if (found != inbox.end()) {
       is_known[static_cast<std::size_t>(found - inbox.begin())] = true;
+      one.in_inbox = listing::listed;
       if (found->cancelled) cancel(one);
-    } else if (one.state == phase::running) {
-      one.stop = stop_reason::withdrawn;
-    } else {
+    } else if (one.in_inbox == listing::listed) {
+      one.in_inbox = listing::gone;
+      withdraw(one);
+    }
+    if (one.in_inbox == listing::gone && one.state == phase::done) {
       entry = attempts_.erase(entry);
       continue;
     }
@@ -119,6 +149,11 @@ void attempt_table::cancel(attempt& one) {
     one.stop = stop_reason::cancelled;
 }
 
+void attempt_table::withdraw(attempt& one) {
+  cancel(one);
+  if (one.state == phase::running) one.stop = stop_reason::withdrawn;
+}
+
 void attempt_table::went_to_background(attempt_id id) {
   auto& one = attempts_.at(id);
   TROUPE_CHECK(one.state == phase::running, "a command exited that was not running");
@@ -133,6 +168,7 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
   case stop_reason::none:
     return finish(one, std::move(outcome));
   case stop_reason::cancelled:
+  case stop_reason::withdrawn:
     return finish(one, report_in_state(report_text::what::cancelled));
   case stop_reason::timed_out:
     outcome = report_in_state(report_text::what::failed);
@@ -141,7 +177,7 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
                    std::to_string(one.assignment.limits.start_to_close) +
                    " ms; make the task faster, or raise its `timeout`";
     return finish(one, std::move(outcome));
-  case stop_reason::withdrawn:
+  case stop_reason::grace_over:
     attempts_.erase(id);
   }
 }
@@ -152,16 +188,16 @@ void attempt_table::responded(const outgoing_report& sent, report_response respo
   auto& one = found->second;
   const bool was_final = sent.report.state != report_text::what::running;
   if (!was_final && one.state > phase::running) return;
-  if (response == report_response::not_understood) {
+  if (response == report_response::not_understood && one.in_inbox != listing::gone) {
     one.report_at = now + repeat_after;
     return;
   }
   one.report_at.reset();
-  if (response == report_response::stale && one.state == phase::running) {
-    one.stop = stop_reason::withdrawn;
-  } else if (was_final || response == report_response::stale) {
+  if (was_final) {
     one.state = phase::done;
     one.outcome = {};
+  } else if (response == report_response::stale) {
+    withdraw(one);
   } else {
     if (one.state == phase::announcing) one.state = phase::accepted;
     if (const auto limit = one.assignment.limits.heartbeat; limit > 0)
@@ -192,7 +228,7 @@ void attempt_table::check_deadlines(attempt& one, instant now) const {
   if (one.timeout_at && now >= *one.timeout_at)
     one.stop = stop_reason::timed_out;
   else if (lost_at_ && now >= *lost_at_ + one.inputs.grace)
-    one.stop = stop_reason::withdrawn;  // Another worker may get the task from now on.
+    one.stop = stop_reason::grace_over;  // Another worker may get the task from now on.
 }
 
 attempt_table::actions attempt_table::step(instant now) {
@@ -202,6 +238,7 @@ attempt_table::actions attempt_table::step(instant now) {
       cancel(one);
     } else if (one.state == phase::waiting && !lost_at_ && can_start(one)) {
       one.state = phase::preparing;
+      one.prepared_at = now;
       next.prepare.push_back(id);
     } else if (one.state == phase::accepted) {
       one.state = phase::running;
@@ -250,6 +287,12 @@ std::optional<instant> attempt_table::next_deadline(instant now) const {
 
 const assignment_text& attempt_table::assignment(attempt_id id) const {
   return attempts_.at(id).assignment;
+}
+
+bool attempt_table::is_overdue(attempt_id id, instant now) const {
+  const auto& one = attempts_.at(id);
+  const auto limit = one.assignment.limits.start_to_close;
+  return limit > 0 && now + 1 >= one.prepared_at + limit;  // Both clocks round to milliseconds.
 }
 
 std::size_t attempt_table::running() const {

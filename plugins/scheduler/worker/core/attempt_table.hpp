@@ -30,7 +30,8 @@ struct outgoing_report {
 ///
 /// Invariants: at most `slots` commands run; two attempts of one task never run together; a command
 /// starts only after the scheduler has accepted the report that it is running; an attempt that has
-/// started once, in this process or another, never starts again.
+/// started once, in this process or another, never starts again; an attempt gets its final report
+/// after its command has ended, even if its assignment has disappeared.
 class attempt_table {
 public:
   struct actions {
@@ -48,8 +49,12 @@ public:
   void registered();
   /// The session is lost. Commands keep running for their job's grace period.
   void session_lost(instant now);
-  /// `inbox` is everything that the scheduler has assigned to this worker.
+  /// The driver sends a poll. Returns the names of the assignments that the worker knows.
+  std::vector<std::string> begin_poll();
+  /// `inbox` is that poll's result: everything that the scheduler has assigned to this worker.
   void assigned(const std::vector<assignment_text>& inbox);
+  /// The reply to the reports `sent` has returned the tasks `next`. This follows `responded`.
+  void continued(const std::vector<outgoing_report>& sent, const std::vector<assignment_text>& next);
   void prepared(attempt_id id, task_inputs inputs);
   void unreadable(attempt_id id, std::string reason);
   /// Returns a task that this worker cannot execute. That does not count as an attempt.
@@ -76,6 +81,8 @@ public:
   [[nodiscard]] const task_inputs& inputs(attempt_id id) const { return attempts_.at(id).inputs; }
   /// Whether `step` has asked to stop this command.
   [[nodiscard]] bool was_stopped(attempt_id id) const { return attempts_.at(id).stop_sent; }
+  /// Whether the scheduler, which counts from before the command's start, may have timed it out.
+  [[nodiscard]] bool is_overdue(attempt_id id, instant now) const;
   [[nodiscard]] bool is_draining() const { return draining_; }
   [[nodiscard]] std::size_t running() const;
   /// The number of running attempts that occupy no slot.
@@ -96,7 +103,12 @@ private:
     reporting,  ///< The final report is unacknowledged.
     done,       ///< Kept until the assignment disappears, so that it does not run twice.
   };
-  enum class stop_reason : std::uint8_t { none, cancelled, timed_out, withdrawn };
+  enum class stop_reason : std::uint8_t { none, cancelled, timed_out, withdrawn, grace_over };
+  enum class listing : std::uint8_t {
+    listed,  ///< If the outstanding poll omits the assignment, it is gone.
+    recent,  ///< A report has returned it, possibly after that poll has read the inbox.
+    gone,
+  };
 
   struct attempt {
     assignment_text assignment;
@@ -109,10 +121,13 @@ private:
     task_inputs inputs = {};
     report_text outcome = {};
     bool is_in_background = false;  ///< Only while running.
+    listing in_inbox = listing::listed;
+    instant prepared_at = 0;
   };
 
   static void finish(attempt& one, report_text outcome);
   static void cancel(attempt& one);
+  static void withdraw(attempt& one);
   [[nodiscard]] bool can_start(const attempt& one) const;
   void check_deadlines(attempt& one, instant now) const;
 

@@ -33,6 +33,9 @@ struct pool_options {
   std::vector<std::string> jobs = {};  ///< The pool takes only these jobs. Empty: all.
   /// Has one file for each secret. Without it, the pool gets no task that needs a secret.
   std::string secrets_dir = {};
+  /// Is called every second in a thread of its own, and replaces `load`. While it throws or hangs,
+  /// the last load stays. The actor system waits for a running call before it ends.
+  std::function<std::int64_t()> load_function = {};
 };
 
 /// The request to an actor of the pool: one attempt of a task.

@@ -1,0 +1,105 @@
+#include "pool/conversions.hpp"
+
+#include <utility>
+
+#include <caf/deep_to_string.hpp>
+
+#include <troupe/base/text.hpp>
+
+#include "worker/core/command_output.hpp"
+#include "worker/core/secret_masker.hpp"
+
+namespace troupe::tasks::detail {
+namespace {
+
+std::string shortened(std::string_view text) {
+  return std::string{utf8_prefix(text, ::scheduler::most_words)};
+}
+
+/// Adds each secret as CAF prints it in the context of an error, with escaped characters.
+::scheduler::variables with_escaped_forms(const ::scheduler::variables& secrets) {
+  auto all = secrets;
+  for (const auto& value : attempts::printed_forms(secrets)) {
+    // CAF does not escape a string that starts with a quote, so this one starts with a letter.
+    const auto quoted = caf::deep_to_string("x" + value);
+    if (quoted.starts_with("\"x")) all["escaped " + value] = quoted.substr(2, quoted.size() - 3);
+  }
+  return all;
+}
+
+}  // namespace
+
+result<work_result> without_secrets(const result<work_result>& answer,
+                                    const ::scheduler::variables& secrets) {
+  if (!answer)
+    return failure{attempts::masked(answer.error().message, with_escaped_forms(secrets)).text};
+  work_result clean{.output = attempts::masked(answer->output, secrets).text,
+                    .error_class = attempts::masked(answer->error_class, secrets).text,
+                    .retry = answer->retry};
+  for (const auto& item : answer->items)
+    clean.items.push_back(attempts::masked(item, secrets).text);
+  return clean;
+}
+
+report_text report_of(const result<work_result>& answer) {
+  if (!answer) return attempts::failure_report("actor", shortened(answer.error().message));
+  if (!answer->error_class.empty()) {
+    auto report =
+        attempts::failure_report(shortened(answer->error_class), shortened(answer->output));
+    report.retry = answer->retry;
+    return report;
+  }
+  // A report that exceeds the size of a call would be repeated for ever.
+  std::size_t item_bytes = 0;
+  for (const auto& item : answer->items)
+    item_bytes += item.size() + sizeof(std::uint64_t);
+  if (answer->output.size() > ::scheduler::most_result || item_bytes > attempts::max_items_bytes) {
+    auto report = attempts::failure_report(
+        "result-too-large", "the answer is too large; return a result of at most " +
+                                std::to_string(::scheduler::most_result) +
+                                " bytes, and items of at most " +
+                                std::to_string(attempts::max_items_bytes) +
+                                " bytes in all, counting 8 extra bytes for each item");
+    report.retry = false;
+    return report;
+  }
+  report_text report;
+  report.state = report_text::what::succeeded;
+  report.body = answer->output;
+  report.items = answer->items;
+  return report;
+}
+
+report_info to_request(const attempts::outgoing_report& outgoing) {
+  const auto& text = outgoing.report;
+  // A 0.4.0 leader ignores a note in the text form, but may refuse the field.
+  if (!text.note.empty()) return {.name = outgoing.name, .text = ::scheduler::write_report(text)};
+  return {.name = outgoing.name,
+          .state = static_cast<report_state>(text.state),
+          .attempt = text.attempt,
+          .fence = text.fence,
+          .output = text.body,
+          .error_class = text.error_class,
+          .retry = text.retry,
+          .items = text.items};
+}
+
+assignment_text to_entry(const assignment& received) {
+  ::scheduler::variables env;
+  for (const auto& entry : received.env)
+    env[entry.name] = entry.value;
+  return {.task = {received.job, received.run, received.task},
+          .attempt = received.attempt,
+          .fence = received.fence,
+          .cancelled = received.cancelled,
+          .limits = {.start_to_close = received.timeout.count(),
+                     .heartbeat = received.heartbeat_timeout.count()},
+          .payload = received.payload,
+          .item = received.item,
+          .env = std::move(env),
+          .secrets = received.secrets,
+          .fire_time = received.fire_time,
+          .date = received.date};
+}
+
+}  // namespace troupe::tasks::detail
