@@ -59,6 +59,24 @@ class Command:
     async def leader(self, path):
         return (await self.client.leader(path) or b"").decode()
 
+    async def start(self, job, data, key, priority=None):
+        run = await self.client.job(job).start(data, key=key or None, priority=priority)
+        return run.key
+
+    async def wait(self, job, key, timeout_ms=None):
+        return await self.client.job(job).run(key).wait(timeout=timeout_ms and timeout_ms / 1000)
+
+    async def result(self, job, key, task=None, timeout_ms=None):
+        run = self.client.job(job).run(key)
+        result = await run.result(task, timeout=timeout_ms and timeout_ms / 1000)
+        return result.decode()
+
+    async def results(self, job, key, task=None):
+        return [result.decode() for result in await self.client.job(job).run(key).results(task)]
+
+    async def cancel(self, job, key):
+        await self.client.job(job).run(key).cancel()
+
     async def check(self, target):
         return "lost" if commands[target].held.lost else "held"
 

@@ -25,6 +25,8 @@ type command struct {
 
 	Servers                     []string
 	Kind                        api.LocksWantedLockKind
+	Job, Key, Task              string
+	Priority                    *int
 	Counter, Message            string
 	Concurrency, Prefetch       int
 	SecretsDir                  string `json:"secrets_dir"`
@@ -80,6 +82,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return "", nil
 		}
 		return string(value), err
+	case "start", "wait", "result", "results", "cancel":
+		return c.useJob(ctx, client.Job(c.Job))
 	case "check":
 		if c.target.lock.Load().Context().Err() != nil {
 			return "lost", nil
@@ -167,6 +171,35 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return nil, registration.Deregister()
 	}
 	return nil, fmt.Errorf("unknown op %q", c.Op)
+}
+
+func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
+	if c.TimeoutMs > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.TimeoutMs*time.Millisecond)
+		defer cancel()
+	}
+	switch c.Op {
+	case "start":
+		run, err := job.Start(ctx, []byte(c.Data), troupe.StartOptions{Key: c.Key, Priority: c.Priority})
+		if err != nil {
+			return nil, err
+		}
+		return run.Key(), nil
+	case "wait":
+		return job.Run(c.Key).Wait(ctx)
+	case "result":
+		result, err := job.Run(c.Key).Result(ctx, c.Task)
+		return string(result), err
+	case "results":
+		results, err := job.Run(c.Key).Results(ctx, c.Task)
+		texts := []string{}
+		for _, result := range results {
+			texts = append(texts, string(result))
+		}
+		return texts, err
+	}
+	return nil, job.Run(c.Key).Cancel(ctx)
 }
 
 func (c *command) connect(ctx context.Context) error {

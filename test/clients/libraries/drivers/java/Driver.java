@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import troupe.Client;
+import troupe.JobHandle;
 import troupe.Lock;
 import troupe.Loop;
 import troupe.Mirror;
@@ -103,6 +104,16 @@ public final class Driver {
         var sum = new Sync(client).add(new Sync.AddParams().name(text("counter")));
         return Long.toString(sum.value());
       }
+      case "start" -> {
+        var options = new JobHandle.StartOptions();
+        if (!text("key").isEmpty()) options.key(text("key"));
+        if (command.has("priority")) options.priority((int) number("priority"));
+        return client.job(text("job")).start(text("data"), options).key();
+      }
+      case "wait", "result", "results" -> {
+        return awaitRun();
+      }
+      case "cancel" -> client.job(text("job")).run(text("key")).cancel();
       case "connect" -> connect();
       case "publish" -> new Topics(client).publish(new Topics.PublishParams().topic(text("topic"))
           .messages(List.of(new Topics.NewMessage().data(data()))));
@@ -124,6 +135,17 @@ public final class Driver {
       default -> throw new IllegalArgumentException("unknown op in " + command);
     }
     return null;
+  }
+
+  private Object awaitRun() throws InterruptedException {
+    var run = client.job(text("job")).run(text("key"));
+    Duration timeout = command.has("timeout_ms") ? duration("timeout_ms") : null;
+    String name = command.path("task").textValue();
+    return switch (text("op")) {
+      case "wait" -> run.await(timeout).name().toLowerCase(Locale.ROOT);
+      case "result" -> new String(run.result(name, timeout), UTF_8);
+      default -> run.results(name, timeout).stream().map(item -> new String(item, UTF_8)).toList();
+    };
   }
 
   private void connect() {

@@ -59,6 +59,24 @@ class Command:
     def leader(self, path):
         return (self.client.leader(path) or b"").decode()
 
+    def start(self, job, data, key, priority=None):
+        run = self.client.job(job).start(data, key=key or None, priority=priority)
+        return run.key
+
+    def wait(self, job, key, timeout_ms=None):
+        return self.client.job(job).run(key).wait(timeout=timeout_ms and timeout_ms / 1000)
+
+    def result(self, job, key, task=None, timeout_ms=None):
+        run = self.client.job(job).run(key)
+        result = run.result(task, timeout=timeout_ms and timeout_ms / 1000)
+        return result.decode()
+
+    def results(self, job, key, task=None):
+        return [result.decode() for result in self.client.job(job).run(key).results(task)]
+
+    def cancel(self, job, key):
+        self.client.job(job).run(key).cancel()
+
     def check(self, target):
         return "lost" if commands[target].held.lost else "held"
 

@@ -24,6 +24,7 @@ public final class Client implements Caller, AutoCloseable {
   private final Transport transport;
   private final Sessions sessions;
   private final Sessions.Renewed shared;
+  private final RunMonitor runs;
 
   /** The result of a read. A watch can start after {@code zxid}, the state that the read saw. */
   public record Znode(byte[] data, long version, long zxid) {
@@ -39,6 +40,7 @@ public final class Client implements Caller, AutoCloseable {
     transport = new Transport(servers, options);
     sessions = new Sessions(transport, options.sessionTimeout);
     shared = sessions.new Renewed();
+    runs = new RunMonitor(transport.closed);
     shared.get();
   }
 
@@ -247,6 +249,16 @@ public final class Client implements Caller, AutoCloseable {
   /** Returns a work queue of another component. */
   public WorkQueue queue(String component, String name) {
     return new WorkQueue(this, sessions, component, name);
+  }
+
+  /** Returns a job of the default scheduler. It sends no request. */
+  public JobHandle job(String name) {
+    return job(null, name);
+  }
+
+  /** Returns a job of another component. */
+  public JobHandle job(String component, String name) {
+    return new JobHandle(this, runs, component, name);
   }
 
   /** Returns a worker of the scheduler, which starts with {@link Worker#run}. */

@@ -129,6 +129,39 @@ public class TroupeException extends RuntimeException {
     LockLost(String detail) { super("lock_lost", detail); }
   }
 
+  /** The wait for a run has timed out. The run continues. */
+  public static final class RunTimeout extends TroupeException {
+    RunTimeout(String detail) { super("timed_out", detail); }
+  }
+
+  /** A task of the run has failed, and has no attempts left. */
+  public static final class RunFailed extends TroupeException {
+    private final String task;
+    private final String error;
+
+    RunFailed(String detail, String task, String error) {
+      super("run_failed", detail);
+      this.task = task;
+      this.error = error;
+    }
+
+    /** Returns the name of the failed task. */
+    public String task() { return task; }
+
+    /** Returns the error of the task's last attempt. */
+    public String error() { return error; }
+  }
+
+  /** The run was cancelled. */
+  public static final class RunCancelled extends TroupeException {
+    RunCancelled(String detail) { super("run_cancelled", detail); }
+  }
+
+  /** The task was skipped or is fanned out, or the run has several final tasks or is archived. */
+  public static final class NoResult extends TroupeException {
+    NoResult(String detail) { super("no_result", detail); }
+  }
+
   /** The client or the watch was closed. A request in progress may have taken effect. */
   public static final class Closed extends TroupeException {
     Closed(String detail) { super("closed", detail); }
