@@ -40,7 +40,7 @@ struct offered_step {
 
 /// What a worker learns about its inbox from a call, as names of assignments.
 struct inbox_news {
-  std::multiset<std::string> listed = {};  ///< By `poll`.
+  std::multiset<std::string> listed = {};          ///< By `poll`.
   std::vector<std::string> ended = {}, next = {};  ///< By `report`.
   bool may_be_retry = false;  ///< The reply to an earlier report may have been lost.
 };

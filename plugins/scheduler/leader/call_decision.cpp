@@ -9,7 +9,8 @@ namespace scheduler {
 namespace {
 
 call_reply run_call(troupe::decision_tree& tree, const settings& common, const served_call& served,
-                    const troupe::sdk::recipe_call& call, const call_plan& plan, offered_step* offer) {
+                    const troupe::sdk::recipe_call& call, const call_plan& plan,
+                    offered_step* offer) {
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
@@ -56,7 +57,8 @@ void submit_call(const term_context& term, const planned_call& planned,
   term.transact(
       planned.served->method.name,
       [common = term.shared.snapshot(), planned](troupe::decision_tree& tree) {
-        return run_call(tree, *common, *planned.served, planned.call, planned.plan, planned.offer.get());
+        return run_call(tree, *common, *planned.served, planned.call, planned.plan,
+                        planned.offer.get());
       },
       std::move(then));
 }

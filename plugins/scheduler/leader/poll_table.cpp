@@ -65,7 +65,9 @@ void poll_table::end_report(const std::string& worker, const inbox_news& news) {
       poll->known.insert(news.next.begin(), news.next.end());
       poll->relies_on_reply = true;
     }
-    const auto is_news = [&](const auto& change) { return is_known(change.first) != change.second; };
+    const auto is_news = [&](const auto& change) {
+      return is_known(change.first) != change.second;
+    };
     const bool has_news = std::ranges::any_of(std::exchange(poll->deferred, {}), is_news);
     if (has_news || (poll->is_expired && poll->state == poll_state::waiting)) read(*poll);
   }

@@ -37,7 +37,8 @@ constexpr const char* returned_command =
     "a handler has returned the task, because its command needs `troupe worker --shell`";
 
 /// Answers the last load with the current one. The function may block, so the actor is detached.
-caf::behavior load_reader(const std::string& worker, const std::function<std::int64_t()>& function) {
+caf::behavior load_reader(const std::string& worker,
+                          const std::function<std::int64_t()>& function) {
   return {[worker, function, is_failing = std::make_shared<bool>()](std::int64_t last) {
     std::string reason;
     try {
@@ -140,8 +141,10 @@ private:
 
   /// Waits briefly for the first value, so that a busy pool does not register as idle.
   void start_reading_load() {
-    load_reader_ = system().spawn<caf::detached>(
-        [worker = pool_.worker, function = pool_.load_function] { return load_reader(worker, function); });
+    load_reader_ =
+        system().spawn<caf::detached>([worker = pool_.worker, function = pool_.load_function] {
+          return load_reader(worker, function);
+        });
     awaits_load_ = true;
     after(load_interval, [this] { stop_awaiting_load(); });
     read_load();

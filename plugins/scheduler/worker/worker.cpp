@@ -235,13 +235,12 @@ kj::Promise<void> worker::send_reports(std::vector<outgoing_report> reports) {
   std::erase_if(reports, [this](const auto& report) { return outbox_.delays_report(report.id); });
   if (reports.empty()) return kj::READY_NOW;
   auto responses = calls_->report(reports);
-  return responses.then(
-      [this, reports = std::move(reports)](const report_reply& received) {
-        for (std::size_t i = 0; i < reports.size(); ++i)
-          table_.responded(reports[i], received.responses[i], now());
-        table_.continued(reports, received.next);
-        advance();
-      });
+  return responses.then([this, reports = std::move(reports)](const report_reply& received) {
+    for (std::size_t i = 0; i < reports.size(); ++i)
+      table_.responded(reports[i], received.responses[i], now());
+    table_.continued(reports, received.next);
+    advance();
+  });
 }
 
 // --------------------------------------------------------------------------------- the commands

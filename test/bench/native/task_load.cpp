@@ -144,7 +144,8 @@ private:
     auto begun = report(mine, "running").ignoreResult();
     return report(mine, "succeeded")
         .then([this, begun = kj::mv(begun)](std::vector<held>&& next) mutable {
-          return begun.then([this, tasks = std::move(next)] { return tasks.empty() ? work() : execute(tasks); });
+          return begun.then(
+              [this, tasks = std::move(next)] { return tasks.empty() ? work() : execute(tasks); });
         });
   }
 

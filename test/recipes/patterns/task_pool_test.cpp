@@ -59,7 +59,9 @@ TEST_CASE("task pool: its load follows a function, which may throw", "[embed]") 
   task_pool_world world{std::vector{heavy}};
   const auto load = std::make_shared<std::atomic<std::int64_t>>(0);
   tasks::pool_options options{.worker = "bob", .load = 7, .labels = heavy.labels};
-  options.load_function = [load] { return *load > 0 ? load->load() : throw std::runtime_error{"unknown"}; };
+  options.load_function = [load] {
+    return *load > 0 ? load->load() : throw std::runtime_error{"unknown"};
+  };
   world.keep(tasks::spawn_pool(world.app.system, world.servers, options,
                                world.workers<tasks::work_result>(world.started)));
   const auto running = world.started->pop();

@@ -39,8 +39,8 @@ kj::Promise<void> worker_calls::register_worker(const worker_record& record,
   return request.send().ignoreResult();
 }
 
-kj::Promise<std::vector<assignment_text>>
-worker_calls::poll(const std::vector<std::string>& known, duration timeout) {
+kj::Promise<std::vector<assignment_text>> worker_calls::poll(const std::vector<std::string>& known,
+                                                             duration timeout) {
   auto request = scheduler_.castAs<wire::Scheduler>().pollRequest();
   request.initCall().setTimeoutMs(timeout);
   request.setWorker(text_of(worker_));

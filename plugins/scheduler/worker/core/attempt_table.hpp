@@ -54,7 +54,8 @@ public:
   /// `inbox` is that poll's result: everything that the scheduler has assigned to this worker.
   void assigned(const std::vector<assignment_text>& inbox);
   /// The reply to the reports `sent` has returned the tasks `next`. This follows `responded`.
-  void continued(const std::vector<outgoing_report>& sent, const std::vector<assignment_text>& next);
+  void continued(const std::vector<outgoing_report>& sent,
+                 const std::vector<assignment_text>& next);
   void prepared(attempt_id id, task_inputs inputs);
   void unreadable(attempt_id id, std::string reason);
   /// Returns a task that this worker cannot execute. That does not count as an attempt.
