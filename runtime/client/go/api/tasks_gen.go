@@ -140,7 +140,8 @@ func (c Tasks) Register(ctx context.Context, p TasksRegisterParams) error {
 }
 
 // Report: Reports the progress or the end of up to 256 assignments. Returns one reply for each
-// report.
+// report. For a worker with the feature `next-task`, a call that ends an attempt may also assign
+// tasks. It returns them in `next`, and a waiting `poll` does not end for them.
 func (c Tasks) Report(ctx context.Context, p TasksReportParams) (TasksReportResult, error) {
 	return Send[TasksReportResult](ctx, c.Caller, c.route("report", true), p)
 }
@@ -606,7 +607,8 @@ type TasksWorkerFacts struct {
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
 	// What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
-	// has a command and no labels, and with `only-commands` no task without a command.
+	// has a command and no labels, and with `only-commands` no task without a command. With
+	// `next-task`, `report` may return further tasks.
 	Features []string `json:"features"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs"`
@@ -690,7 +692,8 @@ type TasksRegisterParams struct {
 	// The worker takes no new tasks.
 	Draining *bool `json:"draining,omitempty"`
 	// What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
-	// has a command and no labels, and with `only-commands` no task without a command.
+	// has a command and no labels, and with `only-commands` no task without a command. With
+	// `next-task`, `report` may return further tasks.
 	Features []string `json:"features,omitempty"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs,omitempty"`
@@ -740,7 +743,42 @@ type TasksReport struct {
 }
 
 type TasksReportResult struct {
+	Next    []TasksNextTask            `json:"next"`
 	Replies []TasksReportResultReplies `json:"replies"`
+}
+
+type TasksNextTask struct {
+	Assignment *TasksAssignment `json:"assignment"`
+	// What `describe_task` returns, without `payload` and `item`. If this is absent, call that method.
+	Details *TasksTaskDetails `json:"details"`
+}
+
+type TasksTaskDetails struct {
+	// The attempt's number; 0 before the first attempt.
+	Attempt   int64    `json:"attempt"`
+	Command   string   `json:"command"`
+	DependsOn []string `json:"depends_on"`
+	// The error message of the last attempt.
+	Error string `json:"error"`
+	// The input item, if the task is part of a fan-out.
+	Item []byte `json:"item"`
+	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+	Items int64 `json:"items"`
+	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+	Masking string `json:"masking"`
+	// The parameters of the run.
+	Parameters []byte `json:"parameters"`
+	Payload    []byte `json:"payload"`
+	Progress   []byte `json:"progress"`
+	// Why the task is in that state.
+	Reason string `json:"reason"`
+	Result []byte `json:"result"`
+	// The task's state, such as ready, running, succeeded or dead.
+	State string `json:"state"`
+	// How long a worker keeps the task after the loss of its session.
+	WorkerGraceMs int64 `json:"worker_grace_ms"`
+	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+	WorkerKind string `json:"worker_kind"`
 }
 
 type TasksRerunParams struct {

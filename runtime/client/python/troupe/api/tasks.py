@@ -195,7 +195,7 @@ class Tasks(_api.Calls[_api.CallerT]):
         draining: The worker takes no new tasks.
         features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets
             no task that has a command and no labels, and with `only-commands` no task without a
-            command.
+            command. With `next-task`, `report` may return further tasks.
         jobs: The only jobs to take; empty means all. A name may end in `*`.
         load: The worker's load apart from the scheduler's tasks.
         slots: How many tasks the worker runs at once. Default: 1.
@@ -210,7 +210,8 @@ class Tasks(_api.Calls[_api.CallerT]):
     def report(self, *, reports: Sequence[Report] | None = None, wait_ms: int | None = None,
                worker: str) -> _api.Request[ReportResult]:
         """Reports the progress or the end of up to 256 assignments. Returns one reply for each
-        report.
+        report. For a worker with the feature `next-task`, a call that ends an attempt may also
+        assign tasks. It returns them in `next`, and a waiting `poll` does not end for them.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -672,6 +673,7 @@ class WorkerFacts:
     draining: The worker takes no new tasks.
     features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no
         task that has a command and no labels, and with `only-commands` no task without a command.
+        With `next-task`, `report` may return further tasks.
     jobs: The only jobs to take; empty means all. A name may end in `*`.
     load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.
@@ -776,7 +778,51 @@ class Report:
 
 @dataclass(frozen=True, kw_only=True)
 class ReportResult:
+    next: list[NextTask]
     replies: list[ReportResultReplies]
+
+
+@dataclass(frozen=True, kw_only=True)
+class NextTask:
+    """
+    details: What `describe_task` returns, without `payload` and `item`. If this is absent, call
+        that method.
+    """
+    assignment: Assignment | None
+    details: TaskDetails | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class TaskDetails:
+    """
+    attempt: The attempt's number; 0 before the first attempt.
+    error: The error message of the last attempt.
+    item: The input item, if the task is part of a fan-out.
+    items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+    masking: How far the masking of secrets may change the result: any, words or none. Empty below
+        level 5.
+    parameters: The parameters of the run.
+    reason: Why the task is in that state.
+    state: The task's state, such as ready, running, succeeded or dead.
+    worker_grace_ms: How long a worker keeps the task after the loss of its session.
+    worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
+        0.6.0.
+    """
+    attempt: int
+    command: str
+    depends_on: list[str]
+    error: str
+    item: bytes
+    items: int
+    masking: str
+    parameters: bytes
+    payload: bytes
+    progress: bytes
+    reason: str
+    result: bytes
+    state: str
+    worker_grace_ms: int
+    worker_kind: str
 
 
 @dataclass(frozen=True, kw_only=True)

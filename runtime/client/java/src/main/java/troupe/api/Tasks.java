@@ -166,6 +166,8 @@ public final class Tasks {
 
   /**
    * Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
+   * For a worker with the feature `next-task`, a call that ends an attempt may also assign tasks.
+   * It returns them in `next`, and a waiting `poll` does not end for them.
    */
   public ReportResult report(ReportParams params) {
     return route("report", true).send(caller, params, ReportResult.class);
@@ -826,7 +828,7 @@ public final class Tasks {
    * @param draining The worker takes no new tasks.
    * @param features What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it
    *   gets no task that has a command and no labels, and with `only-commands` no task without a
-   *   command.
+   *   command. With `next-task`, `report` may return further tasks.
    * @param jobs The only jobs to take; empty means all. A name may end in `*`.
    * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
@@ -926,7 +928,8 @@ public final class Tasks {
     public RegisterParams draining(boolean value) { draining = value; return this; }
     /**
      * What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
-     * has a command and no labels, and with `only-commands` no task without a command.
+     * has a command and no labels, and with `only-commands` no task without a command. With
+     * `next-task`, `report` may return further tasks.
      */
     public RegisterParams features(List<String> value) { features = value; return this; }
     /** The only jobs to take; empty means all. A name may end in `*`. */
@@ -1003,7 +1006,31 @@ public final class Tasks {
     public byte[] text() { return text; }
   }
 
-  public record ReportResult(List<ReportResultReplies> replies) {}
+  public record ReportResult(List<NextTask> next, List<ReportResultReplies> replies) {}
+
+  /**
+   * @param details What `describe_task` returns, without `payload` and `item`. If this is absent,
+   *   call that method.
+   */
+  public record NextTask(Assignment assignment, TaskDetails details) {}
+
+  /**
+   * @param attempt The attempt's number; 0 before the first attempt.
+   * @param error The error message of the last attempt.
+   * @param item The input item, if the task is part of a fan-out.
+   * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+   * @param masking How far the masking of secrets may change the result: any, words or none. Empty
+   *   below level 5.
+   * @param parameters The parameters of the run.
+   * @param reason Why the task is in that state.
+   * @param state The task's state, such as ready, running, succeeded or dead.
+   * @param workerGraceMs How long a worker keeps the task after the loss of its session.
+   * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
+   *   release 0.6.0.
+   */
+  public record TaskDetails(long attempt, String command, List<String> dependsOn, String error,
+      byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+      String reason, byte[] result, String state, long workerGraceMs, String workerKind) {}
 
   public static final class RerunParams {
     private String job;
