@@ -90,12 +90,12 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
-                            UnrestrictedWorkers GoModule)
+                            UnrestrictedWorkers JobHandles GoModule)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
   # For `./dev check history` and `./dev check long`.
   add_executable(cpp_driver EXCLUDE_FROM_ALL libraries/drivers/cpp/main.cpp)
-  target_link_libraries(cpp_driver PRIVATE Troupe::recipes Troupe::lock_client
+  target_link_libraries(cpp_driver PRIVATE Troupe::recipes Troupe::lock_client Troupe::job_client
                                            nlohmann_json::nlohmann_json)
   troupe_do_not_optimise(cpp_driver)
 endif()

@@ -12,4 +12,13 @@ target_include_directories(
 target_compile_options(troupe_task_pool PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 troupe_public_library(troupe_task_pool task_pool)
 
+# Troupe::job_client: troupe/client/jobs.hpp, which submits the work. It links no server code.
+add_library(troupe_job_client SHARED jobs/jobs.cpp jobs/run_monitor.cpp)
+target_link_libraries(troupe_job_client PUBLIC Troupe::client plugin_scheduler_structs)
+target_include_directories(
+  troupe_job_client PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"
+  PRIVATE "${PROJECT_SOURCE_DIR}")
+target_compile_options(troupe_job_client PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
+troupe_public_library(troupe_job_client job_client)
+
 install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)

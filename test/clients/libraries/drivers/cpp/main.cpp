@@ -15,6 +15,7 @@
 
 #include <troupe/client/blocking_client.hpp>
 #include <troupe/client/blocking_session.hpp>
+#include <troupe/client/jobs.hpp>
 #include <troupe/client/lock.hpp>
 #include <troupe/recipes/lock.hpp>
 #include <troupe/recipes/queue.hpp>
@@ -32,11 +33,24 @@ struct command_error {
   std::string message;
 };
 
+template <class T>
+T value_of(troupe::call_result<T> result) {
+  if (!result) throw command_error{result.error().code, result.error().message};
+  return *std::move(result);
+}
+
+native::settings settings_of(const json& fields) {
+  native::settings settings{.servers = fields.at("servers").get<std::vector<std::string>>(),
+                            .session_timeout =
+                                milliseconds{fields.at("session_timeout_ms").get<int>()}};
+  if (const std::string token = fields.value("token", ""); !token.empty())
+    settings.credentials.push_back({"token", token});
+  return settings;
+}
+
 /// The process's only client.
 struct connection {
-  explicit connection(const json& fields)
-      : client({.servers = fields.at("servers").get<std::vector<std::string>>(),
-                .session_timeout = milliseconds{fields.at("session_timeout_ms").get<int>()}}) {
+  explicit connection(const json& fields) : client(settings_of(fields)), jobs(settings_of(fields)) {
     if (!fields.value("leases", false)) return;
     client.session().call([this](native::session& session) {
       leases = std::make_unique<native::locks>(session, "/troupe/locks");
@@ -45,12 +59,11 @@ struct connection {
 
   template <class Request>
   auto call(const Request& request) {
-    auto result = client.call(request);
-    if (!result) throw command_error{result.error().code, result.error().message};
-    return *std::move(result);
+    return value_of(client.call(request));
   }
 
   troupe::blocking_client client;
+  troupe::tasks::job_client jobs;
   std::unique_ptr<native::locks> leases;  ///< Null: locks are taken with the request structs.
 };
 
@@ -68,7 +81,7 @@ public:
 
   void run(connection& server) {
     try {
-      emit("done", {{"result", execute(server)}});
+      emit("done", {{"result", fields_.contains("job") ? use_job(server) : json(execute(server))}});
     } catch (const command_error& error) {
       emit("error", {{"code", error.code}, {"message", error.message}});
     }
@@ -115,6 +128,23 @@ private:
       hold_lock(server);
     }
     return {};
+  }
+
+  json use_job(connection& server) const {
+    const auto op = text("op");
+    const auto job = server.jobs.job(text("job"));
+    if (op == "start") {
+      troupe::tasks::start_options options{.parameters = text("data"), .key = text("key")};
+      if (fields_.contains("priority")) options.priority = fields_.at("priority").get<int>();
+      return value_of(job.start(options)).key();
+    }
+    const auto run = job.run(text("key"));
+    const milliseconds timeout{fields_.value("timeout_ms", -1)};
+    if (op == "wait") return std::string{name_of(value_of(run.wait(timeout)))};
+    if (op == "result") return value_of(run.result({optional_text("task"), timeout}));
+    if (op == "results") return value_of(run.results({optional_text("task"), timeout}));
+    if (const auto error = run.cancel()) throw command_error{error->code, error->message};
+    return nullptr;
   }
 
   void hold_until_stop(const std::string& token) {
@@ -209,6 +239,9 @@ int main() {
       std::thread{[&next, &server] { next.run(*server); }}.detach();
     }
   }
-  if (server) server->client.close();
+  if (server) {
+    server->jobs.close();
+    server->client.close();
+  }
   std::_Exit(0);  // Commands may still run.
 }

@@ -1,0 +1,108 @@
+/// Handles for the scheduler's jobs and runs (docs/recipes/submitting-work.md). Link
+/// `Troupe::job_client`. Handles are cheap to copy, threads may share them, and their calls block.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <troupe/client/request.hpp>
+#include <troupe/client/settings.hpp>
+#include <troupe/recipes/scheduler.hpp>
+
+namespace troupe::tasks {
+
+namespace detail {
+struct job_client_state;
+}  // namespace detail
+
+/// The errors of a run's handle, for `call_error::is`. A missing run gives `fault::no_node`.
+enum class run_error : std::uint8_t {
+  timed_out,   ///< The wait has ended. The run continues.
+  run_failed,  ///< The message has the failed task and its error.
+  run_cancelled,
+  /// The task was skipped or is fanned out, the run has several final tasks, or it has moved to
+  /// the history.
+  no_result,
+};
+std::string_view name_of(run_error error) noexcept;
+
+struct start_options {
+  std::string parameters = {};  ///< Default: those of the job.
+  /// If the key has a run already, `start` returns that run unchanged. Default: a random key.
+  std::string key = {};
+  /// From 0 to 9, highest first. It replaces the priorities of the run's tasks.
+  std::optional<std::int32_t> priority = {};
+  bool now = false;  ///< Ignores the job's `overlap`. A task that waits for its own job needs this.
+};
+
+struct result_options {
+  std::string task = {};  ///< Default: the only final task.
+  milliseconds timeout = wait_forever;
+};
+
+class run_handle {
+public:
+  [[nodiscard]] const std::string& job() const noexcept { return job_; }
+  [[nodiscard]] const std::string& key() const noexcept { return key_; }
+  /// The run's name for workers and for the request structs.
+  [[nodiscard]] std::string name() const { return "k-" + key_; }
+
+  /// Waits for the run's end, also through outages. The result is never `state::active`.
+  [[nodiscard]] call_result<state> wait(milliseconds timeout = wait_forever) const;
+  /// Waits as `wait` does, and returns a task's result. A failed or cancelled run gives an error,
+  /// unless the named task has succeeded.
+  [[nodiscard]] call_result<std::string> result(const result_options& options = {}) const;
+  /// Like `result`, but returns one result for each item of a fanned-out task, in order.
+  [[nodiscard]] call_result<std::vector<std::string>>
+  results(const result_options& options = {}) const;
+  /// Cancels the run, unless it has ended. `wait` returns once its tasks have stopped.
+  [[nodiscard]] std::optional<call_error> cancel() const;
+
+private:
+  friend class job_handle;
+  run_handle(std::shared_ptr<detail::job_client_state> client, std::string job_name,
+             std::string run_key)
+      : client_(std::move(client)), job_(std::move(job_name)), key_(std::move(run_key)) {}
+
+  std::shared_ptr<detail::job_client_state> client_;
+  std::string job_, key_;
+};
+
+class job_handle {
+public:
+  /// After `fault::connection_lost` the run may have started; start it again with the same key.
+  [[nodiscard]] call_result<run_handle> start(const start_options& options = {}) const;
+  /// Returns the handle of the run that was started with `key`. Sends no request.
+  [[nodiscard]] run_handle run(std::string key) const { return {client_, name_, std::move(key)}; }
+
+private:
+  friend class job_client;
+  job_handle(std::shared_ptr<detail::job_client_state> client, std::string name)
+      : client_(std::move(client)), name_(std::move(name)) {}
+
+  std::shared_ptr<detail::job_client_state> client_;
+  std::string name_;
+};
+
+/// A connection to one scheduler. Unlike a `blocking_client`, it replaces a lost session. It stays
+/// open until `close`, or until it and all its handles are destroyed.
+class job_client {
+public:
+  /// Without `mount`, the client finds the scheduler.
+  explicit job_client(client::settings settings, std::string mount = {});
+
+  /// Sends no request.
+  [[nodiscard]] job_handle job(std::string name) const { return {state_, std::move(name)}; }
+  /// Makes current and later calls fail with `fault::session_lost`. The runs continue.
+  void close();
+
+private:
+  std::shared_ptr<detail::job_client_state> state_;
+};
+
+}  // namespace troupe::tasks
