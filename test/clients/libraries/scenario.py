@@ -219,21 +219,26 @@ class ScenarioCase(unittest.TestCase):
         return self.enterContext(Subject(language, name, self.cluster, self.launcher))
 
     def play(self, scenario, *faults):
-        """`scenario` takes a Subject. If it is a generator, all clients meet at each `yield`, and
-        the next of `faults` happens there."""
-        def steps(client):
-            yield from scenario(client) or ()
+        """`scenario` takes a Subject."""
+        play(self, map(self.subject, self.languages), scenario, faults)
 
-        running = {client: steps(client) for client in map(self.subject, self.languages)}
-        for fault in (*faults, None):
-            threads = {client: Worker(next, step, "ended") for client, step in running.items()}
-            for client, thread in threads.items():
-                thread.join()
-                if thread.error is not None:
-                    del running[client]
-                    thread.error.add_note(f"The driver's log ends with:\n{client.log_tail()}")
-                if thread.error is not None or fault is None:
-                    with self.subTest(client.language):
-                        self.assertEqual(thread.finish(), "ended")
-            if fault is not None:
-                fault()
+
+def play(case, clients, scenario, faults):
+    """`scenario` takes a client. If it is a generator, all clients meet at each `yield`, and
+    the next of `faults` happens there."""
+    def steps(client):
+        yield from scenario(client) or ()
+
+    running = {client: steps(client) for client in clients}
+    for fault in (*faults, None):
+        threads = {client: Worker(next, step, "ended") for client, step in running.items()}
+        for client, thread in threads.items():
+            thread.join()
+            if thread.error is not None:
+                del running[client]
+                thread.error.add_note(f"The driver's log ends with:\n{client.log_tail()}")
+            if thread.error is not None or fault is None:
+                with case.subTest(client.language):
+                    case.assertEqual(thread.finish(), "ended")
+        if fault is not None:
+            fault()

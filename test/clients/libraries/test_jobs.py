@@ -1,0 +1,339 @@
+#!/usr/bin/python3
+"""The handles of jobs and runs, in all libraries and in C++."""
+
+import contextlib
+import signal
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+from driver import Command, Driver, installed, selected_languages
+from scenario import play, wait_until
+from support.access import Access
+from support.case import Worker, main
+from support.ensemble import Ensemble
+from support.python_package import CuttingProxy
+from support.release import PREVIOUS_PROGRAM, upgrades_from
+
+ECHO = {"name": "echo", "command": 'printf %s "$TROUPE_PARAMETERS"'}
+FAIL = {"name": "fail", "command": "exit 7", "max_attempts": 1}
+ITEM = {"name": "item", "command": 'printf %s "$TROUPE_ITEM"'}
+
+
+class Job:
+    """One library's handle, and the administrator's view of the same job."""
+
+    def __init__(self, case: "HandleCase", driver: Driver, name: str) -> None:
+        self.case, self.driver, self.name = case, driver, name
+        self.language, self.log_tail = driver.language, driver.log_tail
+
+    def admin(self, method: str, **fields: Any) -> Any:
+        api = self.case.access.api(member=self.case.ensemble.running[0])
+        return api.call("tasks", method, **{"job": self.name, **fields}).ok().json
+
+    def define(self, *tasks: dict[str, Any], paused: bool = False, **fields: Any) -> None:
+        self.admin("define_job", job={"name": self.name, "tasks": tasks, **fields})
+        if paused:
+            self.admin("control", action="pause_job")
+
+    def resume(self) -> None:
+        self.admin("control", action="resume_job")
+
+    def runs(self) -> list[str]:
+        return [run["run"] for run in self.admin("list_runs")["runs"]]
+
+    def send(self, op: str, key: str, **fields: Any) -> Command:
+        return self.driver.send(op, job=self.name, key=key, **fields)
+
+    def start(self, data: str = "", key: str = "", **fields: Any) -> str:
+        return self.send("start", key, data=data, **fields).result()
+
+    def result(self, key: str, **fields: Any) -> str:
+        return self.send("result", key, **fields).result()
+
+    def fails(self, op: str, key: str, code: str, pattern: str = ".", **fields: Any) -> None:
+        error = self.send(op, key, **fields).next("error")
+        self.case.assertEqual(error["code"], code, error)
+        self.case.assertRegex(error["message"], pattern)
+
+
+class HandleCase(unittest.TestCase):
+    """Three members, a shell worker, and a driver for each library with a grant only on jobs."""
+
+    settings: tuple[str, ...] = ()
+    program: str | None = None
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.languages = (*selected_languages(), "cpp")
+        for language in cls.languages:
+            installed(language)
+        cls.ensemble = Ensemble(settings=cls.settings)
+        cls.addClassCleanup(cls.ensemble.remove)
+        if cls.program:
+            cls.ensemble.programs = dict.fromkeys(cls.ensemble.ports, cls.program)
+        cls.ensemble.start_all()
+        cls.access = Access({number: (member.native_port, member.http_port)
+                             for number, member in cls.ensemble.members.items()})
+        cls.access.enable()
+        cls.token = cls.access.add_user("app", "read,write /troupe/tasks/jobs/test*")
+        worker = cls.enterClassContext(cls.access.background(
+            "worker", "--shell", "--slots", "8", "--server", ",".join(cls.addresses("cpp"))))
+        for stream in (worker.stdout, worker.stderr):
+            Worker(stream.read)  # A full pipe would block the worker.
+        cls.drivers = [cls.enterClassContext(Driver(language)) for language in cls.languages]
+        for driver in cls.drivers:
+            driver.connect(cls.addresses(driver.language), token=cls.token).result()
+
+    @classmethod
+    def addresses(cls, language: str) -> list[str]:
+        """The leader's is the first."""
+        leader = cls.ensemble.wait()
+        return [f"127.0.0.1:{cls.access.ports[number][language != 'cpp']}"
+                for number in sorted(cls.access.ports, key=lambda number: number != leader)]
+
+    def reconnect(self, **options: Any) -> None:
+        """Gives this test drivers of its own."""
+        self.drivers = [self.enterContext(Driver(language)) for language in self.languages]
+        for driver in self.drivers:
+            driver.connect(self.addresses(driver.language),
+                           **{"token": self.token, **options}).result()
+
+    def play(self, scenario: Callable[[Job], Any], *faults: Callable[[], object]) -> None:
+        play(self, [Job(self, driver, f"{self._testMethodName[:50]}-{driver.language}")
+                    for driver in self.drivers], scenario, faults)
+
+
+class Results:
+    """The cases that also hold with a server of release 0.5.0."""
+
+    def test_a_key_starts_one_run(self) -> None:
+        def scenario(job: Job) -> None:
+            job.fails("start", "", "no_node", job.name, data="")
+            job.define(ECHO, parameters="default")
+            job.fails("start", "a b", "bad_arguments", "not a valid key", data="")
+            self.assertEqual([job.start(data, "k-7") for data in ("größe", "other")], ["k-7"] * 2)
+            keys = ["k-7", job.start("random"), job.start()]
+            self.assertEqual(list(map(job.result, keys)), ["größe", "random", "default"])
+            self.assertCountEqual(job.runs(), [f"k-{key}" for key in keys])
+        self.play(scenario)
+
+    def test_final_and_named_tasks(self) -> None:
+        def scenario(job: Job) -> None:
+            last = {"name": "a-last", "command": "printf last", "depends_on": ["echo"]}
+            job.define(ECHO, last)
+            chain = job.start("first")
+            job.define(ECHO, last, last | {"name": "other"}, paused=True)
+            fork = job.start()
+            job.admin("control", action="skip_task", run=f"k-{fork}", task="other")
+            job.resume()
+            self.assertEqual((job.result(chain), job.result(chain, task="echo")), ("last", "first"))
+            job.fails("result", chain, "no_node", "no task other", task="other")
+            job.fails("result", fork, "no_result", "2 final tasks.*a-last or other")
+            job.fails("result", fork, "no_result", "other .* is skipped", task="other")
+        self.play(scenario)
+
+    def test_fan_outs(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define({"name": "list", "command": 'seq $TROUPE_PARAMETERS > "$TROUPE_ITEMS_FILE"'},
+                       ITEM | {"depends_on": ["list"], "for_each": "list"})
+            keys = {count: job.start(str(count)) for count in (0, 2, 12)}
+            job.define(ECHO)  # A run's own revision decides which task is final.
+            for count, key in keys.items():
+                self.assertEqual(job.send("results", key).result(),
+                                 [str(item + 1) for item in range(count)])
+                job.fails("result", key, "no_result", "item .* is fanned out")
+            self.assertEqual(job.result(keys[2], task="item~1"), "2")
+            self.assertEqual(job.send("results", job.start("one")).result(), ["one"])
+        self.play(scenario)
+
+    def test_a_failed_run(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, FAIL | {"shards": 1}, ITEM | {"depends_on": ["echo", "fail"]},
+                       FAIL | {"name": "second", "command": "exit 8"})
+            key = job.start("kept")
+            self.assertEqual(job.send("wait", key).result(), "failed")
+            job.fails("result", key, "run_failed", "task fail~0 .* has failed: .*7")
+            job.fails("result", key, "run_failed", "task fail~0 ", task="item")
+            job.fails("result", key, "run_failed", "task second .* has failed: .*8", task="second")
+            self.assertEqual(job.result(key, task="echo"), "kept")
+        self.play(scenario)
+
+    def test_timeout_cancellation_and_deletion(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, paused=True)
+            waits = {key: job.send("result", job.start(key, key))
+                     for key in ("slow", "cancelled", "deleted")}
+            for op in ("wait", "result"):
+                job.fails(op, "slow", "timed_out", "k-slow .*does not stop the run", timeout_ms=50)
+            job.send("cancel", "cancelled").result()
+            self.assertEqual(waits["cancelled"].error(), "run_cancelled")
+            self.assertEqual(job.send("wait", "cancelled").result(), "cancelled")
+            job.admin("control", action="delete_run", run="k-deleted")
+            self.assertEqual(waits["deleted"].error(), "no_node")
+            job.fails("wait", "deleted", "no_node", "was deleted")
+            job.fails("cancel", "deleted", "no_node")
+            job.resume()
+            self.assertEqual(waits["slow"].result(), "slow")
+            job.send("cancel", "slow").result()
+            self.assertEqual(job.result("slow"), "slow")
+        self.play(scenario)
+
+    def test_many_waiters_share_their_requests(self) -> None:
+        def calls(method: str) -> float:
+            metrics = self.ensemble.http(self.ensemble.wait()).metrics()
+            return sum(value for (_, labels), value
+                       in metrics["troupe_recipe_calls_total"][2].items()
+                       if ("method", method) in labels)
+
+        def count_requests() -> None:
+            wait_until(lambda: calls("list_runs") >= lists + 4 * len(self.drivers), "four rounds")
+            self.assertLess(calls("describe_run") - described, 2 * len(keys) * len(self.drivers))
+
+        def scenario(job: Job) -> Any:
+            job.define(ECHO, paused=True)
+            for key in set(keys):
+                job.start(key, key)
+            waits = [job.send("result", key) for key in keys]
+            yield
+            job.resume()
+            self.assertEqual([wait.result() for wait in waits], keys)
+
+        self.ensemble.token = self.access.admin
+        keys = [str(number % 10) for number in range(150)]
+        lists, described = calls("list_runs"), calls("describe_run")
+        self.play(scenario, count_requests)
+
+
+class JobHandles(Results, HandleCase):
+
+    def test_priority(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO | {"priority": 5, "anti_affinity": job.name}, paused=True)
+            for priority in (-1, 10):
+                job.fails("start", "", "bad_arguments", "priority", data="", priority=priority)
+            keys = [job.start(priority=0), job.start(), job.start(priority=9)]
+            job.resume()
+            assigned = {}
+            for key in keys:
+                job.result(key)
+                [task] = job.admin("describe_run", run=f"k-{key}")["tasks"]
+                assigned[key] = task["attempts"][0]["assigned_ms"]
+            self.assertEqual(sorted(keys, key=assigned.get), keys[::-1])
+        self.play(scenario)
+
+    def test_through_a_leader_kill(self) -> None:
+        def scenario(job: Job) -> Any:
+            job.define(ECHO, paused=True)
+            wait = job.send("result", job.start("before"))
+            starts = [job.send("start", "", data=str(number)) for number in range(10)]
+            yield
+            keys = [start.result() for start in starts]
+            job.resume()
+            self.assertEqual(wait.result(), "before")
+            self.assertEqual(list(map(job.result, keys)), list(map(str, range(10))))
+            self.assertEqual(len(job.runs()), 11)
+
+        def kill_leader() -> None:
+            self.ensemble.end(leader)
+            self.ensemble.start_all()
+
+        leader = self.ensemble.wait()
+        self.play(scenario, kill_leader)
+
+
+class JobHandleFaults(HandleCase):
+
+    settings = ("tasks.keep_runs=0s",)
+
+    def signal_all(self, number: int) -> None:
+        for member in self.ensemble.running:
+            self.ensemble.send(member, number)
+
+    def test_a_wait_outlasts_its_session(self) -> None:
+        def scenario(job: Job) -> Any:
+            job.define(ECHO, paused=True)
+            wait = job.send("result", job.start("late", "one"))
+            yield
+            job.fails("wait", "one", "timed_out", "does not stop the run", timeout_ms=6000)
+            yield
+            job.resume()
+            self.assertEqual(wait.result(), "late")
+
+        def end_outage() -> None:
+            for member in self.ensemble.running:
+                self.ensemble.end(member)
+            self.ensemble.start_all()
+
+        self.reconnect(session_timeout_s=4, timeout_s=3)
+        self.play(scenario, lambda: self.signal_all(signal.SIGSTOP), end_outage)
+
+    def test_a_start_whose_responses_are_lost(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, paused=True)
+            with contextlib.closing(CuttingProxy(self.access.ports[1][1])) as proxy:
+                job.driver.connect([proxy.url], token=self.token, timeout_s=3).result()
+                proxy.drops = {b"/start_run": 2}
+                key = job.start()
+                self.assertEqual((proxy.dropped, job.runs()), ([200, 200], [f"k-{key}"]))
+                proxy.drops = {b"/start_run": 10**6}
+                error = job.send("start", "", data="").next("error")
+            [other] = set(job.runs()) - {f"k-{key}"}
+            self.assertEqual(error["code"], "outcome_unknown")
+            self.assertIn(f"with the key {other[2:]} ", error["message"])
+
+        self.drivers = [self.enterContext(Driver(language)) for language in selected_languages()]
+        self.play(scenario)
+
+    def test_a_run_in_the_history(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            for key in ("old", "new"):
+                self.assertEqual(job.result(job.start(key, key)), key)
+            wait_until(lambda: job.admin("describe_run", run="k-old")["summary"]["archived"],
+                       "the run in the history")
+            job.send("cancel", "old").result()
+            self.assertEqual(job.send("wait", "old").result(), "succeeded")
+            job.fails("result", "old", "no_result", "history.*keep_runs")
+            job.fails("result", "old", "no_result", "history", task="echo")
+        self.play(scenario)
+
+    def test_a_removed_user_stops_waiting(self) -> None:
+        def scenario(job: Job) -> Any:
+            job.define(ECHO, paused=True)
+            wait = job.send("wait", job.start())
+            yield
+            self.assertIn(wait.error(), ("auth_failed", "no_auth"))
+
+        self.reconnect(token=self.access.add_user("guest", "read,write /troupe/tasks"))
+        self.play(scenario, lambda: self.access.troupe("user", "remove", "guest"))
+
+    def test_closing_with_a_waiter(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, paused=True)
+            job.send("wait", job.start(key="one"))
+            job.fails("wait", "one", "timed_out", timeout_ms=50)
+            self.assertEqual(job.driver.close(), 0)
+            self.assertEqual(job.admin("describe_run", run="k-one")["summary"]["state"], "active")
+
+        self.reconnect()
+        self.play(scenario)
+
+
+@upgrades_from("0.5.0")
+class JobHandlesWithOldServers(Results, HandleCase):
+
+    program = PREVIOUS_PROGRAM
+
+    def test_a_priority_is_refused(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            for priority in (0, 9):
+                job.fails("start", "", "unimplemented", "priority needs release 0.6.0", data="",
+                          priority=priority)
+            self.assertEqual(job.runs(), [])
+        self.play(scenario)
+
+
+if __name__ == "__main__":
+    main()
