@@ -87,10 +87,18 @@ func (t *Task) readInputs() (err error) {
 	return nil
 }
 
+// details needs no call if a report has returned them with the task.
+func (t *Task) details(ctx context.Context, given *api.TasksTaskDetails) (api.TasksDescribeTaskResult, error) {
+	if given == nil {
+		return t.Describe(ctx, t.Task)
+	}
+	return api.TasksDescribeTaskResult(*given), nil
+}
+
 // run reports the attempt's start, calls the handler, and reports the outcome.
-func (t *Task) run(ctx context.Context) error {
+func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	w := t.worker
-	details, err := t.Describe(ctx, t.Task)
+	details, err := t.details(ctx, given)
 	if err != nil && ctx.Err() == nil {
 		w.client.options.Logf("troupe: task %s will be cancelled if the session is lost, because "+
 			"its worker_grace cannot be read: %v", t.Name, err)
@@ -226,6 +234,7 @@ func (t *Task) report(ctx context.Context, caller api.Caller, report api.TasksRe
 	if err == nil && (result.Replies[0] == "cancel" || result.Replies[0] == "stale") {
 		t.cancel()
 	}
+	t.worker.continued(t.TasksAssignment, result.Next)
 	return err
 }
 

@@ -26,6 +26,16 @@ type WorkerOptions struct {
 
 	// NamePrefix replaces the host in the worker's unique name. A team passes its own name.
 	NamePrefix string
+
+	// Resources are the amounts that the worker's tasks share.
+	Resources map[string]int64
+
+	// Load is the load from other work. The scheduler prefers workers with a low load.
+	Load int64
+
+	// LoadFunc is called every second in a goroutine of its own, and replaces Load. While it fails or
+	// hangs, the last load stays.
+	LoadFunc func(context.Context) (int64, error)
 }
 
 // TaskHandler executes one attempt of a task, and returns its result. Its context ends after a
@@ -43,6 +53,9 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 	if options.Slots < 0 {
 		return newError(ErrBadRequest, "a worker needs at least one slot, not %d", options.Slots)
 	}
+	if options.Load < 0 || options.Load > maxLoad {
+		return newError(ErrBadRequest, "a worker's Load must be from 0 to 10^9, not %d", options.Load)
+	}
 	if options.SecretsDir != "" {
 		directory, err := filepath.Abs(options.SecretsDir)
 		if info, statErr := os.Stat(directory); err != nil || statErr != nil || !info.IsDir() {
@@ -57,10 +70,14 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 	// A lost session would keep the worker's name, and get new tasks, until it expires.
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
 		name:  fmt.Sprintf("%s-%d-%.6s", options.NamePrefix, os.Getpid(), randomID()),
-		slots: make(chan struct{}, options.Slots)}
+		slots: make(chan struct{}, options.Slots), inbox: map[attemptKey]context.CancelFunc{}}
 	var cancel context.CancelFunc
 	w.ctx, cancel = join(detached{ctx}, c.ctx)
 	defer func() { cancel(); w.own.close(); w.goroutines.Wait() }()
+	ctx, stopWorking := context.WithCancel(ctx)
+	defer stopWorking()
+	w.working = ctx
+	w.load.start(ctx, c, options)
 	for ctx.Err() == nil {
 		if err := w.follow(ctx, false); err != nil && ctx.Err() == nil {
 			return err
@@ -75,6 +92,10 @@ type attemptKey struct {
 	fence   uint64
 }
 
+func keyOf(assignment api.TasksAssignment) attemptKey {
+	return attemptKey{assignment.Name, assignment.Attempt, assignment.Fence}
+}
+
 // worker holds a name across sessions. As an api.Caller, it repeats a call until it is answered.
 type worker struct {
 	client  *Client
@@ -82,6 +103,8 @@ type worker struct {
 	handler TaskHandler
 	name    string
 	ctx     context.Context // Ends when Work returns.
+	working context.Context // Ends when the drain begins.
+	load    loadMeter
 	own     *renewedSession
 	slots   chan struct{} // A cancelled handler keeps its slot until it returns.
 
@@ -92,10 +115,15 @@ type worker struct {
 
 	lastWarning atomic.Value // The job and the note of the last warning about a command.
 
+	// The replies to polls and reports arrive in any order. If an outdated one lists an ended attempt,
+	// the scheduler refuses the second start.
+	inboxMutex sync.Mutex
+	inbox      map[attemptKey]context.CancelFunc // Each attempt starts once, in whichever session.
+
 	// Only the goroutine of Work uses the following fields.
-	isDraining   bool                              // As the scheduler knows it.
-	isInboxFinal bool                              // It was read after the scheduler learnt of the drain.
-	inbox        map[attemptKey]context.CancelFunc // Each attempt starts once, in whichever session.
+	isDraining   bool  // As the scheduler knows it.
+	isInboxFinal bool  // It was read after the scheduler learnt of the drain.
+	sentLoad     int64 // Negative if the last registration has failed.
 }
 
 // drain waits through an outage while handlers run, and then for one session timeout.
@@ -148,62 +176,114 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 		}
 		w.session.Store(s)
 		w.isDraining = isDraining
+	} else if isRetry := w.sentLoad < 0; w.load.last.Load().value != w.sentLoad {
+		if err := w.register(ctx, tasks, isDraining); err != nil && (isInterruption(err) || ctx.Err() != nil) {
+			return err
+		} else if err != nil && !isRetry { // For example, a quota is full.
+			w.client.options.Logf("troupe: the worker %s goes on, but cannot update its load: %v", w.name, err)
+		}
 	}
 	poll := api.TasksPollParams{Worker: w.name}
 	if isDraining == w.isInboxFinal {
 		poll.WaitMs = pollMs // A poll reports a cancellation only when its wait is over.
 	}
+	known := map[attemptKey]bool{}
+	w.inboxMutex.Lock()
 	for key := range w.inbox {
-		poll.Known = append(poll.Known, key.name)
+		known[key], poll.Known = true, append(poll.Known, key.name)
 	}
-	if len(w.inbox) == 0 && !isDraining {
-		ctx = idling(ctx, ctx)
+	w.inboxMutex.Unlock()
+	if load := w.load.last.Load(); len(known) == 0 && !isDraining && load.value == w.sentLoad {
+		ctx = idling(ctx, load.current)
 	}
 	result, err := tasks.Poll(ctx, poll)
 	if err != nil {
 		return err
 	}
-	inbox := map[attemptKey]context.CancelFunc{}
-	for _, assignment := range result.Assignments {
-		key := attemptKey{assignment.Name, assignment.Attempt, assignment.Fence}
-		if inbox[key] = w.inbox[key]; inbox[key] == nil {
-			inbox[key] = w.start(assignment, assignment.Cancelled || isDraining)
-		} else if assignment.Cancelled {
-			inbox[key]()
+	w.polled(known, result.Assignments, isDraining)
+	w.isInboxFinal = isDraining
+	return nil
+}
+
+// polled withdraws an attempt that the poll omits only if it was known before the poll.
+func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment, isDraining bool) {
+	w.inboxMutex.Lock()
+	defer w.inboxMutex.Unlock()
+	for _, assignment := range listed {
+		key := keyOf(assignment)
+		if cancel := w.inbox[key]; cancel == nil && !known[key] {
+			w.inbox[key] = w.start(assignment, nil, assignment.Cancelled || isDraining)
+		} else if cancel != nil && assignment.Cancelled {
+			cancel()
 		}
+		delete(known, key)
+	}
+	for key := range known {
+		w.withdraw(key)
+	}
+}
+
+// continued starts the tasks that a final report has returned. A drain leaves them to its poll.
+func (w *worker) continued(ended api.TasksAssignment, next []api.TasksNextTask) {
+	if len(next) == 0 || w.working.Err() != nil {
+		return
+	}
+	w.inboxMutex.Lock()
+	defer w.inboxMutex.Unlock()
+	w.withdraw(keyOf(ended))
+	for _, task := range next {
+		if key := keyOf(*task.Assignment); w.inbox[key] == nil {
+			w.inbox[key] = w.start(*task.Assignment, task.Details, false)
+		}
+	}
+}
+
+// withdraw needs inboxMutex.
+func (w *worker) withdraw(key attemptKey) {
+	if cancel := w.inbox[key]; cancel != nil {
+		cancel()
 		delete(w.inbox, key)
 	}
-	for _, cancel := range w.inbox {
-		cancel()
-	}
-	w.inbox, w.isInboxFinal = inbox, isDraining
-	return nil
 }
 
 // register sends a record, because servers before 0.4.0 refuse or drop the setting features, but
 // store a record as it is. The features therefore take effect as soon as the servers are upgraded.
 func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool) error {
 	options, features := w.options, "env"
+	var resources []api.TasksAmount
+	for name, amount := range options.Resources {
+		resources = append(resources, api.TasksAmount{Name: name, Amount: api.Ptr(amount)})
+	}
 	// A server checks settings more strictly than a record. They lack the features, so the worker
 	// takes no task yet.
 	if w.session.Load() == nil {
 		if err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Draining: api.Ptr(true),
-			Slots: api.Ptr(int64(options.Slots)), Labels: options.Labels, Jobs: options.Jobs}); err != nil {
+			Slots: api.Ptr(int64(options.Slots)), Labels: options.Labels, Jobs: options.Jobs,
+			Resources: resources}); err != nil {
 			return err
 		}
 	}
 	if options.SecretsDir != "" {
 		features += ",secrets,masking"
 	}
-	record := fmt.Sprintf("slots: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands\n", options.Slots,
-		strings.Join(options.Labels, ","), isDraining, features)
+	load := w.load.last.Load().value
+	record := fmt.Sprintf("slots: %d\nload: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands,next-task\n",
+		options.Slots, load, strings.Join(options.Labels, ","), isDraining, features)
+	for name, amount := range options.Resources {
+		record += fmt.Sprintf("resource-%s: %d\n", name, amount)
+	}
 	if len(options.Jobs) > 0 {
 		record += "jobs: " + strings.Join(options.Jobs, ",") + "\n"
 	}
-	return tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Record: record})
+	err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Record: record})
+	if w.sentLoad = load; err != nil {
+		w.sentLoad = -1
+	}
+	return err
 }
 
-func (w *worker) start(assignment api.TasksAssignment, isCancelled bool) context.CancelFunc {
+func (w *worker) start(assignment api.TasksAssignment, given *api.TasksTaskDetails,
+	isCancelled bool) context.CancelFunc {
 	ctx, cancel := context.WithCancel(w.ctx)
 	if isCancelled {
 		cancel()
@@ -214,7 +294,7 @@ func (w *worker) start(assignment api.TasksAssignment, isCancelled bool) context
 		defer w.goroutines.Done()
 		defer w.unfinished.Add(-1)
 		task := &Task{TasksAssignment: assignment, worker: w, cancel: cancel}
-		if err := task.run(ctx); err != nil && w.ctx.Err() == nil {
+		if err := task.run(ctx, given); err != nil && w.ctx.Err() == nil {
 			w.client.options.Logf("troupe: cannot report task %s: %v", assignment.Name, err)
 		}
 	}()

@@ -51,8 +51,8 @@ class Workers(ScenarioCase):
         client.connect_securely().result()
         for folder, features in (("", "env"), (self.secrets_dir(), "env,secrets,masking")):
             worker = client.work(secrets_dir=folder)
-            wait_until(lambda line=f"features: {features},no-commands\n": line in record(),
-                       features)
+            wait_until(lambda line=f"features: {features},no-commands,next-task\n":
+                       line in record(), features)
             worker.stop()
 
     def test_the_name_has_its_prefix(self):

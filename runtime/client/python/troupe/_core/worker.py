@@ -4,129 +4,33 @@ import contextlib
 import json
 import math
 import os
-import re
-import socket
+import threading
 import time
 import traceback
-import uuid
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from .._errors import Closed, Error, NoAuth, NodeExists, Stopped
-from .._fork import Origin
+from .._errors import Error, NodeExists, Stopped
+from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent
 from .._log import log
 from .._secrets import MASKED_NOTE, Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
 from .._values import Json, bytes_in, to_bytes
-from .components import Component, name_of
+from .components import Component
 from .idling import idling
 from .own_job import executing
 from .port import Mutex
 from .runner import Runner
-from .session import RenewedSession, Session, Sessions
-from .task_command import RETURNED_NOTE, CommandCheck
-from .worker_load import Load, LoadMeter, check_load
+from .session import Session, Sessions
+from .task_command import RETURNED_NOTE
+from .worker_load import Load, check_load
+from .worker_registration import SESSION_CHECK_S, Registration
 
 POLL_MS = 1000  # A poll reports a cancellation only when its wait is over.
-SESSION_CHECK_S = 0.25
 MAX_ERROR_BYTES = 1000
-
-
-class _Registration:
-    """A worker's name, and the session that has it. The name is unique, and outlasts sessions."""
-
-    def __init__(self, sessions: Sessions, component: Component, settings: Json,
-                 secrets_dir: Path | None, name_prefix: str, load: Load) -> None:
-        #: In which the worker has last registered. None before the first registration.
-        self.session: Session | None = None
-        self.port = sessions.port
-        self.origin = Origin()
-        self.secrets_dir = secrets_dir
-        self.commands = CommandCheck(self.call, bool(settings["labels"]))
-        self._sessions = sessions
-        self._is_draining = False  # As the scheduler knows it.
-        # A lost session would keep the name, and get new tasks, until it expires.
-        self._own = RenewedSession(sessions, deletes_lost=True)
-        self._component = component
-        self._settings = settings
-        host = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
-        self._name = f"{name_prefix or host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
-        self._closed = self.port.event()
-        self.load = LoadMeter(self.port, load, self._closed)
-        self._sent_load: int | None = None  # None if the last registration has failed.
-
-    @property
-    def has_new_load(self) -> bool:
-        return self.load.value != self._sent_load
-
-    async def renew(self, is_draining: bool) -> Session:
-        """Registers if the session, the load or `is_draining` has changed. It has one caller."""
-        session = await self._own()
-        if (session, is_draining) != (self.session, self._is_draining):
-            # A server checks settings more strictly than a record. They lack the features, so the
-            # worker takes no task yet.
-            if self.session is None:
-                await self.call_in(session, "register", **self._settings, draining=True)
-            await self._register(session, is_draining)
-            self.session, self._is_draining = session, is_draining
-        elif self.has_new_load:
-            is_retry = self._sent_load is None
-            try:
-                await self._register(session, is_draining)
-            except INTERRUPTIONS:
-                raise
-            except Error as error:  # For example, a quota is full.
-                if not is_retry:
-                    log.warning("the worker goes on, but cannot update its load: %s", error)
-        return session
-
-    async def _register(self, session: Session, is_draining: bool) -> None:
-        load, self._sent_load = self.load.value, None
-        await self.call_in(session, "register", record=self._record(is_draining, load))
-        self._sent_load = load
-
-    def _record(self, is_draining: bool, load: int) -> str:
-        """Servers before 0.4.0 refuse or drop the setting `features`, but store a record as it is.
-
-        The features therefore take effect as soon as the servers are upgraded.
-        """
-        secrets = "" if self.secrets_dir is None else ",secrets,masking"
-        fields = {**self._settings, "load": load, "draining": "yes" if is_draining else "no",
-                  "features": f"env{secrets},no-commands"}
-        for resource in fields.pop("resources"):
-            fields[f"resource-{resource['name']}"] = resource["amount"]
-        return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
-                       for key, value in fields.items())
-
-    async def call_in(self, session: Session, method: str, /, **parameters: object) -> Json:
-        if not method.startswith("describe_"):
-            parameters["worker"] = self._name
-        try:
-            return (await session.call(await name_of(self._component), method, parameters)).json()
-        except NoAuth:  # The scheduler's answer to a session that no longer has the name.
-            await session._confirm()
-            raise
-
-    async def call(self, method: str, /, **parameters: object) -> Json:
-        """Repeats the call until it is answered, also in the sessions of later registrations."""
-        while True:
-            if self.origin.is_inherited:
-                if method != "describe_task":
-                    raise Closed("the worker belongs to the parent process")
-                return await self.call_in(await self._sessions.shared(), method, **parameters)
-            if (session := self.session) is not None and not session.lost:
-                try:
-                    return await self.call_in(session, method, **parameters)
-                except INTERRUPTIONS as error:  # The worker's loop reports the outage.
-                    log.info("the worker repeats its call of %s: %s", method, error)
-            if await self.port.wait(self._closed, SESSION_CHECK_S):
-                raise Closed("the worker has ended")
-
-    async def close(self) -> None:
-        self._closed.set()
-        await self._own.close()
+STOP_WAIT_S = 5
 
 
 class Task:
@@ -142,7 +46,7 @@ class Task:
     the job's zone, and empty if the server is older than release 0.4.0.
     """
 
-    def __init__(self, registration: _Registration, assignment: Json) -> None:
+    def __init__(self, registration: Registration, assignment: Json) -> None:
         self.job: str = assignment["job"]
         self.run: str = assignment["run"]
         self.name: str = assignment["task"]
@@ -186,14 +90,17 @@ def _encode(value: object) -> bytes:
 class _Attempt:
     """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
 
-    def __init__(self, registration: _Registration, assignment: Json, function: TaskFunction,
-                 slots: Mutex) -> None:
+    def __init__(self, registration: Registration, assignment: Json, function: TaskFunction,
+                 slots: Mutex, details: Json | None, on_next: Callable[[list[Json]], None]) -> None:
         self.task = Task(registration, assignment)
         #: The function runs, or its outcome is unreported. A drain then waits through an outage.
         self.has_work = False
         self._registration = registration
         self._function = function
         self._slots = slots
+        self._details = details
+        self._on_next = on_next
+        self._has_slot = False
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
         self._masking = ""  # It stays empty below feature level 5.
@@ -203,12 +110,23 @@ class _Attempt:
         self._returned = self._port.event()
         self._is_grace_over = False  # Another worker may have the task by now.
         self._name = f"troupe-task-{assignment['name']}"
+        self.ended = self._port.event()
         if assignment["cancelled"]:
             self.task.cancelled.set()
-        self.job = self._port.spawn(self._run(), self._name)
+        self._port.spawn(self._run(), self._name)
+
+    def cancel(self) -> None:
+        """The scheduler waits for the report, so that must not wait for a slot."""
+        if not self.task.cancelled.is_set():
+            self.task.cancelled.set()
+            if not self._has_slot:
+                self._port.spawn(self._run(), self._name)
 
     async def _run(self) -> None:
         async def run_in_slot() -> Json | None:
+            self._has_slot = True
+            if self.task.cancelled.is_set():
+                return None
             grace_s = await self._read_details()
             if self._command_note == RETURNED_NOTE:
                 return None
@@ -218,7 +136,8 @@ class _Attempt:
 
         try:
             # A cancelled function keeps its slot until it returns.
-            if (outcome := await self._slots.run(run_in_slot)) is not None:
+            outcome = None if self.task.cancelled.is_set() else await self._slots.run(run_in_slot)
+            if outcome is not None:
                 await self._report_outcome(outcome)
             elif self._is_grace_over:
                 await self._report_restart()
@@ -228,11 +147,12 @@ class _Attempt:
             log.warning("cannot report task %s: %s", self._identity["name"], error)
         finally:
             self.has_work = False
+            self.ended.set()
 
     async def _read_details(self) -> float:
         """Learns the masking rule, checks the command, and returns the job's `worker_grace`."""
         try:
-            details = await self.task._describe(self.task.name)
+            details = self._details or await self.task._describe(self.task.name)
         except Error as error:
             log.warning("task %s will be cancelled if the session is lost, because its "
                         "worker_grace cannot be read: %s", self._identity["name"], error)
@@ -334,8 +254,10 @@ class _Attempt:
         note = "; ".join(filter(None, (note, self._command_note)))
         if note and self._masking:  # An older server would refuse the field.
             report["note"] = note
-        reply: str = (await self._registration.call(
-            "report", reports=[{**self._identity, **report}]))["replies"][0]
+        result = await self._registration.call("report", reports=[{**self._identity, **report}])
+        if result.get("next"):
+            self._on_next(result["next"])
+        reply: str = result["replies"][0]
         return reply
 
     async def _report_outcome(self, outcome: Json) -> None:
@@ -356,51 +278,98 @@ class _Attempt:
                                output="the worker lost its session during this attempt")
 
 
-class _Attempts:
-    """The attempts in a worker's inbox. Each starts once, in whichever session it is seen."""
+_Key = tuple[str, int, str]
 
-    def __init__(self, registration: _Registration, function: TaskFunction,
-                 slots: Mutex) -> None:
+
+def _key_of(assignment: Json) -> _Key:
+    return assignment["name"], assignment["attempt"], assignment["fence"]
+
+
+class _Attempts:
+    """The attempts in a worker's inbox. Each starts once, in whichever session it is seen.
+
+    The replies to polls and reports arrive in any order. If an outdated one lists an ended attempt,
+    the scheduler refuses the second start.
+    """
+
+    def __init__(self, registration: Registration, function: TaskFunction, slots: Mutex,
+                 runner: Runner) -> None:
         self._registration = registration
         self._function = function
         self._slots = slots
-        self._attempts: dict[tuple[str, int, str], _Attempt] = {}  # By name, attempt and fence.
+        self._runner = runner
+        self._mutex = PerProcess(threading.Lock)  # For the next two members.
+        self._attempts: dict[_Key, _Attempt] = {}
+        self._withdrawn: list[_Attempt] = []  # They may still owe their final report.
         self._is_inbox_final = False  # It was read after the scheduler had learnt of the drain.
 
-    async def poll(self, is_draining: bool, runner: Runner) -> None:
+    async def poll(self, is_draining: bool) -> None:
         """Waits for a change of the assignments, and starts or cancels attempts to match."""
         session = await self._registration.renew(is_draining)
-        with idling(lambda: bool(self._attempts) or runner.is_stopping
+        known = self._snapshot().keys()
+        with idling(lambda: bool(known) or self._runner.is_stopping
                     or self._registration.has_new_load):
             inbox = (await self._registration.call_in(
-                session, "poll", known=[name for name, _, _ in self._attempts],
+                session, "poll", known=[name for name, _, _ in known],
                 wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
         self._is_inbox_final = is_draining
-        current = {(one["name"], one["attempt"], one["fence"]): one for one in inbox}
-        for key in self._attempts.keys() - current.keys():
-            self._attempts.pop(key).task.cancelled.set()
-        for key, assignment in current.items():
-            if key not in self._attempts:
-                self._attempts[key] = _Attempt(self._registration, assignment, self._function,
-                                               self._slots)
-            elif assignment["cancelled"]:
-                self._attempts[key].task.cancelled.set()
+        current = {_key_of(assignment): assignment for assignment in inbox}
+        with self._mutex():
+            for key in known - current.keys():  # The poll may be older than any other attempt.
+                self._withdraw(key)
+            for key, assignment in current.items():
+                if key not in known:
+                    self._start(assignment, None)
+                if assignment["cancelled"] and key in self._attempts:
+                    self._attempts[key].cancel()
+
+    def _continue(self, ended: _Key, tasks: list[Json]) -> None:
+        """During a drain, the next poll delivers the tasks, so that they bring no further ones."""
+        if self._runner.is_stopping:
+            return
+        with self._mutex():
+            self._withdraw(ended)
+            for task in tasks:
+                self._start(task["assignment"], task.get("details"))
+
+    def _start(self, assignment: Json, details: Json | None) -> None:
+        if (key := _key_of(assignment)) not in self._attempts:
+            self._attempts[key] = _Attempt(
+                self._registration, assignment, self._function, self._slots, details,
+                lambda tasks: self._continue(key, tasks))
+
+    def _withdraw(self, key: _Key) -> None:
+        if (attempt := self._attempts.pop(key, None)) is not None:
+            attempt.cancel()
+            self._withdrawn = [other for other in (*self._withdrawn, attempt)
+                               if not other.ended.is_set()]
+
+    def _snapshot(self) -> dict[_Key, _Attempt]:
+        with self._mutex():
+            return dict(self._attempts)
 
     def has_work(self) -> bool:
-        return any(attempt.has_work for attempt in self._attempts.values())
+        return any(attempt.has_work for attempt in self._snapshot().values())
 
     def is_drained(self) -> bool:
         if (session := self._registration.session) is None or session.lost:
             return not self.has_work()
-        return self._is_inbox_final and not any(
-            attempt.job.is_alive() for attempt in self._attempts.values())
+        return self._is_inbox_final and all(
+            attempt.ended.is_set() for attempt in self._snapshot().values())
+
+    async def await_stops(self) -> None:
+        """Lets withdrawn attempts confirm their stop. A function may ignore its cancellation."""
+        if (session := self._registration.session) is not None and not session.lost:
+            limit = time.monotonic() + STOP_WAIT_S
+            for attempt in self._withdrawn:
+                await self._registration.port.wait(attempt.ended, max(limit - time.monotonic(), 0))
 
     async def close(self) -> None:
         try:
             # First, so that a cancelled attempt does not count as failed.
             await self._registration.close()
         finally:
-            for attempt in self._attempts.values():
+            for attempt in self._snapshot().values():
                 attempt.task.cancelled.set()
 
 
@@ -439,21 +408,22 @@ class Worker:
 
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
-        registration = _Registration(self._sessions, self._component, self._settings,
+        registration = Registration(self._sessions, self._component, self._settings,
                                      self._secrets_dir, self._name_prefix, self._load)
-        attempts = _Attempts(registration, self._function, self._slots)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
+            attempts = _Attempts(registration, self._function, self._slots, runner)
             try:
                 await registration.load.start()
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
                     try:
-                        await attempts.poll(is_draining, runner)
+                        await attempts.poll(is_draining)
                         runner.succeeded()
                     # The name is taken only while the server removes the lost session's znodes.
                     except (*INTERRUPTIONS, NodeExists) as error:
                         await runner.pause(runner.interrupted(
                             error, Intent.FINISH if attempts.has_work() else Intent.WORK))
+                await attempts.await_stops()
             finally:
                 await attempts.close()
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import pathlib
 import sys
 
 import troupe
@@ -158,8 +159,12 @@ class Command:
         await self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                                stop=self.stopping, **delay, **options)
 
-    async def work(self, label, secrets_dir):
-        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team")
+    async def work(self, label, secrets_dir, load_file=""):
+        async def load():
+            return int(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
+
+        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team",
+                            resources={"vans": 3}, load=load if load_file else 0)
         async def worker(task):
             self.attempt = task
             result = await self._handle("task", data=task.payload.decode(),

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,7 @@ type command struct {
 	Counter, Message            string
 	Concurrency, Prefetch       int
 	SecretsDir                  string `json:"secrets_dir"`
+	LoadFile                    string `json:"load_file"`
 	Port, Count, Permits        int64
 	WaitMs                      int64 `json:"wait_ms"`
 	Ephemeral, Sequential, Fail bool
@@ -58,6 +60,17 @@ func (c *command) emit(event string, line fields) {
 	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
 		panic(err)
 	}
+}
+
+func (c *command) readLoad(context.Context) (int64, error) {
+	if c.LoadFile == "" {
+		return 0, nil
+	}
+	text, err := os.ReadFile(c.LoadFile)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(text), 10, 64)
 }
 
 func (c *command) run(ctx context.Context) (any, error) {
@@ -149,7 +162,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 		})
 	case "work":
 		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label},
-			SecretsDir: c.SecretsDir, NamePrefix: "team"},
+			SecretsDir: c.SecretsDir, NamePrefix: "team", Resources: map[string]int64{"vans": 3},
+			LoadFunc: c.readLoad},
 			func(ctx context.Context, task *troupe.Task) ([]byte, error) {
 				c.task.Store(task)
 				result, err := c.handle(ctx, "task", fields{"data": string(task.Payload),

@@ -6,6 +6,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -244,7 +245,10 @@ public final class Driver {
           "date", assignment.date());
       if (result != null && assignment.task().equals("list")) started.setItems(List.of(result));
       return result;
-    }).labels(text("label")).namePrefix("team");
+    }).labels(text("label")).namePrefix("team").resources(Map.of("vans", 3));
+    if (command.has("load_file")) {
+      worker.load(() -> Long.parseLong(Files.readString(Path.of(text("load_file")))));
+    }
     if (!text("secrets_dir").isEmpty()) worker.secretsDir(Path.of(text("secrets_dir")));
     loop(worker);
   }

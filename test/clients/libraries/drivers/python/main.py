@@ -1,6 +1,7 @@
 """The conformance driver of the blocking Python client."""
 
 import json
+import pathlib
 import queue
 import sys
 import threading
@@ -153,8 +154,12 @@ class Command:
         self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                          stop=self.stopping, **delay, **options)
 
-    def work(self, label, secrets_dir):
-        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team")
+    def work(self, label, secrets_dir, load_file=""):
+        def load():
+            return int(pathlib.Path(load_file).read_bytes())
+
+        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team",
+                            resources={"vans": 3}, load=load if load_file else 0)
         def worker(task):
             self.attempt = task
             result = self._handle(task.cancelled, "task", data=task.payload.decode(),

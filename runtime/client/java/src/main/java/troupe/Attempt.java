@@ -3,6 +3,7 @@ package troupe;
 import static java.lang.System.Logger.Level.DEBUG;
 import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.io.IOException;
 import java.io.PrintStream;
@@ -22,21 +23,23 @@ final class Attempt implements Runnable {
 
   private final Worker worker;
   private final Tasks.Assignment assignment;
+  private final Tasks.TaskDetails given; // Null unless a report has returned them.
   private final Task task;
   private final Thread handlerThread;
   private final Signal returned = new Signal();
   private final Signal logSent = new Signal();
+  private final Signal ended = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
   private String masking = ""; // Likewise. It stays empty below feature level 5.
   private String commandNote = ""; // Likewise.
   /** Null until the handler ends, and after a cancellation, which may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
-  private volatile boolean hasEnded;
   private boolean isGraceOver; // Another worker may have the task by now.
 
-  Attempt(Worker worker, Tasks.Assignment assignment) {
+  Attempt(Worker worker, Tasks.Assignment assignment, Tasks.TaskDetails given) {
     this.worker = worker;
+    this.given = given;
     this.assignment = assignment;
     task = new Task(worker, assignment);
     handlerThread = Transport.daemon("troupe-task-" + assignment.name(), this::runHandler);
@@ -50,7 +53,7 @@ final class Attempt implements Runnable {
 
   /** The handler runs, or its outcome is unreported. */
   boolean hasWork() {
-    return hasStarted && !hasEnded && (outcome != null || !returned.isSet());
+    return hasStarted && !hasEnded() && (outcome != null || !returned.isSet());
   }
 
   boolean hasReturned() {
@@ -58,7 +61,11 @@ final class Attempt implements Runnable {
   }
 
   boolean hasEnded() {
-    return hasEnded;
+    return ended.isSet();
+  }
+
+  void awaitEnd(Duration limit) {
+    ended.await(limit);
   }
 
   @Override
@@ -76,13 +83,13 @@ final class Attempt implements Runnable {
     } catch (TroupeException error) {
       Transport.LOG.log(WARNING, "cannot report task " + assignment.name() + ": " + error);
     } finally {
-      hasEnded = true;
+      ended.set();
     }
   }
 
   /** Returns whether the handler has run. */
   private boolean execute() {
-    worker.freeSlots.acquireUninterruptibly();
+    if (!takeSlot()) return false;
     try {
       Duration grace = readDetails();
       if (commandNote.equals(CommandCheck.RETURNED_NOTE)) return false;
@@ -105,8 +112,24 @@ final class Attempt implements Runnable {
     }
   }
 
+  /** A cancelled attempt stops waiting, because the scheduler waits for its report. */
+  private boolean takeSlot() {
+    try {
+      while (!task.isCancelled) {
+        if (worker.freeSlots.tryAcquire(Outage.PAUSE.toMillis(), MILLISECONDS)) return true;
+      }
+    } catch (InterruptedException interruption) {
+      Thread.currentThread().interrupt();
+    }
+    return false;
+  }
+
   /** Learns the masking rule, checks the command, and returns the job's worker_grace. */
   private Duration readDetails() {
+    if (given != null && given.command().isEmpty()) {
+      masking = given.masking();
+      return Duration.ofMillis(given.workerGraceMs());
+    }
     try {
       var details = task.describe(assignment.task());
       masking = details.masking();
@@ -256,7 +279,9 @@ final class Attempt implements Runnable {
 
   private ReportResultReplies send(Tasks tasks, Tasks.Report report) {
     var request = new Tasks.ReportParams().worker(worker.name).reports(List.of(report));
-    ReportResultReplies reply = tasks.report(request).replies().get(0);
+    var result = tasks.report(request);
+    worker.inbox.continued(assignment, result.next());
+    ReportResultReplies reply = result.replies().get(0);
     if (reply == ReportResultReplies.CANCEL || reply == ReportResultReplies.STALE) cancel();
     return reply;
   }

@@ -1,13 +1,15 @@
 package troupe;
 
 import static java.lang.System.Logger.Level.DEBUG;
+import static java.lang.System.Logger.Level.WARNING;
+import static java.util.stream.Collectors.joining;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import troupe.api.Tasks;
@@ -30,12 +32,15 @@ public final class Worker extends Loop {
   Path secretsDir;
   List<String> labels = List.of();
   final CommandCheck commands = new CommandCheck(this);
+  final Inbox inbox = new Inbox(this);
   private final Sessions.Renewed sessions;
-  private final Map<Key, Attempt> attempts = new HashMap<>(); // Those in the worker's inbox.
   private final Signal ended = new Signal();
   private String component; // If it is null, the client finds the scheduler.
   private int slots = 1;
   private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
+  private List<Tasks.Amount> resources = List.of();
+  private LoadMeter load = new LoadMeter(0, null);
+  private volatile long sentLoad; // Negative if the last registration has failed.
   private boolean isInboxFinal; // It was read after the scheduler had learnt of the drain.
 
   /** A task can run more than once, so its effects must be idempotent. */
@@ -47,8 +52,6 @@ public final class Worker extends Loop {
      */
     byte[] run(Task task) throws Exception;
   }
-
-  private record Key(String name, long attempt, long fence) {}
 
   Worker(Sessions all, Handler handler) {
     super(all);
@@ -67,6 +70,28 @@ public final class Worker extends Loop {
   /** Sets the labels that tasks may require. */
   public Worker labels(String... labels) {
     this.labels = List.of(labels);
+    return this;
+  }
+
+  /** Sets the amounts that the worker's tasks share. */
+  public Worker resources(Map<String, ? extends Number> amounts) {
+    resources = amounts.entrySet().stream().map(entry ->
+        new Tasks.Amount().name(entry.getKey()).amount(entry.getValue().longValue())).toList();
+    return this;
+  }
+
+  /** Sets the load from other work. The scheduler prefers workers with a low load. */
+  public Worker load(long value) {
+    if (value < 0 || value > LoadMeter.MAX_LOAD) {
+      throw new IllegalArgumentException("a worker's load must be from 0 to 10^9, not " + value);
+    }
+    load = new LoadMeter(value, null);
+    return this;
+  }
+
+  /** Reads the load every second in another thread. If that fails, the last load stays. */
+  public Worker load(Callable<? extends Number> function) {
+    load = new LoadMeter(0, function);
     return this;
   }
 
@@ -106,6 +131,7 @@ public final class Worker extends Loop {
   void work() {
     var outage = new Outage("the worker " + name);
     try {
+      load.start(ended);
       while (!isStopping() || !isDrained()) {
         try {
           poll();
@@ -114,25 +140,26 @@ public final class Worker extends Loop {
         } catch (TroupeException error) {
           // The name is taken only while the server removes the lost session's znodes.
           if (!error.isOutage() && !(error instanceof TroupeException.NodeExists)) throw error;
-          var unreported = attempts.values().stream().filter(Attempt::hasWork).toList();
+          var unreported = inbox.attempts().stream().filter(Attempt::hasWork).toList();
           if (!unreported.isEmpty() && unreported.stream().allMatch(Attempt::hasReturned)) {
             reportFailed(error);
           }
           outage.failed(error);
         }
       }
+      if (session != null && !session.isLost()) inbox.awaitStops();
     } finally {
       ended.set(); // First, so that an aborted attempt reports nothing and counts as no failure.
-      attempts.values().forEach(Attempt::cancel);
+      inbox.attempts().forEach(Attempt::cancel);
       sessions.close();
     }
   }
 
   private boolean isDrained() {
     if (session == null || session.isLost()) {
-      return attempts.values().stream().noneMatch(Attempt::hasWork);
+      return inbox.attempts().stream().noneMatch(Attempt::hasWork);
     }
-    return isInboxFinal && attempts.values().stream().allMatch(Attempt::hasEnded);
+    return isInboxFinal && inbox.attempts().stream().allMatch(Attempt::hasEnded);
   }
 
   /** Waits for a change of the assignments, and starts or cancels attempts to match. */
@@ -141,49 +168,60 @@ public final class Worker extends Loop {
     if (session != null && session.isLost()) session.startClosing();
     Session current = sessions.get();
     boolean isDraining = isStopping();
-    if (current != session || isDraining != isInboxFinal) register(current, isDraining);
+    if (current != session || isDraining != isInboxFinal) {
+      register(current, isDraining);
+    } else if (load.value() != sentLoad) {
+      updateLoad(current, isDraining);
+    }
+    var known = inbox.keys();
     var request = new Tasks.PollParams().worker(name)
-        .known(attempts.keySet().stream().map(Key::name).toList())
+        .known(known.stream().map(Inbox.Key::name).toList())
         .waitMs(isDraining == isInboxFinal ? POLL_MS : 0);
-    Map<Key, Tasks.Assignment> inbox = new HashMap<>();
-    var polls = new Tasks(current.idling(() -> !attempts.isEmpty() || isStopping()), component);
-    for (var assigned : callIn(current, unused -> polls.poll(request)).assignments()) {
-      inbox.put(new Key(assigned.name(), assigned.attempt(), assigned.fence()), assigned);
-    }
+    var polls = new Tasks(current.idling(
+        () -> !known.isEmpty() || isStopping() || load.value() != sentLoad), component);
+    inbox.polled(known, callIn(current, unused -> polls.poll(request)).assignments());
     isInboxFinal = isDraining;
-    for (Key key : List.copyOf(attempts.keySet())) {
-      if (!inbox.containsKey(key)) attempts.remove(key).cancel();
+  }
+
+  private void updateLoad(Session current, boolean isDraining) {
+    boolean isRetry = sentLoad < 0;
+    try {
+      register(current, isDraining);
+    } catch (TroupeException error) {
+      if (error.isOutage() || error instanceof TroupeException.Interrupted) throw error;
+      Transport.LOG.log(isRetry ? DEBUG : WARNING, // For example, a quota is full.
+          "the worker " + name + " goes on, but cannot update its load: " + error.getMessage());
     }
-    inbox.forEach((key, assigned) -> {
-      boolean isNew = !attempts.containsKey(key);
-      Attempt attempt = attempts.computeIfAbsent(key, unused -> new Attempt(this, assigned));
-      if (assigned.cancelled()) attempt.cancel();
-      if (isNew) Transport.daemon("troupe-attempt", attempt).start();
-    });
   }
 
   private void register(Session current, boolean isDraining) {
     if (session != null && session != current) session.startClosing();
+    long value = load.value();
+    sentLoad = -1;
     callIn(current, tasks -> {
       // A server checks settings more strictly than a record. They lack the features, so the worker
       // takes no task yet.
       if (session == null) {
         tasks.register(new Tasks.RegisterParams().worker(name).slots(slots).labels(labels)
-            .jobs(jobs).draining(true));
+            .jobs(jobs).resources(resources).draining(true));
       }
-      tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining)));
+      tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining, value)));
       return null;
     });
     session = current;
+    sentLoad = value;
   }
 
   /**
    * Servers before 0.4.0 refuse or drop the setting {@code features}, but store a record as it is.
    * The features therefore take effect as soon as the servers are upgraded.
    */
-  private String asRecord(boolean isDraining) {
+  private String asRecord(boolean isDraining, long value) {
     return "slots: " + slots + "\nlabels: " + String.join(",", labels) + "\ndraining: " + isDraining
-        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking") + ",no-commands\n"
+        + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking")
+        + ",no-commands,next-task\nload: " + value + "\n"
+        + resources.stream().map(each -> "resource-" + each.name() + ": " + each.amount() + "\n")
+            .collect(joining())
         + (jobs == null || jobs.isEmpty() ? "" : "jobs: " + String.join(",", jobs) + "\n");
   }
 

@@ -1,0 +1,114 @@
+"""A worker's registration with the scheduler, and its calls."""
+
+import os
+import re
+import socket
+import uuid
+from pathlib import Path
+
+from .._errors import Closed, Error, NoAuth
+from .._fork import Origin
+from .._lifecycle import INTERRUPTIONS
+from .._log import log
+from .._values import Json
+from .components import Component, name_of
+from .session import RenewedSession, Session, Sessions
+from .task_command import CommandCheck
+from .worker_load import Load, LoadMeter
+
+SESSION_CHECK_S = 0.25
+
+
+class Registration:
+    """A worker's name, and the session that has it. The name is unique, and outlasts sessions."""
+
+    def __init__(self, sessions: Sessions, component: Component, settings: Json,
+                 secrets_dir: Path | None, name_prefix: str, load: Load) -> None:
+        #: In which the worker has last registered. None before the first registration.
+        self.session: Session | None = None
+        self.port = sessions.port
+        self.origin = Origin()
+        self.secrets_dir = secrets_dir
+        self.commands = CommandCheck(self.call, bool(settings["labels"]))
+        self._sessions = sessions
+        self._is_draining = False  # As the scheduler knows it.
+        # A lost session would keep the name, and get new tasks, until it expires.
+        self._own = RenewedSession(sessions, deletes_lost=True)
+        self._component = component
+        self._settings = settings
+        host = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
+        self._name = f"{name_prefix or host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
+        self._closed = self.port.event()
+        self.load = LoadMeter(self.port, load, self._closed)
+        self._sent_load: int | None = None  # None if the last registration has failed.
+
+    @property
+    def has_new_load(self) -> bool:
+        return self.load.value != self._sent_load
+
+    async def renew(self, is_draining: bool) -> Session:
+        """Registers if the session, the load or `is_draining` has changed. It has one caller."""
+        session = await self._own()
+        if (session, is_draining) != (self.session, self._is_draining):
+            # A server checks settings more strictly than a record. They lack the features, so the
+            # worker takes no task yet.
+            if self.session is None:
+                await self.call_in(session, "register", **self._settings, draining=True)
+            await self._register(session, is_draining)
+            self.session, self._is_draining = session, is_draining
+        elif self.has_new_load:
+            is_retry = self._sent_load is None
+            try:
+                await self._register(session, is_draining)
+            except INTERRUPTIONS:
+                raise
+            except Error as error:  # For example, a quota is full.
+                if not is_retry:
+                    log.warning("the worker goes on, but cannot update its load: %s", error)
+        return session
+
+    async def _register(self, session: Session, is_draining: bool) -> None:
+        load, self._sent_load = self.load.value, None
+        await self.call_in(session, "register", record=self._record(is_draining, load))
+        self._sent_load = load
+
+    def _record(self, is_draining: bool, load: int) -> str:
+        """Servers before 0.4.0 refuse or drop the setting `features`, but store a record as it is.
+
+        The features therefore take effect as soon as the servers are upgraded.
+        """
+        secrets = "" if self.secrets_dir is None else ",secrets,masking"
+        fields = {**self._settings, "load": load, "draining": "yes" if is_draining else "no",
+                  "features": f"env{secrets},no-commands,next-task"}
+        for resource in fields.pop("resources"):
+            fields[f"resource-{resource['name']}"] = resource["amount"]
+        return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
+                       for key, value in fields.items())
+
+    async def call_in(self, session: Session, method: str, /, **parameters: object) -> Json:
+        if not method.startswith("describe_"):
+            parameters["worker"] = self._name
+        try:
+            return (await session.call(await name_of(self._component), method, parameters)).json()
+        except NoAuth:  # The scheduler's answer to a session that no longer has the name.
+            await session._confirm()
+            raise
+
+    async def call(self, method: str, /, **parameters: object) -> Json:
+        """Repeats the call until it is answered, also in the sessions of later registrations."""
+        while True:
+            if self.origin.is_inherited:
+                if method != "describe_task":
+                    raise Closed("the worker belongs to the parent process")
+                return await self.call_in(await self._sessions.shared(), method, **parameters)
+            if (session := self.session) is not None and not session.lost:
+                try:
+                    return await self.call_in(session, method, **parameters)
+                except INTERRUPTIONS as error:  # The worker's loop reports the outage.
+                    log.info("the worker repeats its call of %s: %s", method, error)
+            if await self.port.wait(self._closed, SESSION_CHECK_S):
+                raise Closed("the worker has ended")
+
+    async def close(self) -> None:
+        self._closed.set()
+        await self._own.close()
