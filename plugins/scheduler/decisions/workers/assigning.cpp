@@ -205,6 +205,11 @@ private:
 
   worker_index::id_set shortlist(const std::vector<candidate>& chosen) {
     worker_index::id_set ids;
+    const auto open = cache_.workers().totals().workers - cache_.workers().totals().full;
+    if (chosen.size() > limits_.tasks && open <= limits_.workers) {
+      cache_.workers().fill(std::max(open, alternatives_kept), ids);  // Quicker than a search.
+      return ids;
+    }
     std::set<const waiting_class*> seen;
     for (const auto& task : chosen) {
       if (auto near = near_whom(with_, task.which->name); !near.empty())
