@@ -2,13 +2,16 @@
 """`troupe check` for job files, and the `tasks` commands that need no worker."""
 
 import datetime
+import json
 import signal
 import subprocess
 import zoneinfo
 
+from support.api import Api
 from support.case import main
 from support.commands import CommandCase
 from support.ensemble import Ensemble
+from support.ports import free_port
 from support.servers import troupe_program, wait_until
 
 JOB = """name: etl
@@ -21,6 +24,8 @@ tasks:
 
 
 class JobCommands(CommandCase):
+    http_port = free_port()
+    options = {"http.listen": f"127.0.0.1:{http_port}"}
 
     def check(self, text, *options, code=0):
         (self.home / "job.yaml").write_text(text)
@@ -115,6 +120,44 @@ class JobCommands(CommandCase):
         self.assertEqual(self.troupe("tasks", "define", "-", stdin=shown).stdout, "1\n")
         self.assertIn("stdin:1:1", self.troupe("tasks", "define", "-", stdin="a: 1", code=2).stderr)
         self.assertIn("cannot be read", self.troupe("tasks", "define", ".", code=2).stderr)
+
+    def test_define_reads_the_json_of_show(self):
+        self.define("shown", {"name": "a", "payload_base64": "/wA=", "timeout": "5m",
+                              "command": "a\t\x1b\x7f\u2028 é\n", "resources": {"cpu": 2}},
+                    overlap="forbid", env={"A": "null"})
+        self.assertEqual(self.json("tasks", "show", "shown")["job"]["tasks"][0]["payload_base64"],
+                         "/wA=")
+        shown = self.troupe("tasks", "show", "shown", "--json").stdout
+        self.assertEqual(self.troupe("tasks", "define", "-", stdin=shown).stdout, "1\n")
+        self.assertIn("ok, job shown", self.check(shown).stdout)
+        self.assertIn("not base64", self.check(shown.replace("/wA=", "?"), code=2).stderr)
+
+    def test_a_large_definition_gets_a_stated_limit(self):
+        def job(size):
+            return {"name": "large",
+                    "tasks": [{"name": f"t{i}", "command": "x" * size} for i in range(1000)]}
+
+        self.troupe("tasks", "define", "-", stdin=json.dumps(job(700)))
+        text = json.dumps(job(1000))
+        for done in (self.troupe("tasks", "define", "-", stdin=text, code=3),
+                     self.check(text, code=2)):
+            self.assertIn("the limit is 1048575; move long commands", done.stderr)
+        for method in ("check_job", "define_job"):
+            response = Api(self.http_port).call("tasks", method, job=job(1000))
+            self.assertIn("the limit is 1048575", str(response.body))
+
+    def test_the_aliases_of_all_documents_count_together(self):
+        aliases = f"x-a: &a {'x' * 40_000}\nx-b: [{'*a,' * 100}]\n"
+        jobs = [f"---\nname: j{i}\ntasks: [{{name: a}}]\n{aliases}" for i in range(20)]
+        self.check("".join(jobs[:10]))
+        self.assertIn("use fewer aliases", self.check("".join(jobs), code=2).stderr)
+
+    def test_empty_lines_are_not_read_again_for_each_document(self):
+        jobs = "".join(f"---\nname: j{i}\ntasks: [{{name: a}}]\n" for i in range(1000))
+        text = "\n" * 2_000_000 + jobs.replace("j999", "j0")
+        self.assertIn("job.yaml:2002999: error: the job j0 is also defined in job.yaml:2000002",
+                      self.check(text, code=2).stderr)
+        self.assertIn("stopped after 10", self.check(jobs.replace("a}", "a"), code=2).stderr)
 
     def test_a_run_is_found_by_its_key(self):
         self.define("keyed", {"name": "a"})

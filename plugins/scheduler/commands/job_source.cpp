@@ -84,6 +84,7 @@ std::optional<std::string> normalize_and_check(scheduler::job_definition& job) {
   if (const auto error = scheduler::move_zone_prefix(job.schedule, job.zone))
     return "schedule: " + error->message;
   job.schedule = scheduler::portable_schedule(std::move(job.schedule));
+  if (auto error = scheduler::definition_size_error(job)) return error;
   const auto zone = job.zone.empty() ? scheduler::time_zone{} : scheduler::read_zone(job.zone);
   if (!zone) return "timezone: " + zone.error().message;
   if (job.schedule.empty()) return std::nullopt;
@@ -141,22 +142,22 @@ bool looks_like_job_file(const std::string& text) {
   const auto keys = top_level_keys(text);
   return !keys.contains("troupe") && !keys.contains("components") &&
          (keys.contains("tasks") || keys.contains("schedule") || keys.contains("name") ||
-          keys.contains("jobs"));
+          keys.contains("jobs") || keys.contains("job"));
 }
 
 bool looks_like_crontab(const std::string& text) {
   if (!has_crontab_line(text)) return false;
   const auto keys = top_level_keys(text);
   return std::ranges::none_of(std::initializer_list<const char*>{"troupe", "components", "tasks",
-                                                                 "schedule", "name", "jobs"},
+                                                                 "schedule", "name", "jobs", "job"},
                               [&](const char* key) { return keys.contains(key); });
 }
 
 void load_job_file(const std::string& name, const std::string& text, loaded_jobs& into) {
-  const auto file = read_job_file(name, text);
-  for (const auto& [bytes, tree] : file.jobs)
+  auto file = read_job_file(name, text);
+  for (auto& [bytes, tree] : file.jobs)
     add_checked_job({scheduler::decode_job(bytes).value_or(scheduler::job_definition{}), name,
-                     line_of_problem(tree, {}), tree},
+                     line_of_problem(tree, {}), std::move(tree)},
                     into);
   if (file.jobs.empty() && looks_like_crontab(text))
     into.errors += harmless(name) + ": error: this is a crontab; pass it with --crontab\n";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -79,6 +80,14 @@ std::vector<capnp::StructSchema::Field> fields_of(capnp::StructSchema schema) {
   return fields;
 }
 
+constexpr std::string_view base64_suffix = "_base64";
+
+bool is_key_of_field(std::string_view key, capnp::StructSchema::Field field) {
+  if (key.ends_with(base64_suffix) && field.getType().isData())
+    key.remove_suffix(base64_suffix.size());
+  return names_field(key, name_of(field.getContainingStruct()), name_of(field));
+}
+
 /// Puts values of a file where the schema wants them, and reports all that do not fit.
 class filler {
 public:
@@ -98,7 +107,7 @@ private:
     const auto fields = fields_of(into.getSchema());
     for (const auto& entry : from.entries) {
       const auto field = std::find_if(fields.begin(), fields.end(), [&](const auto& one) {
-        return names_field(entry.key.text, name_of(one.getContainingStruct()), name_of(one));
+        return is_key_of_field(entry.key.text, one);
       });
       if (field == fields.end()) {
         unknown(fields, entry.key);
@@ -150,6 +159,7 @@ private:
     if (!expect(value, located_value::shape::scalar)) return;
     if (type.which() == kind::TEXT)
       return into.set(field, capnp::Text::Reader{value.text.c_str(), value.text.size()});
+    if (entry.key.text.ends_with(base64_suffix)) return put_base64(into, field, value);
     if (type.which() == kind::DATA) return into.set(field, bytes_of(value.text));
     if (type.which() == kind::BOOL) {
       if (const auto got = checked(value, config::parse_boolean(value.text))) into.set(field, *got);
@@ -162,6 +172,14 @@ private:
       into.set(field, capnp::DynamicEnum{type.asEnum(), static_cast<std::uint16_t>(*got)});
     else if (got)
       into.set(field, *got);
+  }
+
+  void put_base64(capnp::DynamicStruct::Builder into, capnp::StructSchema::Field field,
+                  const located_value& value) {
+    const auto bytes = kj::decodeBase64(bytes_of(value.text).asChars());
+    if (bytes.hadErrors)
+      errors_.error(value.where, "this is not base64", "for text, remove _base64 from the key");
+    into.set(field, capnp::Data::Reader{bytes.begin(), bytes.size()});
   }
 
   /// A bare number is milliseconds only under a key that says so, such as `backoffMs`.
@@ -378,48 +396,48 @@ void emit(YAML::Emitter& out, const nlohmann::ordered_json& value) {
   }
 }
 
-/// As in a deployment file, keys that start with `x-` only hold anchors.
-void drop_anchor_keys(located_value& tree) {
-  std::erase_if(tree.entries, [](const auto& entry) { return entry.key.text.starts_with("x-"); });
-}
-
-std::vector<located_value> jobs_in_document(located_value tree) {
-  drop_anchor_keys(tree);
-  auto& list = tree.entries.size() == 1 && tree.find("jobs") ? tree.entries.front().value : tree;
-  if (list.items.empty()) return {std::move(tree)};
-  for (auto& job : list.items)
-    drop_anchor_keys(job);
-  return std::move(list.items);
-}
-
-void read_job_document(const std::string& name, std::string text, job_file& into) {
-  config::report errors;
-  const auto source = errors.add_source({name, std::move(text)});
-  if (auto document = config::read_yaml(source, errors, job_file_limits)) {
-    for (auto& tree : jobs_in_document(std::move(*document))) {
-      capnp::MallocMessageBuilder message;
-      filler{errors}.fill(message.initRoot<scheduler::wire::Job>(), tree);
-      const auto words = capnp::messageToFlatArray(message);
-      const auto bytes = words.asChars();
-      into.jobs.push_back({std::string(bytes.begin(), bytes.size()), std::move(tree)});
-    }
+/// Returns the document's jobs. They are incomplete if this reports an error.
+std::vector<job_file::entry> encode_jobs(located_value document, config::report& errors) {
+  std::vector<job_file::entry> jobs;
+  for (auto& tree : jobs_in_document(std::move(document))) {
+    capnp::MallocMessageBuilder message;
+    filler{errors}.fill(message.initRoot<scheduler::wire::Job>(), tree);
+    const auto words = capnp::messageToFlatArray(message);
+    const auto bytes = words.asChars();
+    jobs.push_back({std::string(bytes.begin(), bytes.size()), std::move(tree)});
   }
-  if (!errors.empty()) into.errors += errors.text();
+  return jobs;
+}
+
+/// Reads an invalid document again behind empty lines, so that messages have the file's lines.
+std::string errors_of_document(const std::string& name, const yaml_document& document) {
+  config::report errors;
+  const auto source =
+      errors.add_source({name, std::string(document.lines_before, '\n').append(document.text)});
+  if (auto tree = config::read_yaml(source, errors, job_file_limits))
+    encode_jobs(std::move(*tree), errors);
+  return errors.text();
 }
 
 }  // namespace
 
 job_file read_job_file(const std::string& name, std::string text) {
-  constexpr std::size_t max_documents = 1000;
   if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
-  auto documents = yaml_documents(text);
-  // The reader explains these two cases.
-  if (documents.empty() || text.size() > job_file_limits.max_bytes) documents = {{0, text}};
-  if (documents.size() > max_documents)
-    return {{}, name + ": error: the file has more than 1000 documents; split it\n"};
+  auto documents = parse_job_documents(text);
+  if (!documents) return {{}, name + ": error: " + documents.error().message + "\n"};
   job_file file;
-  for (const auto& document : documents)
-    read_job_document(name, std::string(document.lines_before, '\n').append(document.text), file);
+  std::size_t invalid = 0;
+  for (auto& [source, tree] : *documents) {
+    config::report errors;
+    if (tree)
+      for (auto& job : encode_jobs(std::move(*tree), errors))
+        file.jobs.push_back(std::move(job));
+    if (tree && errors.empty()) continue;
+    file.errors += errors_of_document(name, source);
+    if (++invalid < max_invalid_documents) continue;
+    file.errors += name + ": stopped after " + std::to_string(invalid) + " invalid documents\n";
+    break;
+  }
   if (!file.errors.empty()) file.jobs.clear();
   return file;
 }

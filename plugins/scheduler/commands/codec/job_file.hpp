@@ -9,10 +9,9 @@
 
 #include <troupe/config/yaml_reader.hpp>
 
-namespace troupe::cli {
+#include "commands/job_documents.hpp"
 
-/// A thousand tasks, each with some of everything.
-inline constexpr config::yaml_limits job_file_limits{4 << 20, 16, 200'000};
+namespace troupe::cli {
 
 /// The definitions in a file, or what is wrong with them: one of the two is empty.
 struct job_file {
@@ -24,7 +23,7 @@ struct job_file {
   std::string errors;  ///< for a terminal, each with its place in the file
 };
 
-/// Each YAML document is a job, a list of jobs, or such a list under the key `jobs`.
+/// Each YAML document is a job or a list of jobs, which may be under the key `job` or `jobs`.
 /// Keys are as commands/job_keys.hpp says. `needs`, `costs` and `env` are mappings, and the
 /// rules that the schema has as numbers may be words (`rule: all_done`).
 job_file read_job_file(const std::string& name, std::string text);
@@ -34,7 +33,7 @@ job_file read_job_file(const std::string& name, std::string text);
 enum class key_style : std::uint8_t { original, standard };
 
 /// The definition in a node of the scheduler, without what has its default, in the form that
-/// `read_job_file` reads. Bytes that are not UTF-8 are "payload_base64", which that does not read.
+/// `read_job_file` reads. Bytes that are not UTF-8 are "payload_base64".
 /// Null if the node holds something else.
 nlohmann::ordered_json show_job(std::string_view bytes, key_style style = key_style::original);
 /// The same as YAML.
