@@ -58,6 +58,36 @@ class Import(CrontabCase):
         self.troupe("tasks", "run", job, "--key", "waiting", "--wait", code=1)
         self.assertIn(f"delete {job}", self.apply("@yearly edited", "--prune").stdout)
 
+    def test_the_copies_of_earlier_deployments_are_named(self):
+        def deploy(release, *words):
+            (self.home / release).mkdir()
+            (self.home / "current").unlink(missing_ok=True)
+            (self.home / "current").symlink_to(release)
+            done = self.apply(f"@yearly {release}.sh", "--prune", "--json", *words,
+                              file="current/crontab")
+            return json.loads(done.stdout)["changes"][0], done.stderr
+
+        first, warnings = deploy("r1")
+        self.assertNotIn("copies", warnings)
+        second, warnings = deploy("r2")
+        self.assertTrue(second["job_set"].endswith("/r2/crontab"))
+        self.assertIn(f"keep running: {first['job']}.", warnings)
+        self.assertIn(f"`--job-set {second['job_set']}`", warnings)
+        self.troupe("tasks", "delete", first["job"])
+        self.assertNotIn("copies", deploy("r3", "--job-set", second["job_set"])[1])
+        for line, is_copy in (("@yearly unrelated", False), ("@yearly r3.sh --new", True)):
+            warnings = self.apply(line, "--dry-run", file="r1/crontab").stderr
+            self.assertEqual("copies" in warnings, is_copy, warnings)
+
+    def test_the_edit_of_a_paused_line_is_reported(self):
+        job = self.import_job("@yearly billing --old")
+        edited = "@yearly billing --new\n@monthly added"
+        self.assertNotIn("paused", self.apply(edited, "--dry-run").stderr)
+        self.troupe("tasks", "pause", job)
+        for option in ("--dry-run", "--prune"):
+            self.assertRegex(self.apply(edited, option).stderr,
+                             rf"{job} is paused, but the new job (billing-\w+) is not.*pause \1`")
+
     def test_two_crontabs_share_a_command(self):
         line = "@yearly shared"
         job = self.import_job(line)
@@ -115,6 +145,9 @@ class TeamAtLevel4(CrontabCase):
         done = self.apply("@yearly export.sh")
         self.assertIn("create billing-export-", done.stdout)
         self.assertIn("once the servers have feature level 5", done.stderr)
+        job = self.json("tasks", "jobs")["jobs"][0]["job"]
+        self.troupe("tasks", "run", job, "--key", "1")
+        self.assertEqual(self.json("tasks", "explain", job, "latest")["run"]["name"], "k-1")
         self.assertIn("feature level 5",
                       self.apply("@yearly export.sh", "--cron-defaults", code=3).stderr)
 

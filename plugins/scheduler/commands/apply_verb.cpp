@@ -8,6 +8,7 @@
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "commands/apply_plan.hpp"
+#include "commands/apply_warnings.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/crontab_import.hpp"
 #include "commands/job_check.hpp"
@@ -36,6 +37,8 @@ public:
     } else if (add_directory(path, add_set_of(path)) == 0) {
       loaded.errors += harmless(path) + ": error: the directory has no .yaml, .yml or .json file; "
                                         "to delete the last job, use `troupe tasks delete`\n";
+    } else {
+      applied.push_back({path_as_typed(path), job_set_of_directory(path), sets.back()});
     }
   }
 
@@ -52,6 +55,8 @@ public:
     load_crontab(name, *text, wish_.user_column, loaded);
     sets.push_back(wish_.job_set.empty() ? job_set_of_crontab(path) : wish_.job_set);
     assign_set(first, sets.back());
+    if (!is_piped_crontab(path))
+      applied.push_back({path_as_typed(path), job_set_of_crontab(path), sets.back()});
     crontab_jobs = std::span{loaded.jobs}.subspan(first);
     if (loaded.jobs.size() == first && loaded.errors.empty())
       loaded.errors += harmless(name) + ": error: the crontab has no scheduled command; to delete "
@@ -60,6 +65,7 @@ public:
 
   loaded_jobs loaded;
   std::vector<std::string> sets;
+  std::vector<applied_path> applied;
   std::span<sourced_job> crontab_jobs;
 
 private:
@@ -119,7 +125,8 @@ std::string job_bytes(const scheduler::job_definition& job) {
 /// Reads the server's jobs that have a file or belong to one of the sets. Reads all jobs if
 /// one is to be pruned, because any of them may refer to it.
 std::map<std::string, scheduler::job_definition>
-affected_jobs(const job_collector& files, const task_wish& wish, task_door& door, workplace& at) {
+affected_jobs(const job_collector& files, const std::vector<tasks::job_facts>& rows,
+              const task_wish& wish, workplace& at) {
   std::set<std::string> names;
   for (const auto& source : files.loaded.jobs)
     names.insert(source.job.name);
@@ -127,7 +134,6 @@ affected_jobs(const job_collector& files, const task_wish& wish, task_door& door
     const auto covers = [&](const std::string& set) { return job_set_covers(set, row.job_set); };
     return !names.contains(row.job) && std::ranges::any_of(files.sets, covers);
   };
-  const auto rows = all_jobs(wish.mount, door);
   const bool needs_all = wish.prune && std::ranges::any_of(rows, is_orphan);
   std::map<std::string, scheduler::job_definition> stored;
   for (const auto& row : rows) {
@@ -336,7 +342,8 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   if (const auto errors = files.loaded.errors + duplicate_job_errors(jobs); !errors.empty())
     return refuse_apply(errors, exit_usage, at);
 
-  const auto stored = affected_jobs(files, wish, door, at);
+  const auto listed = all_jobs(wish.mount, door);
+  const auto stored = affected_jobs(files, listed, wish, at);
   if (!lines.empty()) keep_earlier_imports(lines, stored, wish, door, at);
   auto plan = plan_apply(jobs, stored, files.sets, wish.prune);
   plan.errors += hidden_follower_errors(plan, stored, wish, at);
@@ -350,6 +357,9 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
       }))
     plan.orphans.clear();
   warn_of_plan(plan, wish.mount, at);
+  for (const auto& path : files.applied)
+    at.err << likely_copies_warning(path, files.sets, plan, listed);
+  at.err << lost_pause_warnings(plan, listed);
   if (!lines.empty()) spare_running_commands(plan, files.sets.back(), stored, wish, door);
 
   const auto json = json_line(plan_json(plan, wish.dry_run));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <fstream>
 
 #include <troupe/base/text.hpp>
@@ -85,6 +86,14 @@ std::string job_set_of_crontab(const std::filesystem::path& file) {
   if (is_piped_crontab(file))
     return "crontab:" + job_set_host() + ":uid-" + std::to_string(::getuid());
   return "crontab:" + job_set_of_directory(file.parent_path()) + "/" + file.filename().string();
+}
+
+std::filesystem::path path_as_typed(const std::filesystem::path& path) {
+  const char* const directory = std::getenv("PWD");
+  std::error_code stale;
+  const bool is_current =
+      directory != nullptr && std::filesystem::equivalent(directory, ".", stale);
+  return std::filesystem::absolute(is_current ? directory / path : path);
 }
 
 bool job_set_covers(std::string_view root, std::string_view set) {

@@ -22,6 +22,10 @@ bool is_piped_crontab(const std::filesystem::path& file);
 /// @throws std::filesystem::filesystem_error
 std::string job_set_of_crontab(const std::filesystem::path& file);
 
+/// Makes a path absolute, but keeps its links and those of the shell's working directory.
+/// @throws std::filesystem::filesystem_error
+std::filesystem::path path_as_typed(const std::filesystem::path& path);
+
 /// Whether `set` is `root`, or belongs to a subdirectory that `apply` reads with `root`.
 bool job_set_covers(std::string_view root, std::string_view set);
 

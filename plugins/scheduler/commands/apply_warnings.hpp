@@ -1,0 +1,31 @@
+/// Finds the effects of a valid plan that its user is unlikely to expect.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include <troupe/recipes/scheduler.hpp>
+
+#include "commands/apply_plan.hpp"
+
+namespace troupe::cli {
+
+/// A directory or a crontab on the command line.
+struct applied_path {
+  std::filesystem::path typed;  ///< Absolute, with its links unresolved.
+  std::string default_set;
+  std::string set;  ///< `--job-set`, or else the default.
+};
+
+/// Returns a line that names the jobs of earlier deployments of `path`, if there seem to be any.
+/// @param sets are those of all paths on the command line.
+std::string likely_copies_warning(const applied_path& path, const std::vector<std::string>& sets,
+                                  const apply_plan& plan,
+                                  const std::vector<tasks::job_facts>& listed);
+
+/// Returns a line for each paused job that has left the files, if a new job may replace it.
+std::string lost_pause_warnings(const apply_plan& plan,
+                                const std::vector<tasks::job_facts>& listed);
+
+}  // namespace troupe::cli
