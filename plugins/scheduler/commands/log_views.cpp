@@ -2,15 +2,20 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <ostream>
+#include <set>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <troupe/base/text.hpp>
+#include <troupe/base/znode_path.hpp>
 #include <troupe/commands/reconnector.hpp>
 
 #include "codec/record_codec.hpp"
 #include "commands/json_output.hpp"
+#include "commands/task_names.hpp"
 #include "core/znodes/layout.hpp"
 #include "core/znodes/task_log.hpp"
 
@@ -19,6 +24,7 @@ namespace {
 
 /// A worker holds output back for a second, so a line appears within 1.25 s.
 constexpr std::chrono::milliseconds log_poll_interval{250};
+constexpr std::chrono::seconds run_poll_interval{1};
 constexpr std::size_t log_end_lines = 20, log_end_bytes = 4 << 10;
 
 /// Attempt 0 is the newest one.
@@ -77,11 +83,9 @@ void report_retry(const task_wish& options, const scheduler::log_page& page, wor
          << task.job << ' ' << task.run << "` shows why, and --attempt chooses another\n";
 }
 
-}  // namespace
-
-int show_log(const task_wish& options, task_door& door, workplace& at) {
+void print_task_log(const task_wish& options, reconnector& sessions, task_door& door,
+                    workplace& at) {
   scheduler::log_page page{.attempt = options.attempt};
-  reconnector sessions{at, options.max_outage_s};
   bool has_announced_wait = false;
   do {
     const auto offset = page.next_offset();
@@ -114,6 +118,100 @@ int show_log(const task_wish& options, task_door& door, workplace& at) {
   if (page.next_offset() == 0) explain_empty_log(options.on, page, at);
   if (options.follow && options.attempt == 0)
     sessions.persist([&](workplace& here) { report_retry(options, page, here); });
+}
+
+/// The newest attempt of a task.
+struct logged_attempt {
+  std::string task;
+  std::uint32_t number = 0;
+  bool has_failed = false;
+};
+
+struct run_attempts {
+  std::vector<logged_attempt> attempts;
+  tasks::state state = tasks::state::active;
+  bool is_complete = true;
+};
+
+/// The description of a large run ends early. Until the run moves to the history, znodes have the
+/// rest.
+void add_undescribed_attempts(const task_wish& options, const tasks::describe_run_result& run,
+                              run_attempts& into, workplace& at) {
+  const auto path = scheduler::layout{options.mount}.run(options.on.job, options.on.run);
+  const auto children = at.with.read(get_children_op{path});
+  into.is_complete = children.error == error_code::ok;
+  const auto all = children.names.to_vector();
+  std::set<std::string> names{all.begin(), all.end()};
+  for (const auto& task : run.tasks)
+    names.erase(task.task);
+  for (const auto& name : names) {
+    scheduler::task_record task;
+    if (name.starts_with('~') ||
+        !decode(at.with.read(get_data_op{child_path(path, name)}).data.view(), task) ||
+        task.attempts.empty())
+      continue;
+    into.attempts.push_back({name, task.attempts.back().number,
+                             task.state == scheduler::task_state::dead ||
+                                 task.state == scheduler::task_state::retry_wait});
+  }
+}
+
+run_attempts read_run_attempts(const task_wish& options, workplace& at) {
+  auto run = task_door{at.with.native()}.call(
+      tasks::describe_run{options.on.job, options.on.run, options.mount});
+  if (!run.text.starts_with("run ") || !run.summary)
+    throw call_refused(harmless(run.text.substr(0, run.text.find('\n'))));
+  run_attempts found{{}, run.summary->state};
+  std::ranges::stable_sort(run.tasks, {},
+                           [](const tasks::task_facts& task) { return epoch_ms(task.ready); });
+  for (const auto& task : run.tasks)
+    if (!task.attempts.empty())
+      found.attempts.push_back({task.task, task.attempts.back().attempt,
+                                task.state == "dead" || task.state == "retry_wait"});
+  if (run.tasks.size() < run.summary->tasks) add_undescribed_attempts(options, run, found, at);
+  return found;
+}
+
+/// Prints one log after another, each under a heading.
+void print_run_logs(task_wish options, reconnector& sessions, task_door& door, workplace& at) {
+  auto run = read_run_attempts(options, at);
+  const auto goes_on = [&] { return options.follow && run.state == tasks::state::active; };
+  if (!goes_on() && std::ranges::any_of(run.attempts, &logged_attempt::has_failed))
+    std::erase_if(run.attempts, [](const logged_attempt& attempt) { return !attempt.has_failed; });
+  if (run.attempts.empty())
+    at.err << "troupe: no task of the run has started; `troupe tasks explain " << options.on.job
+           << ' ' << options.on.run << "` shows why\n";
+  std::map<std::string, std::uint32_t> printed;
+  std::string gap;
+  for (;;) {
+    for (const auto& [task, number, has_failed] : run.attempts) {
+      if (at.show.failed()) return;
+      if (std::exchange(printed[task], number) == number) continue;
+      at.show.record("", std::exchange(gap, "\n") + "==> " + harmless(options.on.run + ' ' + task) +
+                             ", attempt " + std::to_string(number) +
+                             (has_failed ? ", failed <==\n" : " <==\n"));
+      options.on.task = task;
+      options.attempt = number;
+      print_task_log(options, sessions, door, at);
+    }
+    if (!goes_on()) break;
+    std::this_thread::sleep_for(run_poll_interval);
+    sessions.persist([&](workplace& here) { run = read_run_attempts(options, here); });
+  }
+  if (!run.is_complete)
+    at.err << "troupe: the history lists only some tasks of this large run; name any other TASK\n";
+}
+
+}  // namespace
+
+int show_log(const task_wish& options, task_door& door, workplace& at) {
+  reconnector sessions{at, options.max_outage_s};
+  auto chosen = options;
+  if (chosen.on.run.empty()) chosen.on.run = newest_run_of(chosen.on.job, chosen.mount, door);
+  if (chosen.on.task.empty())
+    print_run_logs(std::move(chosen), sessions, door, at);
+  else
+    print_task_log(chosen, sessions, door, at);
   return exit_ok;
 }
 

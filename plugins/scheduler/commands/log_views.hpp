@@ -7,6 +7,7 @@
 
 namespace troupe::cli {
 
+/// Without a run, takes the newest one. Without a task, prints the failed tasks, or else all.
 int show_log(const task_wish& options, task_door& door, workplace& at);
 
 /// Prints the last lines of the newest attempt's log to stderr, if it has any.

@@ -28,6 +28,15 @@ bool run_exists(const std::string& run, const std::string& job, const std::strin
   }
 }
 
+bool has_keyed_run(const std::string& key, const std::string& job, const std::string& mount,
+                   task_door& door, workplace& at) {
+  const auto run = scheduler::run_of_key(key);
+  // The znode also reveals a keyed run that the scheduler cannot explain.
+  const auto path = scheduler::layout{mount}.run(job, run);
+  return at.with.read(get_data_op{path}).error != error_code::no_node ||
+         run_exists(run, job, mount, door);
+}
+
 /// Ignores `skip_dates`, so that `explain` can name them as the reason for a missing run.
 std::string run_of_date(const std::string& date, const scheduler::job_definition& job) {
   const auto zone = job.zone.empty() ? scheduler::time_zone{} : scheduler::read_zone(job.zone);
@@ -68,17 +77,39 @@ std::string run_named(const std::string& word, const std::string& job_name,
   if (!scheduler::is_run(of_key)) return name;
   if (is_date_word(word)) {
     const auto definition = scheduler::decode_job(stored_definition(mount, job_name, at));
-    // The znode also reveals a keyed run that the scheduler cannot explain.
-    const auto path = scheduler::layout{mount}.run(job_name, of_key);
-    if (!definition || at.with.read(get_data_op{path}).error != error_code::no_node ||
-        run_exists(of_key, job_name, mount, door))
-      return of_key;
+    if (!definition || has_keyed_run(word, job_name, mount, door, at)) return of_key;
     return run_of_date(word, *definition);
   }
   if (!name.starts_with("k-") && !scheduler::due_of(name)) return of_key;
   return !run_exists(name, job_name, mount, door) && run_exists(of_key, job_name, mount, door)
              ? of_key
              : name;
+}
+
+bool means_newest_run(const task_target& target, const std::string& mount, task_door& door,
+                      workplace& at) {
+  return target.run == "latest" && !has_keyed_run(target.run, target.job, mount, door, at);
+}
+
+std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door) {
+  const auto described = door.call(tasks::describe_job{.job = job, .mount = mount});
+  const auto runs = described.summary.value_or(tasks::job_facts{}).runs;
+  if (runs.empty())
+    throw call_refused("the job " + job + " has no run; `troupe tasks explain " + job +
+                       "` shows its state, and `troupe tasks run " + job + "` starts one");
+  auto newest = runs.front();
+  constexpr std::size_t max_runs_described = 100;
+  if (runs.size() < max_runs_described) return newest.run;
+  // Of thousands of keyed runs, the description has compared only some.
+  tasks::list_runs request{.job = job, .mount = mount};
+  request.from = time_at(epoch_ms(newest.started));
+  do {
+    const auto page = door.call(request);
+    for (const auto& run : page.runs)
+      if (run.run.starts_with("k-") && run.started > newest.started) newest = run;
+    request.after = page.next;
+  } while (!request.after.empty());
+  return newest.run;
 }
 
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given) {

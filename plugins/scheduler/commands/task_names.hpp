@@ -22,6 +22,14 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 std::string run_named(const std::string& word, const std::string& job_name,
                       const std::string& mount, task_door& door, workplace& at);
 
+/// Whether the target's run is the word `latest`, and no run has that key.
+bool means_newest_run(const task_target& target, const std::string& mount, task_door& door,
+                      workplace& at);
+
+/// Returns the name of the job's run that started last.
+/// @throws call_refused if the job has no run.
+std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door);
+
 /// Completes the arguments JOB, RUN and TASK.
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given);
 

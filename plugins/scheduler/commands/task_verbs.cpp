@@ -36,6 +36,8 @@ scheduler::job_definition define_encoded_job(std::string bytes, const task_wish&
     job.job_set.clear();
     bytes = std::string{scheduler::encode(job).view()};
   }
+  if (const auto error = scheduler::definition_size_error(job))
+    throw call_refused(harmless(*error));
   // An older leader would store the job without the key.
   const std::string newest_key{scheduler::first_key_of_level_5(job)};
   const std::string key{newest_key.empty() ? scheduler::first_key_of_level_4(job) : newest_key};
@@ -75,15 +77,28 @@ std::string new_key() {
   return std::to_string(wall_clock_ms()) + "-" + std::to_string(std::random_device{}());
 }
 
+tasks::start_run_result request_start(const task_wish& wish, const std::string& key,
+                                      task_door& door) {
+  tasks::start_run request{.job = wish.on.job,
+                           .key = key,
+                           .parameters = wish.parameters,
+                           .mount = wish.mount,
+                           .now = starts_now(wish)};
+  if (!wish.run_priority) return door.call(request);
+  request.priority = static_cast<std::int32_t>(*wish.run_priority);
+  // A leader before 0.3.0 would ignore the field. It also lacks this method, which lists nothing.
+  if (door.call_if_supported(tasks::list_waiting{"~", wish.mount}))
+    if (auto started = door.call_if_supported(request)) return *std::move(started);
+  throw call_refused("--priority needs release 0.6.0 and feature level 6 on the servers, so no run "
+                     "was started; upgrade them, or leave it out");
+}
+
 int run(const task_wish& wish, task_door& door, workplace& at) {
   const auto key = wish.key.empty() ? new_key() : wish.key;
-  const auto got = door.call(tasks::start_run{.job = wish.on.job,
-                                              .key = key,
-                                              .parameters = wish.parameters,
-                                              .mount = wish.mount,
-                                              .now = starts_now(wish)});
+  const auto got = request_start(wish, key, door);
   if (!got.started) {
     at.err << "troupe: a run with this key exists, so no new run was started"
+           << (wish.run_priority ? " and --priority has no effect" : "")
            << (wish.now ? "; if it was waiting, it executes now\n" : "\n");
   }
   if (got.started && got.reused_key)
@@ -172,11 +187,18 @@ int set_priority(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::set_priority, wish, door, at);
 }
 
+/// A command that changes a run needs its name, because a newer run can start at any moment.
+bool accepts_latest(task_job how) {
+  return how == explain_run || how == show_result || how == show_log;
+}
+
 int with_door(task_job how, task_wish wish, workplace& at) {
   task_door door{at.with.native()};
   try {
     wish.mount = scheduler_mount(wish.mount, at.with.mounts());
-    if (!wish.on.run.empty())
+    if (accepts_latest(how) && means_newest_run(wish.on, wish.mount, door, at))
+      wish.on.run = newest_run_of(wish.on.job, wish.mount, door);
+    else if (!wish.on.run.empty())
       wish.on.run = run_named(wish.on.run, wish.on.job, wish.mount, door, at);
     return how(wish, door, at);
   } catch (const usage_error& error) {
@@ -235,13 +257,14 @@ public:
     return command;
   }
   /// Of a job, a run and a task: the first `needed` have to be there, `most` may.
-  command_spec& about(command_spec& command, int needed, int most) {
+  command_spec& about(command_spec& command, int needed, int most,
+                      const char* run_help = "The run's name, key, fire time or date") {
     const struct {
       const char* name;
       std::string& value;
       const char* help;
     } words[] = {{"JOB", wish_->on.job, "The job's name"},
-                 {"RUN", wish_->on.run, "The run's name, key, fire time or date"},
+                 {"RUN", wish_->on.run, run_help},
                  {"TASK", wish_->on.task, "The task's name, such as pack, or pack~0 in a fan-out"}};
     for (int i = 0; i < most; ++i)
       command.add_option(words[i].name, words[i].value, words[i].help)
@@ -276,16 +299,23 @@ void add_views(declarer& to) {
   runs.add_option("-n,--limit", to.wish().limit, "The maximum number of runs")
       ->between(1, 100'000)
       ->show_default();
+  const char* const run_help = "The run's name, key, fire time or date, or latest for the newest";
   to.about(to.add("explain", "Show a run's tasks and attempts, or why a job did not run",
-                  explain_run, "etl first"),
-           1, 2);
-  to.about(to.add("result", "Print the result of a task", show_result, "etl first pack"), 3, 3);
-  auto& logs = to.about(
-      to.add("logs", "Print a task's stored output", show_log, "etl first pack --follow"), 3, 3);
+                  explain_run, "etl latest"),
+           1, 2, run_help);
+  to.about(to.add("result", "Print the result of a task", show_result, "etl first pack"), 3, 3,
+           run_help);
+  auto& logs =
+      to.about(to.add("logs", "Print the stored output of a run or a task", show_log, "etl"), 1, 3,
+               run_help);
+  logs.example("tasks logs etl first pack --follow");
+  logs.footer("RUN defaults to the newest run, and TASK to its failed tasks, or else all.");
   logs.add_option("--attempt", to.wish().attempt, "The attempt's number (default: the newest)")
-      ->positive();
+      ->positive()
+      ->needs(logs.get_option("TASK"));
   auto* const follow =
-      logs.add_flag("-f,--follow", to.wish().follow, "Keep printing until the attempt has ended");
+      logs.add_flag("-f,--follow", to.wish().follow,
+                    "Keep printing until the attempt, or without TASK the run, has ended");
   add_max_outage(logs, to.wish().max_outage_s)->needs(follow);
   to.add("workers", "List the workers and their load", show_workers, "");
   to.add("pools", "List the pools with their limits and usage", show_pools, "");
@@ -346,6 +376,10 @@ void add_beginnings(declarer& to) {
           "the scheduler's keep_runs, or with unique_keys for history_days (default: a new key)")
       ->check(not_empty_word);
   run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
+  run_command
+      .add_option("--priority", to.wish().run_priority,
+                  "The priority of all its tasks; 9 is the highest (default: each task's own)")
+      ->between(scheduler::least_priority, scheduler::most_priority);
   add_waiting(run_command, to.wish());
   auto& range = to.about(to.add("backfill", "Start the missing runs of a past time range",
                                 backfill_runs, "etl 2026-11-01 2026-11-22"),

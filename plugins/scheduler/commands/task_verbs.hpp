@@ -26,6 +26,7 @@ struct task_wish {
   std::string from, until;  ///< Valid times, or empty. `backfill` also takes dates.
   std::uint32_t at_a_time = 1;
   std::int32_t priority = 0;
+  std::optional<std::int64_t> run_priority;
   std::string pool;
   bool paused = false;
   bool all = false;  ///< jobs
