@@ -778,7 +778,7 @@ class Report:
 
 @dataclass(frozen=True, kw_only=True)
 class ReportResult:
-    next: list[NextTask]
+    next: list[NextTask] = _api.empty_list()
     replies: list[ReportResultReplies]
 
 

@@ -1006,7 +1006,12 @@ public final class Tasks {
     public byte[] text() { return text; }
   }
 
-  public record ReportResult(List<NextTask> next, List<ReportResultReplies> replies) {}
+  public record ReportResult(List<NextTask> next, List<ReportResultReplies> replies) {
+    /** Leaves the components of later releases empty. */
+    public ReportResult(List<ReportResultReplies> replies) {
+      this(List.of(), replies);
+    }
+  }
 
   /**
    * @param details What `describe_task` returns, without `payload` and `item`. If this is absent,
