@@ -73,7 +73,7 @@ func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions
 	request := api.TasksStartRunParams{Job: j.Name, Key: run.key, Parameters: parameters}
 	if priority := options.Priority; priority != nil {
 		if *priority < 0 || *priority > 9 {
-			return nil, newError(&Error{Code: "bad_arguments"},
+			return nil, newError(ErrBadRequest,
 				"the priority %d is invalid; pass 0 (lowest) to 9 (highest)", *priority)
 		}
 		request.Priority = api.Ptr(int64(*priority))

@@ -26,6 +26,7 @@ class Job:
     def __init__(self, case: "HandleCase", driver: Driver, name: str) -> None:
         self.case, self.driver, self.name = case, driver, name
         self.language, self.log_tail = driver.language, driver.log_tail
+        self.invalid = "bad_arguments" if driver.language == "cpp" else "bad_request"
 
     def admin(self, method: str, **fields: Any) -> Any:
         api = self.case.access.api(member=self.case.ensemble.running[0])
@@ -111,7 +112,7 @@ class Results:
         def scenario(job: Job) -> None:
             job.fails("start", "", "no_node", job.name, data="")
             job.define(ECHO, parameters="default")
-            job.fails("start", "a b", "bad_arguments", "not a valid key", data="")
+            job.fails("start", "a b", job.invalid, "not a valid key", data="")
             self.assertEqual([job.start(data, "k-7") for data in ("größe", "other")], ["k-7"] * 2)
             keys = ["k-7", job.start("random"), job.start()]
             self.assertEqual(list(map(job.result, keys)), ["größe", "random", "default"])
@@ -211,7 +212,7 @@ class JobHandles(Results, HandleCase):
         def scenario(job: Job) -> None:
             job.define(ECHO | {"priority": 5, "anti_affinity": job.name}, paused=True)
             for priority in (-1, 10):
-                job.fails("start", "", "bad_arguments", "priority", data="", priority=priority)
+                job.fails("start", "", job.invalid, "priority", data="", priority=priority)
             keys = [job.start(priority=0), job.start(), job.start(priority=9)]
             job.resume()
             assigned = {}

@@ -48,7 +48,7 @@ class Job:
         if priority is not None:
             if priority not in range(10):
                 raise Error(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)",
-                            {"code": "bad_arguments"})
+                            {"code": "bad_request"})
             fields["priority"] = priority
         try:
             await self._call("start_run", **fields)

@@ -31,7 +31,7 @@ public final class JobHandle {
     /** From 0 to 9, highest first. It replaces the priorities of the run's tasks. */
     public StartOptions priority(int value) {
       if (value < 0 || value > 9) {
-        throw new TroupeException("bad_arguments",
+        throw new TroupeException("bad_request",
             "the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
       }
       priority = value;
