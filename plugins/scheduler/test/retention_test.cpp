@@ -169,6 +169,65 @@ TEST_CASE("retention: an evicted fire time runs again only with force", "[retent
   }
 }
 
+TEST_CASE("retention: an eviction during a backfill neither skips nor repeats a run",
+          "[retention]") {
+  retention_desk desk;
+  const auto first = desk.run_schedule();
+  const bool force = GENERATE(false, true);
+  const auto until = first + GENERATE(-1, 0, 2) * retention_hour;
+  desk.decide([&](book& with) {
+    backfill(with, "j", first - 5 * retention_hour, until, 1, {.force = force});
+  });
+  std::size_t executed = 0;
+  for (int i = 0; i < 10; ++i) {
+    executed += desk.execute();
+    desk.compact_after(retention_minute, "/");
+  }
+  CHECK(executed == 5);
+  CHECK(desk.node_names("/tasks/eu/history/j").empty());
+  CHECK(desk.backfill_one(until, false) == 0);
+}
+
+TEST_CASE("retention: a backfill repeats none of very many runs in its range", "[retention]") {
+  retention_desk desk;
+  desk.define("j", [](auto& job) { job.schedule = "* * * * *"; });
+  const auto first = desk.tree.now().ms - 1 - one_day;
+  for (int i = 1; i < 1'100; ++i) {
+    desk.put_node("/tasks/eu/history/j/" + day_of(first) + "/" +
+                      run_of(first + i * retention_minute),
+                  "run r SUCCEEDED\nand more tasks\n");
+  }
+  desk.decide([&](book& with) { backfill(with, "j", first, first + 1'100 * retention_minute, 1); });
+  desk.compact_after(0, "/");
+  std::size_t executed = 0;
+  for (int i = 0; i < 10; ++i)
+    executed += desk.execute();
+  CHECK(executed == 2);
+}
+
+TEST_CASE("retention: of too many runs, the oldest go, and keep their keys", "[retention]") {
+  retention_desk desk;
+  desk.finish("old");
+  desk.pass(retention_minute);
+  const run_record success{1, 0, 0, desk.tree.now().ms, run_state::succeeded};
+  for (std::size_t i = 0; i <= most_runs_kept; ++i)
+    desk.decide([&](book& with) { with.add_run("j", "k-" + std::to_string(i), success); });
+  desk.finish("newest");
+  desk.start("active");
+  desk.compact_after(0);  // Clients may be about to read the results of the others.
+  CHECK(desk.node_names("/tasks/eu/runs/j").size() == most_runs_kept + 3);
+  CHECK_FALSE(desk.archived("k-old").empty());
+  desk.compact_after(retention_minute);
+  CHECK(desk.node_names("/tasks/eu/runs/j").size() == most_runs_kept + 1);
+  CHECK_FALSE(desk.start("0").begun);
+  desk.put_node("/tasks/eu/events/j/1", "");
+  desk.decide([](book& with) { fire(with, "j"); });
+  CHECK_FALSE(desk.has_node("/tasks/eu/runs/j/k-1"));
+  CHECK_FALSE(desk.decide([](book& with) { return is_retention_cut_short(with, "j"); }));
+  desk.pass(retention_hour);
+  CHECK(desk.start("0").reused_key);
+}
+
 TEST_CASE("retention: eviction and unique_keys need level 5", "[retention]") {
   retention_desk desk;
   desk.tree.ensemble_level = {troupe::feature_level::v0_4};

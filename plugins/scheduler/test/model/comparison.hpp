@@ -40,6 +40,12 @@ inline std::string job_text(const job_definition& job) {
   auto text = job.name + " " + policies.at(static_cast<std::size_t>(job.overlap.policy)) +
               " max_active=" + std::to_string(job.overlap.most_active) +
               " max_queued=" + std::to_string(job.overlap.most_queued);
+  constexpr std::array misfires{"fire_once", "fire_all", "skip"};
+  if (!job.schedule.empty()) {
+    (text += " ") += misfires.at(static_cast<std::size_t>(job.misfire.policy));
+    text += " tolerance=" + std::to_string(job.misfire.tolerance) +
+            " start_deadline=" + std::to_string(job.misfire.start_deadline);
+  }
   for (const auto& task : job.tasks) {
     text += "; " + task.name + (task.shards > 0 ? " sharded" : "");
     if (!task.each_of.empty()) text += " for_each " + task.each_of;

@@ -1,4 +1,5 @@
 /// The reference model of one job: which requests become runs, and when those may execute.
+/// Its rules are those of docs/reference/scheduler.md and job-file.md.
 #pragma once
 
 #include <deque>
@@ -35,18 +36,65 @@ struct ended_run {
   bool is_backfill = false;
 };
 
+/// The events in a job's past that decide whether it has caught up.
+enum class job_event : std::uint8_t {
+  backfill_run,       ///< A run of a backfill that takes turns has arrived, or has got its turn.
+  followed_backfill,  ///< A backfill's run has ended in the followed job.
+  fire_time_delayed,  ///< A fire time has had to wait for a backfill's run, or for a deleted run.
+  idle,               ///< Nothing executed, waited or was pending.
+  period_outlasted,   ///< A run outside a backfill has outlasted a whole period of the schedule.
+};
+
+struct backfill_model {
+  std::deque<std::string> names = {};  ///< The remaining fire times.
+  std::size_t at_a_time = 0;
+  bool now = false, force = false;
+  instant lost_until = 0;              ///< The job's, when the backfill began.
+  std::string watermark = {};          ///< Likewise.
+  std::set<std::string> evicted = {};  ///< Since then.
+};
+
 class job_model {
 public:
-  job_model(const task_graph& graph, scheduler::overlap_rules rules)
-      : graph_(&graph), rules_(rules) {}
+  job_model(const task_graph& graph, const scheduler::job_definition& job)
+      : graph_(&graph), rules_(job.overlap), misfire_(job.misfire) {}
 
-  void follow(const ended_run& run) {
+  /// Returns false if the job has had this run, or may have had it.
+  bool follow(const ended_run& run) {
+    if (has_run(run.name) || run.name <= watermark_ || std::ranges::count(follows, run.name) > 0)
+      return false;
     follows.push_back(run.name);
-    catching_up_ = catching_up_ || run.is_backfill;
+    if (run.is_backfill) past_.push_back(job_event::followed_backfill);
+    return true;
+  }
+
+  [[nodiscard]] bool has_run(const std::string& name) const {
+    return runs.contains(name) || archived.contains(name);
+  }
+
+  void pause(bool wanted) {
+    if (is_paused && !wanted) resumed_at_ = clock;
+    is_paused = wanted;
+    note_if_idle();
+  }
+
+  void delete_run(const std::string& name) {
+    runs.erase(name);
+    std::erase(active_, name);
+    leave_line(name);
+    note_if_idle();
+  }
+
+  /// Removes a fire time's run from the history.
+  void evict(const std::string& name) {
+    archived.erase(name);
+    watermark_ = std::max(watermark_, name);
+    backfill_.evicted.insert(name);
   }
 
   /// `tasks run`. Returns false for a refusal.
   bool request(const std::string& name, bool now) {
+    if (archived.contains(name)) return true;
     if (!runs.contains(name)) {
       if (quota_full || is_at_max_active()) return false;
       create(name, origin::manual);
@@ -76,12 +124,18 @@ public:
     return true;
   }
 
-  void begin_backfill(std::deque<std::string> names, std::size_t at_a_time, bool now) {
-    backfill = std::move(names);
-    lost_before_backfill_ = lost_until;
-    backfill.emplace_back();  // The backfill ends when it finds no further fire time.
-    backfill_limit_ = std::min<std::size_t>(at_a_time, rules_.most_active);
-    backfill_takes_turns_ = is_exclusive() && !now && at_a_time == 1;
+  void begin_backfill(backfill_model request) {
+    backfill_ = std::move(request);
+    backfill_.lost_until = lost_until;
+    backfill_.watermark = watermark_;
+    const bool covers_lost = std::ranges::any_of(fire_times, [&](const auto& entry) {
+      return entry.first <= lost_until && std::ranges::count(backfill_.names, entry.second) > 0;
+    });
+    backfill_.names.emplace_back();  // The backfill ends when it finds no further fire time.
+    if (!is_paused || !covers_lost) return;
+    drop_missed(lost_until);
+    while (!fire_times.empty() && fire_times.begin()->first <= lost_until)
+      held.insert(fire_times.extract(fire_times.begin()).mapped());
   }
 
   /// Drops all held fire times. Returns false if there are none.
@@ -92,20 +146,18 @@ public:
     return true;
   }
 
-  /// Whether a backfill leaves this fire time out.
-  [[nodiscard]] bool is_dismissed(const std::string& name) const {
-    return !held.contains(name) && std::ranges::any_of(dismissed_, [&](const auto& range) {
-      return range.first <= name && name <= range.second;
-    });
-  }
+  /// Whether the job's timer must be due, because the first in line may start.
+  [[nodiscard]] bool is_line_due() const { return !is_paused && !line_.empty() && !executes(); }
 
   /// The job's timer rings.
   void ring() {
+    if (is_paused) return;
     std::erase_if(line_, [&](const auto& entry) {
       return entry.first <= lost_until && !runs.contains(entry.second) &&
              held.insert(entry.second).second;
     });
     start_next();
+    drop_missed(clock);
     while (!fire_times.empty() &&
            offer_fire_time(fire_times.begin()->second, fire_times.begin()->first))
       fire_times.erase(fire_times.begin());
@@ -114,17 +166,20 @@ public:
     while (!events.empty() && offer(events.begin()->first, events.begin()->second))
       events.erase(events.begin());
     continue_backfill();
-    if (is_idle()) catching_up_ = false;
+    note_if_idle();
   }
 
   instant clock = 0;
   std::map<std::string, admitted_run> runs;
+  std::set<std::string> archived;  ///< The runs in the history.
   // The pending requests, with the names of their runs.
   std::map<instant, std::string> fire_times;
-  std::deque<std::string> follows, backfill;
+  std::deque<std::string> follows;
   std::map<std::string, origin> events;
-  std::vector<ended_run> ended;  ///< The caller passes these on to followers and handlers.
-  bool quota_full = false;
+  std::vector<ended_run> ended;    ///< The caller passes these on to followers and handlers.
+  std::set<std::string> left_out;  ///< Fire times that a backfill has passed. The caller clears it.
+  bool quota_full = false, is_paused = false;
+  instant deleted_until = 0;   ///< Commands of deleted runs may execute until then.
   instant lost_until = 0;      ///< The end of the newest restore's lost interval.
   std::set<std::string> held;  ///< Fire times that only a backfill starts.
 
@@ -138,23 +193,57 @@ private:
   }
   [[nodiscard]] bool is_exclusive() const { return rules_.policy != overlap_policy::allow; }
   [[nodiscard]] bool executes() const {
-    return count_active([](const auto& run) { return run.counts && !run.waiting; }) > 0;
+    return clock < deleted_until ||
+           count_active([](const auto& run) { return run.counts && !run.waiting; }) > 0;
   }
   [[nodiscard]] bool must_wait() const { return is_exclusive() && (executes() || !line_.empty()); }
   [[nodiscard]] bool is_backfill_due() const {
-    return !backfill.empty() &&
-           count_active([](const auto& run) { return run.is_backfill; }) < backfill_limit_;
+    return !backfill_.names.empty() &&
+           count_active([](const auto& run) { return run.is_backfill; }) <
+               std::min<std::size_t>(backfill_.at_a_time, rules_.most_active);
   }
-  [[nodiscard]] bool is_idle() const {
-    return !must_wait() && follows.empty() && events.empty() && !is_backfill_due();
+  /// "During a backfill, and until the job has caught up, every policy acts as `queue`."
+  [[nodiscard]] bool is_delayed() const {
+    const auto has_turn = [](const auto& run) {
+      return run.is_backfill && run.counts && !run.waiting;
+    };
+    if (clock < deleted_until || count_active(has_turn) > 0) return true;
+    return past_.back() != job_event::idle && past_.back() != job_event::period_outlasted;
   }
-  [[nodiscard]] bool is_catching_up() const {
-    return catching_up_ || count_active([](const auto& run) {
-                             return run.is_backfill && run.counts && !run.waiting;
-                           }) > 0;
+  [[nodiscard]] bool is_past_deadline(instant due) const {
+    return misfire_.start_deadline > 0 && clock - due > misfire_.start_deadline;
+  }
+  /// Whether this fire time may have had a run that left no record, so that it needs `--force`.
+  [[nodiscard]] bool needs_force(const std::string& name) const {
+    if (name <= backfill_.watermark) return true;
+    return !held.contains(name) && std::ranges::any_of(dismissed_, [&](const auto& range) {
+      return range.first <= name && name <= range.second;
+    });
   }
   [[nodiscard]] bool is_at_max_active() const {
     return count_active([](const auto& run) { return !run.is_backfill; }) >= rules_.most_active;
+  }
+
+  void note_if_idle() {
+    if (!must_wait() && follows.empty() && events.empty() && !is_backfill_due())
+      past_.push_back(job_event::idle);
+  }
+
+  /// Applies `misfire` and `start_deadline` to the pending fire times up to `until`.
+  void drop_missed(instant until) {
+    using enum scheduler::misfire_policy;
+    std::size_t allowed = misfire_.policy == fire_all ? misfire_.most_missed : 1;
+    if (misfire_.policy == skip) allowed = 0;
+    const std::vector newest_first(fire_times.rbegin(), fire_times.rend());
+    for (const auto& [due, name] : newest_first) {
+      const bool is_missed = is_paused || due <= resumed_at_ || clock - due > misfire_.tolerance;
+      if (!is_past_deadline(due) && (!is_missed || allowed > 0)) {
+        if (is_missed) --allowed;
+      } else if (due <= until) {
+        fire_times.erase(due);
+        if (due <= lost_until) dismissed_.emplace_back(name, name);
+      }
+    }
   }
 
   void leave_line(const std::string& name) {
@@ -174,35 +263,39 @@ private:
     run.waiting = false;
     std::erase(active_, name);
     leave_line(name);
-    if (is_idle()) catching_up_ = false;
+    note_if_idle();
   }
 
   void activate(const std::string& name, bool waits) {
     auto& run = runs.at(name);
     run.state = run_state::active;
+    const bool had_waited = run.waiting;
     run.waiting = waits;
     run.since = clock;
+    if (run.is_backfill && run.counts && (run.from != origin::repair || had_waited))
+      past_.push_back(job_event::backfill_run);
     if (std::ranges::count(active_, name) == 0) active_.push_back(name);
     leave_line(name);
     if (waits) line_.emplace(clock, name);
     advance(name);
   }
 
-  void start(const std::string& name) {
-    catching_up_ = catching_up_ || runs.at(name).is_backfill;
-    activate(name, false);
-  }
+  void start(const std::string& name) { activate(name, false); }
 
   void create(const std::string& name, origin from) {
     admitted_run run{run_model{*graph_}, from};
     run.is_backfill = from == origin::backfill;
-    run.counts = !run.is_backfill || backfill_takes_turns_;
+    run.counts = !run.is_backfill || (is_exclusive() && !backfill_.now && backfill_.at_a_time == 1);
     const bool waits = run.counts && must_wait();
     runs.emplace(name, std::move(run));
     activate(name, waits);
   }
 
   void start_next() {
+    if (executes()) return;
+    std::erase_if(line_, [&](const auto& entry) {
+      return !runs.contains(entry.second) && is_past_deadline(entry.first);
+    });
     for (const auto& [arrival, name] : std::multimap{line_}) {
       if (executes() || (quota_full && !runs.contains(name))) continue;
       if (!runs.contains(name)) create(name, origin::fire_time);
@@ -221,11 +314,11 @@ private:
 
   /// These two return false if the request stays pending.
   bool offer(const std::string& name, origin from) {
-    if (runs.contains(name)) return true;
+    if (has_run(name)) return true;
     const bool is_limited = !is_exclusive() || from == origin::failure;
     if (is_limited && is_at_max_active()) return from == origin::fire_time;
     if (!is_limited && must_wait()) {
-      if (is_catching_up() || rules_.policy == overlap_policy::queue) return false;
+      if (is_delayed() || rules_.policy == overlap_policy::queue) return false;
       if (rules_.policy == overlap_policy::forbid) return true;
       if (!quota_full) replace();
     }
@@ -234,7 +327,7 @@ private:
   }
 
   bool offer_fire_time(const std::string& name, instant due) {
-    if (runs.contains(name)) return true;
+    if (has_run(name)) return true;
     if (due <= lost_until) {
       held.insert(name);
       return true;
@@ -242,39 +335,42 @@ private:
     const auto is_slow = [&](const auto& run) {
       return !run.waiting && !run.is_backfill && run.since < due - fire_interval;
     };
-    if (count_active(is_slow) > 0) catching_up_ = false;
-    catching_up_ = is_catching_up();
-    if (!must_wait() || (!catching_up_ && rules_.policy != overlap_policy::queue))
+    if (count_active(is_slow) > 0) past_.push_back(job_event::period_outlasted);
+    if (!must_wait() || (!is_delayed() && rules_.policy != overlap_policy::queue))
       return offer(name, origin::fire_time);
     const auto queued = line_.size() - count_active([](const auto& run) { return run.waiting; });
-    if (catching_up_ || queued < rules_.most_queued) line_.emplace_hint(line_.begin(), due, name);
+    if (is_delayed()) past_.push_back(job_event::fire_time_delayed);
+    if (is_delayed() || queued < rules_.most_queued) line_.emplace_hint(line_.begin(), due, name);
     return true;
   }
 
   void continue_backfill() {
-    for (; is_backfill_due(); backfill.pop_front()) {
-      if (backfill.front().empty() || runs.contains(backfill.front())) continue;
-      if (is_dismissed(backfill.front())) continue;
-      if (lost_before_backfill_ != lost_until) {
-        held.insert(backfill.front());
-        continue;
+    for (; is_backfill_due(); backfill_.names.pop_front()) {
+      const auto& name = backfill_.names.front();
+      if (name.empty() || has_run(name) || backfill_.evicted.contains(name)) continue;
+      if (needs_force(name) && !backfill_.force) {
+        left_out.insert(name);
+      } else if (backfill_.lost_until != lost_until) {
+        held.insert(name);
+        left_out.insert(name);
+      } else {
+        if (quota_full) return;
+        create(name, origin::backfill);
+        held.erase(name);
       }
-      if (quota_full) return;
-      create(backfill.front(), origin::backfill);
-      held.erase(backfill.front());
-      catching_up_ = catching_up_ || backfill_takes_turns_;
     }
   }
 
   const task_graph* graph_;
   scheduler::overlap_rules rules_;
+  scheduler::misfire_rules misfire_;
   std::multimap<instant, std::string> line_;  ///< Waiting runs and queued fire times, by arrival.
   std::vector<std::string> active_;
   std::vector<std::pair<std::string, std::string>> dismissed_;
-  std::size_t backfill_limit_ = 0;
-  instant lost_before_backfill_ = 0;
-  bool backfill_takes_turns_ = false;
-  bool catching_up_ = false;
+  std::vector<job_event> past_{job_event::idle};
+  backfill_model backfill_;
+  instant resumed_at_ = 0;
+  std::string watermark_;  ///< The newest evicted fire time. Keyed runs sort after fire times.
 };
 
 }  // namespace scheduler_model

@@ -1,41 +1,27 @@
 /// Applies each operation to the scheduler's decisions and to the model, and checks the result.
 ///
-/// Placement, retries and timeouts have their own tests. The model therefore takes from the
-/// scheduler which READY task gets a worker, and whether an unsuccessful attempt was the last.
+/// Placement, retries and the budget of the past have their own tests. The model therefore takes
+/// from the scheduler which READY task gets a worker, whether an unsuccessful attempt was the last,
+/// and which finished runs are evicted.
 #pragma once
 
-#include <functional>
 #include <set>
 
-#include "../desk.hpp"
 #include "comparison.hpp"
 #include "decisions/nodes/restored_workers.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
+#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/explaining.hpp"
 #include "decisions/runs/restoring.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/settle.hpp"
 #include "guarantees.hpp"
-#include "tree_with_quotas.hpp"
+#include "scheduler_driver.hpp"
 
 namespace scheduler_model {
 
 enum class task_command : std::uint8_t { succeed, skip, rerun, cancel, pause, resume };
-enum class worker_report : std::uint8_t { complete, die, fail, give_up, begin, heartbeat };
-
-/// All that changes during a history, apart from the tree.
-struct lockstep_state {
-  stored_jobs stored;
-  std::map<std::string, job_model> models;
-  /// By job, the requests that have neither become runs nor been named as dropped.
-  std::map<std::string, std::map<std::string, origin>> open_requests;
-  std::vector<std::string> undelivered;  ///< Failure events on their way to the handler.
-  std::size_t expected_undelivered = 0;
-  std::string full_job;
-  std::map<std::string, bool> backfill_may_overlap;
-  std::string trace;
-};
 
 struct lockstep_backup {
   troupe::testing::memory_tree::state tree;
@@ -44,16 +30,14 @@ struct lockstep_backup {
   troupe::wall_time time;
 };
 
-class lockstep {
+class lockstep : public scheduler_driver {
 public:
-  using decision = std::function<void(book&)>;
-
-  explicit lockstep(std::vector<modelled_job> defined) : jobs(std::move(defined)) {
+  explicit lockstep(std::vector<modelled_job> defined) : scheduler_driver(std::move(defined)) {
     change_leader();
     decide([](book& with) { set_pool(with, "p", 5, false); });
     for (const auto& job : jobs) {
       state.stored[job.definition.name];
-      state.models.try_emplace(job.definition.name, job.graph, job.definition.overlap);
+      state.models.try_emplace(job.definition.name, job.graph, job.definition);
       define(job.definition);
     }
   }
@@ -66,10 +50,44 @@ public:
     });
   }
 
-  /// A new leader has only the tree.
-  void change_leader() {
-    server.common = settings{server.common.paths, server.common.zones, {}};
-    server.common.announcements = {"tasks", "/triggers"};
+  void pause(const std::string& job, bool wanted) {
+    note((wanted ? "pause " : "resume ") + job);
+    decide([&](book& with) { pause_job(with, job, wanted); });
+    state.models.at(job).pause(wanted);
+  }
+
+  void remove_run(const run_name& name) {
+    note("delete " + name.job + "." + name.run);
+    decide([&](book& with) { delete_run(with, name.job, name.run); });
+    state.models.at(name.job).delete_run(name.run);
+  }
+
+  /// Deletes a job, which the caller then defines again as `job`.
+  void remove_job(const modelled_job& job) {
+    const auto& name = job.definition.name;
+    note("delete " + name);
+    decide([&](book& with) { delete_job(with, name); });
+    for (bool more = true; more; change_leader())
+      decide([&](book& with) { more = delete_some(with, name, 20); });
+    auto& model = state.models.at(name);
+    const auto old = std::exchange(model, {job.graph, job.definition});
+    model.clock = old.clock;
+    model.lost_until = old.lost_until;
+    model.quota_full = old.quota_full;
+    state.open_requests.erase(name);
+  }
+
+  /// Makes room for a job in a tree with `excess` znodes too many. Any job may have to give way.
+  void evict(const std::string& job, std::size_t excess) {
+    note("make room for " + job);
+    excess_znodes = excess;
+    decide([&](book& with) {
+      measure_past(with, job);
+      enforce_budget(with, job);
+    });
+    excess_znodes = 0;
+    for (auto& [name, model] : state.models)
+      follow_eviction(name, model);
   }
 
   lockstep_backup backup() {
@@ -111,6 +129,7 @@ public:
   void fill_quota(const std::string& full_job) {
     note("full quota: " + full_job);
     state.full_job = full_job;
+    state.quota_changed_at = server.tree.now().ms;
     for (auto& [job, model] : state.models)
       model.quota_full = job == full_job;
   }
@@ -120,7 +139,8 @@ public:
     const bool accepted = call(state.models.at(job).request("k-" + key, now),
                                [&](book& with) { request_run(with, {job, key, "", now}); });
     if (accepted) state.open_requests[job]["k-" + key] = origin::manual;
-    if (accepted && now) state.stored[job]["k-" + key].may_overlap = true;
+    if (now && state.stored[job].contains("k-" + key))
+      state.stored[job]["k-" + key].may_overlap = true;
   }
 
   /// `from` is `event`, or `failure` to deliver a failure event as the trigger recipe does.
@@ -139,16 +159,15 @@ public:
   }
 
   void start_backfill(const std::string& job, instant from, instant until, std::uint32_t at_a_time,
-                      bool now) {
+                      bool now, bool force) {
     if (server.decide([&](book& with) { return with.trigger(job)->backfill_from != 0; })) return;
     note("backfill " + job + " " + run_of(from) + " " + run_of(until) + " --at-a-time " +
-         std::to_string(at_a_time) + (now ? " --now" : ""));
+         std::to_string(at_a_time) + (now ? " --now" : "") + (force ? " --force" : ""));
     const auto names = runs_due(from - 1, std::min(until, server.tree.now().ms));
     for (const auto& name : names)
       state.open_requests[job][name] = origin::backfill;
-    state.backfill_may_overlap[job] = now || at_a_time > 1;
-    state.models.at(job).begin_backfill(names, at_a_time, now);
-    decide([&](book& with) { backfill(with, job, from, until, at_a_time, {now}); });
+    state.models.at(job).begin_backfill({names, at_a_time, now, force});
+    decide([&](book& with) { backfill(with, job, from, until, at_a_time, {now, force}); });
   }
 
   void cancel(const run_name& name) {
@@ -203,6 +222,8 @@ public:
     note(kinds.at(static_cast<std::size_t>(kind)) + entry_of(name) + " " +
          std::to_string(items.size()));
     const auto reply = send_report(kind, name, claim_of(name), items);
+    // After a timeout, a final report only confirms the stop.
+    if (modelled(name).timed_out) return follow_attempt(name);
     MODEL_EXPECT(reply == hearing::accepted || reply == hearing::give_up, "a live report is lost");
     if (kind > worker_report::die) return follow_attempt(name);
     task.listed = items;
@@ -212,9 +233,12 @@ public:
   }
 
   void report_late(worker_report kind, const task_name& name, const claim& by) {
+    const auto commands = state.workers.commands.size();
     const auto reply = send_report(kind, name, by, {});
+    const bool confirms_stop = state.workers.commands.size() < commands;
+    if (confirms_stop) note("stopped " + entry_of(name));
     MODEL_EXPECT((reply == hearing::stale || reply == hearing::known) &&
-                     server.tree.changes().empty(),
+                     (confirms_stop || server.tree.changes().empty()),
                  "a report with an old fence had an effect: " + entry_of(name));
   }
 
@@ -230,6 +254,9 @@ public:
     note(label);
     for (std::size_t i = 0; i < before.size(); ++i) {
       const auto& task = stored(before[i]);
+      MODEL_EXPECT(!state.models.at(before[i].job).is_paused || !is_held(task.state) ||
+                       modelled(before[i]).has_worker(),
+                   "a task of a paused job is assigned: " + entry_of(before[i]));
       if (is_held(task.state) && task.fence != fences[i]) end_attempt(before[i], task_state::ready);
       follow_attempt(before[i]);
     }
@@ -238,6 +265,7 @@ public:
   void pass(duration time) {
     const auto from = server.tree.now().ms;
     server.pass(time);
+    if (time > 100) note("at " + std::to_string(from + time));
     for (auto& [job, model] : state.models)
       model.clock = from + time;
     for (const auto& name : runs_due(from, from + time)) {
@@ -253,7 +281,10 @@ public:
   /// Returns false if no timer is due.
   bool ring_timer() {
     const auto due = server.decide([](book& with) { return due_timers(with, 1); });
-    if (due.empty()) return false;
+    if (due.empty()) {
+      check_nothing_is_due();
+      return false;
+    }
     const std::string entry{troupe::base_name(due.front())};
     note("timer " + entry);
     const auto owner = owner_of(entry);
@@ -297,44 +328,7 @@ public:
     check_restore_rules();
   }
 
-  void audit() {
-    server.decide([&](book& with) { znode_audit{with}.check(state.stored); });
-  }
-
-  std::vector<task_name> tasks_where(bool (*holds)(const task_record&), bool of_all_runs = false) {
-    std::vector<task_name> names;
-    for (const auto& [job, runs] : state.stored) {
-      for (const auto& [name, run] : runs) {
-        if (run.state != run_state::active && !of_all_runs) continue;
-        for (const auto& [part, task] : run.parts)
-          if (holds(task)) names.push_back({job, name, part});
-      }
-    }
-    return names;
-  }
-  std::vector<task_name> held_tasks() {
-    return tasks_where([](const auto& task) { return is_held(task.state) && !is_revoked(task); });
-  }
-  claim claim_of(const task_name& name) {
-    const auto& task = stored(name);
-    return {*worker_names_.insert(task.attempts.back().worker).first, task.attempt, task.fence};
-  }
-
-  scheduler_tests::desk server;
-  std::vector<modelled_job> jobs;
-  lockstep_state state;
-  std::size_t batch_size = 0;    ///< If set, a batch is full after so many tasks.
-  bool loses_decisions = false;  ///< Each decision runs twice, and only the second one commits.
-
 private:
-  struct lost_decision {};
-
-  void note(const std::string& line) { (state.trace += line) += '\n'; }
-
-  stored_task& stored(const task_name& name) {
-    return state.stored.at(name.job).at(name.run).parts.at(name.task);
-  }
-
   static std::deque<std::string> runs_due(instant after, instant until) {
     std::deque<std::string> names;
     for (auto due = (after / fire_interval + 1) * fire_interval; due <= until; due += fire_interval)
@@ -349,53 +343,8 @@ private:
     });
   }
 
-  void transact(const decision& body, bool commits) {
-    tree_with_quotas tree{server.tree, state.full_job};
-    server.transact([&](auto&) {
-      book with{tree, server.common, tree.next_zxid().value};
-      while (batch_size > 0 && !is_batch_full(with))
-        ++with.followed;
-      with.followed -= batch_size;
-      body(with);
-      with.commit();
-      if (!commits) throw lost_decision{};
-    });
-    read_changes(server.tree, server.common.paths, state.stored);
-    std::ranges::move(tree.failure_events, std::back_inserter(state.undelivered));
-  }
-
-  void decide(const decision& body) {
-    try {
-      transact(body, !loses_decisions);
-    } catch (const lost_decision&) {
-      transact(body, true);
-    }
-  }
-
-  bool call(bool model_accepts, const decision& body) {
-    try {
-      decide(body);
-    } catch (const troupe::decision_refused& refusal) {
-      MODEL_EXPECT(!model_accepts, std::string{"only the scheduler refuses: "} + refusal.what());
-      note("  refused");
-      return false;
-    }
-    MODEL_EXPECT(model_accepts, "only the model refuses");
-    return true;
-  }
-
-  hearing send_report(worker_report kind, const task_name& name, const claim& by,
-                      const std::vector<std::string>& items) {
-    auto reply = hearing::stale;
-    decide([&](book& with) {
-      if (kind == worker_report::complete) reply = complete(with, name, by, "", items);
-      if (kind == worker_report::die) reply = fail(with, name, by, "", "", true);
-      if (kind == worker_report::fail) reply = fail(with, name, by, "", "", false);
-      if (kind == worker_report::give_up) reply = give_up(with, name, by);
-      if (kind == worker_report::begin) reply = scheduler::begin(with, name, by);
-      if (kind == worker_report::heartbeat) reply = heartbeat(with, name, by, "");
-    });
-    return reply;
+  task_model& modelled(const task_name& name) {
+    return state.models.at(name.job).runs.at(name.run).graph.at(id_of(name.task));
   }
 
   void end_attempt(const task_name& name, task_state outcome, std::size_t items = 0) {
@@ -407,13 +356,48 @@ private:
 
   /// Tells the model what placement, a retry rule or a timeout did with a started task.
   void follow_attempt(const task_name& name) {
-    auto& task = state.models.at(name.job).runs.at(name.run).graph.at(id_of(name.task));
+    auto& task = modelled(name);
     const auto now = modelled_state(stored(name).state);
     if (now == task.state || task.is_paused || task.ended() || task.state == task_state::blocked)
       return;
     note("  " + entry_of(name) + " " + std::string{to_string(now)});
     if (!is_held(now)) return end_attempt(name, now == task_state::dead ? now : task_state::ready);
-    if (task.state != task_state::cancelling && now != task_state::cancelling) task.state = now;
+    if (task.state == task_state::cancelling) return;
+    task.state = now;
+    task.timed_out = now == task_state::cancelling;
+    MODEL_EXPECT(!task.timed_out || state.workers.find(name)->has_timed_out(server.tree.now().ms),
+                 "an attempt is stopped before its timeout: " + entry_of(name));
+  }
+
+  void follow_eviction(const std::string& job, job_model& model) {
+    std::erase_if(model.runs, [&](const auto& entry) {
+      if (state.stored[job].contains(entry.first)) return false;
+      MODEL_EXPECT(entry.second.state != run_state::active,
+                   "an active run is evicted: " + entry.first);
+      note("  archived " + job + "." + entry.first);
+      model.archived.insert(entry.first);
+      return true;
+    });
+    const auto kept = server.decide([&](book& with) { return archived_runs(with, job); });
+    for (const auto& run : std::set{model.archived}) {
+      if (kept.contains(run)) continue;
+      MODEL_EXPECT(due_of(run), "a key is evicted: " + run);
+      note("  evicted " + job + "." + run);
+      model.evict(run);
+    }
+  }
+
+  void check_nothing_is_due() {
+    const auto now = server.tree.now().ms;
+    state.workers.check_deadlines(now - 100);  // The resolution of timers.
+    // A job with a full quota tries again once a second.
+    if (!state.full_job.empty() || now <= state.quota_changed_at + 1'100) return;
+    for (const auto& [job, model] : state.models) {
+      if (!model.is_line_due()) continue;
+      const auto timer = server.decide([&](book& with) { return with.trigger(job)->timer; });
+      MODEL_EXPECT(!timer.empty() && !is_armed_after(timer, now),
+                   "a run waits although it is its turn: " + job);
+    }
   }
 
   void pass_on_ended_runs(const job_definition& job) {
@@ -423,10 +407,7 @@ private:
         const auto& follower = other.definition;
         if (std::ranges::count(follower.follows, job.name) == 0) continue;
         if (!run.succeeded && follower.follow_rule != dependency_rule::all_done) continue;
-        auto& model = state.models.at(follower.name);
-        if (model.runs.contains(run.name) || std::ranges::count(model.follows, run.name) > 0)
-          continue;
-        model.follow(run);
+        if (!state.models.at(follower.name).follow(run)) continue;
         state.open_requests[follower.name][run.name] = origin::follows;
       }
     }
@@ -434,9 +415,9 @@ private:
 
   bool is_named_as_dropped(const std::string& job, const std::string& run, origin from) {
     const auto& model = state.models.at(job);
-    const bool is_passed = from == origin::backfill && std::ranges::count(model.backfill, run) == 0;
-    if ((from == origin::fire_time || is_passed) && model.held.contains(run)) return true;
-    if (is_passed && model.is_dismissed(run)) return true;
+    if (model.archived.contains(run)) return true;
+    if (from == origin::fire_time && model.held.contains(run)) return true;
+    if (from == origin::backfill) return model.left_out.contains(run);
     if (from > origin::event || !server.has_node(server.common.paths.dropped(job))) return false;
     return server.decide([&](book& with) {
       if (from != origin::fire_time)
@@ -449,14 +430,14 @@ private:
 
   void close_requests(const std::string& job) {
     std::erase_if(state.open_requests[job], [&](const auto& request) {
-      const auto found = state.stored[job].find(request.first);
-      if (found == state.stored[job].end())
-        return is_named_as_dropped(job, request.first, request.second);
-      auto& run = found->second;
-      if (run.changed && run.cause == run_cause::backfill)
-        run.may_overlap = state.backfill_may_overlap[job];
-      return true;
+      return state.stored[job].contains(request.first) ||
+             is_named_as_dropped(job, request.first, request.second);
     });
+    auto& model = state.models.at(job);
+    model.left_out.clear();
+    for (auto& [name, run] : state.stored[job])
+      if (run.changed && model.runs.contains(name) && !model.runs.at(name).counts)
+        run.may_overlap = true;
   }
 
   /// Each fire time that the model holds is held, and every live fence exceeds the lost ones.
@@ -478,7 +459,6 @@ private:
 
   std::uint64_t max_fence_ = 0, lost_fence_ = 0;  ///< The highest so far, and before the restore.
   std::uint32_t epoch_ = 0;
-  std::set<std::string> worker_names_;  ///< Claims view these names, and outlive a task's record.
 };
 
 }  // namespace scheduler_model

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "core/znodes/records.hpp"
@@ -36,6 +37,7 @@ struct task_model {
   bool by_operator = false;  ///< An operator has chosen its outcome.
   bool outdated = false;     ///< Its attempt, or its items, ran on inputs that are repeated.
   bool expanded = false;     ///< A group whose items may run.
+  bool timed_out = false;    ///< It is CANCELLING only because of a timeout.
   std::vector<task_model> items = {};
   bool operator==(const task_model&) const = default;
 
@@ -61,6 +63,7 @@ struct task_model {
     is_paused = outdated = false;
   }
   void cancel() {
+    timed_out = false;
     if (state == running) state = cancelling;
     if (!ended() && state != cancelling) end_by_operator(cancelled);
   }
@@ -121,6 +124,7 @@ public:
   /// `outcome` is SUCCEEDED, DEAD, or READY for another attempt.
   void end_attempt(task_id id, task_state outcome, std::size_t items = 0) {
     auto& task = at(id);
+    if (std::exchange(task.timed_out, false)) task.state = running;
     if (task.state == cancelling && (outcome != succeeded || task.outdated))
       return task.end_by_operator(cancelled);
     task.state = task.outdated ? blocked : outcome;
@@ -139,7 +143,7 @@ public:
 
   bool cancel(task_id id) {
     auto& task = at(id);
-    if (task.ended() || task.state == cancelling) return false;
+    if (task.ended() || (task.state == cancelling && !task.timed_out)) return false;
     task.cancel();
     if (task.expanded) std::ranges::for_each(task.items, &task_model::cancel);
     return true;

@@ -59,11 +59,15 @@ inline void read_changes(const troupe::testing::memory_tree& tree, const layout&
     const auto second = path.find('/', first + 1);
     auto& runs = jobs[path.substr(prefix.size(), first - prefix.size())];
     const auto name = path.substr(first + 1, second - first - 1);
+    if (!tree.contents().nodes.contains(path.substr(0, second))) {
+      runs.erase(name);
+      continue;
+    }
     auto& run = runs[name];
     run.changed = true;
     const auto node = tree.contents().nodes.find(path);
     if (node == tree.contents().nodes.end()) {
-      second == path.npos ? runs.erase(name) : run.parts.erase(path.substr(second + 1));
+      run.parts.erase(path.substr(second + 1));
     } else if (second == path.npos) {
       MODEL_EXPECT(decode(node->second.data.view(), run), path + " is corrupt");
     } else {
@@ -71,6 +75,16 @@ inline void read_changes(const troupe::testing::memory_tree& tree, const layout&
                 tree.contents().last_zxid);
     }
   }
+}
+
+/// Returns the names of the runs in the job's history.
+inline std::set<std::string> archived_runs(book& with, const std::string& job) {
+  std::set<std::string> names;
+  const auto history = with.paths().history(job);
+  for (const auto& day : with.tree().children(history))
+    for (const auto& run : with.tree().children(history + "/" + day))
+      names.insert(run);
+  return names;
 }
 
 /// Checks that counters, indexes, inboxes and the pool `p` match the tasks.
