@@ -10,8 +10,8 @@
 
 #include <troupe/sdk/recipe.hpp>
 
-#include "decisions/calls/rights.hpp"
 #include "decisions/nodes/book.hpp"
+#include "decisions/nodes/rights.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/work.hpp"
 

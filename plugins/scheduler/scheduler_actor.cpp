@@ -2,7 +2,7 @@
 
 #include "alerts.hpp"
 #include "decisions/calls/guard.hpp"
-#include "decisions/runs/restoring.hpp"
+#include "decisions/workers/restoring.hpp"
 #include "leader/leader_term.hpp"
 
 namespace scheduler {

@@ -7,12 +7,12 @@
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/calls/logs.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/nodes/restored_workers.hpp"
-#include "decisions/tasks/logs.hpp"
-#include "decisions/tasks/settle.hpp"
-#include "decisions/tasks/speaking.hpp"
-#include "decisions/tasks/watching.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/speaking.hpp"
+#include "decisions/workers/watching.hpp"
 
 namespace scheduler {
 namespace {

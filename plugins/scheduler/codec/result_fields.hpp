@@ -5,9 +5,9 @@
 
 #include "core/znodes/task_log.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/archive/outcome.hpp"
 #include "decisions/calls/overview.hpp"
-#include "decisions/runs/outcome.hpp"
-#include "decisions/runs/task_details.hpp"
+#include "decisions/calls/task_details.hpp"
 
 namespace scheduler {
 

@@ -11,7 +11,7 @@
 #include "commands/json_output.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
 #include "zone_files.hpp"
 
 namespace troupe::cli {

@@ -1,8 +1,8 @@
 #include "decisions/surveys.hpp"
 
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/restoring.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/archive/eviction.hpp"
+#include "decisions/sources/triggers.hpp"
+#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 namespace {

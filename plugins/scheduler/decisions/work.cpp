@@ -4,13 +4,13 @@
 #include <set>
 
 #include "codec/job_codec.hpp"
+#include "decisions/archive/eviction.hpp"
 #include "decisions/runs/bulk.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/speaking.hpp"
-#include "decisions/tasks/watching.hpp"
+#include "decisions/workers/speaking.hpp"
+#include "decisions/workers/watching.hpp"
 
 namespace scheduler {
 

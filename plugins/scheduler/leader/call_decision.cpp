@@ -2,8 +2,8 @@
 
 #include <troupe/sdk/call_record.hpp>
 
+#include "decisions/archive/eviction.hpp"
 #include "decisions/calls/asked.hpp"
-#include "decisions/runs/eviction.hpp"
 
 namespace scheduler {
 namespace {

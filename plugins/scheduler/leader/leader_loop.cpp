@@ -5,7 +5,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 namespace {

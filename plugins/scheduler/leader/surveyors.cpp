@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "decisions/calls/guard.hpp"
-#include "decisions/runs/queries.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/calls/queries.hpp"
+#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 namespace {

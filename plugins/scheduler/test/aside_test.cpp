@@ -5,7 +5,7 @@
 #include "codec/job_codec.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/calls/native.hpp"
-#include "decisions/runs/queries.hpp"
+#include "decisions/calls/queries.hpp"
 #include "decisions/work.hpp"
 #include "fed_desk.hpp"
 

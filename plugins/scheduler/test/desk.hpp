@@ -10,14 +10,14 @@
 
 #include "decisions/calls/asked.hpp"
 #include "decisions/calls/control.hpp"
+#include "decisions/calls/queries.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/queries.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
-#include "decisions/tasks/speaking.hpp"
-#include "decisions/tasks/watching.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/workers/assigning.hpp"
+#include "decisions/workers/speaking.hpp"
+#include "decisions/workers/watching.hpp"
 
 namespace scheduler_tests {
 

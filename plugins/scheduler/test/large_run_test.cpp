@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "begun.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
 #include "triggered.hpp"
 
 using namespace scheduler;

@@ -6,8 +6,8 @@
 #include <map>
 #include <random>
 
+#include "decisions/calls/logs.hpp"
 #include "decisions/nodes/log_store.hpp"
-#include "decisions/tasks/logs.hpp"
 #include "desk.hpp"
 #include "worker/core/log_outbox.hpp"
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "begun.hpp"
+#include "decisions/calls/backfill_report.hpp"
 #include "decisions/calls/overview.hpp"
-#include "decisions/runs/backfill_report.hpp"
 #include "decisions/work.hpp"
 #include "triggered.hpp"
 

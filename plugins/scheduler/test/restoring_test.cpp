@@ -1,10 +1,10 @@
 /// The rules after a restore that the model does not cover.
 #include <catch2/catch.hpp>
 
+#include "decisions/calls/backfill_report.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/restored_workers.hpp"
-#include "decisions/runs/backfill_report.hpp"
-#include "decisions/runs/explaining.hpp"
-#include "decisions/runs/restoring.hpp"
+#include "decisions/workers/restoring.hpp"
 #include "desk.hpp"
 
 namespace scheduler_restore_tests {

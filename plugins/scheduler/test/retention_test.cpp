@@ -1,11 +1,11 @@
 /// The budget of the past, the watermarks, and keys. eviction_simulation_test.cpp has real limits.
 #include <catch2/catch.hpp>
 
+#include "decisions/archive/eviction.hpp"
+#include "decisions/calls/backfill_report.hpp"
+#include "decisions/calls/logs.hpp"
 #include "decisions/nodes/log_store.hpp"
-#include "decisions/runs/backfill_report.hpp"
-#include "decisions/runs/eviction.hpp"
 #include "decisions/runs/repair.hpp"
-#include "decisions/tasks/logs.hpp"
 #include "fed_desk.hpp"
 #include "forwarding_tree.hpp"
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "decisions/nodes/ready_index.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 

@@ -6,7 +6,7 @@
 #include "codec/record_codec.hpp"
 #include "core/runs/job.hpp"
 #include "core/znodes/text.hpp"
-#include "decisions/calls/rights.hpp"
+#include "decisions/nodes/rights.hpp"
 
 namespace scheduler {
 

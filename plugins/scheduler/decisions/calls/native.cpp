@@ -2,9 +2,9 @@
 
 #include "core/znodes/text.hpp"
 #include "decisions/calls/guard.hpp"
-#include "decisions/calls/rights.hpp"
 #include "decisions/nodes/restored_workers.hpp"
-#include "decisions/tasks/watching.hpp"
+#include "decisions/nodes/rights.hpp"
+#include "decisions/workers/watching.hpp"
 
 namespace scheduler {
 

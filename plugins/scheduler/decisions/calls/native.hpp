@@ -8,7 +8,7 @@
 #include <troupe/base/ids.hpp>
 
 #include "decisions/nodes/book.hpp"
-#include "decisions/tasks/speaking.hpp"
+#include "decisions/workers/speaking.hpp"
 
 namespace scheduler {
 

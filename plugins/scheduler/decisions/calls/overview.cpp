@@ -5,10 +5,10 @@
 #include <troupe/base/text.hpp>
 
 #include "core/znodes/text.hpp"
-#include "decisions/calls/rights.hpp"
 #include "decisions/nodes/ready_index.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/nodes/rights.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "decisions/calls/queries.hpp"
 #include "decisions/nodes/book.hpp"
-#include "decisions/runs/queries.hpp"
 
 namespace scheduler {
 

@@ -9,7 +9,7 @@
 
 #include "codec/job_codec.hpp"
 #include "decisions/nodes/chunked_list.hpp"
-#include "decisions/tasks/suspects.hpp"
+#include "decisions/nodes/suspects.hpp"
 
 namespace scheduler {
 

@@ -6,17 +6,17 @@
 
 #include <troupe/base/check.hpp>
 
+#include "decisions/archive/eviction.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/explaining.hpp"
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/restoring.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 namespace {

@@ -11,7 +11,7 @@
 
 #include <troupe/base/delegation.hpp>
 
-#include "decisions/calls/rights.hpp"
+#include "decisions/nodes/rights.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/failure_event.hpp"

@@ -8,9 +8,9 @@
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 namespace {

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "decisions/archive/archive.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
-#include "decisions/runs/archive.hpp"
-#include "decisions/runs/following.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/following.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 
 namespace scheduler {

@@ -10,7 +10,7 @@
 #include <troupe/sdk/txn.hpp>
 
 #include "decisions/nodes/log_store.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 namespace {

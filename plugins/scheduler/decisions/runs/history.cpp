@@ -4,10 +4,10 @@
 #include <charconv>
 #include <functional>
 
+#include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "decisions/archive/archive.hpp"
 #include "decisions/nodes/book.hpp"
-#include "decisions/runs/archive.hpp"
 
 namespace scheduler {
 

@@ -12,8 +12,8 @@
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 namespace {

@@ -8,11 +8,11 @@
 #include "core/runs/job_inputs.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/nodes/suspects.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/runs/restoring.hpp"
 #include "decisions/tasks/promises.hpp"
-#include "decisions/tasks/settle.hpp"
-#include "decisions/tasks/suspects.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 

@@ -4,7 +4,7 @@
 
 #include "core/runs/attempt.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 

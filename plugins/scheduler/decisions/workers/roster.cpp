@@ -6,7 +6,7 @@
 #include "core/runs/job_inputs.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/restored_workers.hpp"
-#include "decisions/tasks/suspects.hpp"
+#include "decisions/nodes/suspects.hpp"
 #include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {

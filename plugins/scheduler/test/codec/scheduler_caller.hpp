@@ -11,7 +11,7 @@
 
 #include "core/runs/job.hpp"
 #include "core/znodes/layout.hpp"
-#include "decisions/tasks/speaking.hpp"
+#include "decisions/workers/speaking.hpp"
 
 namespace scheduler_tests {
 

@@ -8,14 +8,13 @@
 #include <set>
 
 #include "comparison.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/restored_workers.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/explaining.hpp"
-#include "decisions/runs/restoring.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/restoring.hpp"
 #include "guarantees.hpp"
 #include "scheduler_driver.hpp"
 

@@ -1,4 +1,4 @@
-#include "decisions/runs/eviction.hpp"
+#include "decisions/archive/eviction.hpp"
 
 #include <algorithm>
 #include <set>
@@ -6,10 +6,10 @@
 
 #include <troupe/base/room.hpp>
 
+#include "decisions/archive/archive.hpp"
+#include "decisions/archive/outcome.hpp"
 #include "decisions/nodes/log_store.hpp"
-#include "decisions/runs/archive.hpp"
-#include "decisions/runs/outcome.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 namespace {

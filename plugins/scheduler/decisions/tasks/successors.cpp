@@ -1,12 +1,12 @@
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/successors.hpp"
 
 #include <algorithm>
 
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "decisions/runs/queries.hpp"
+#include "decisions/calls/queries.hpp"
 
 namespace scheduler {
 

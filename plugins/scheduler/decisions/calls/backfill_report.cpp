@@ -1,13 +1,13 @@
-#include "decisions/runs/backfill_report.hpp"
+#include "decisions/calls/backfill_report.hpp"
 
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
 
-#include "decisions/runs/archive.hpp"
-#include "decisions/runs/restoring.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/archive/archive.hpp"
+#include "decisions/sources/triggers.hpp"
+#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 namespace {

@@ -1,13 +1,13 @@
-#include "decisions/runs/queries.hpp"
+#include "decisions/calls/queries.hpp"
 
 #include <algorithm>
 
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/record_codec.hpp"
-#include "decisions/calls/rights.hpp"
+#include "decisions/nodes/rights.hpp"
 #include "decisions/runs/admitting.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 

@@ -1,11 +1,11 @@
-#include "decisions/runs/restoring.hpp"
+#include "decisions/workers/restoring.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "core/znodes/text.hpp"
-#include "decisions/runs/explaining.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/calls/explaining.hpp"
+#include "decisions/sources/jobs.hpp"
 #include "decisions/tasks/life.hpp"
 
 namespace scheduler {

@@ -1,12 +1,12 @@
-#include "decisions/runs/explaining.hpp"
+#include "decisions/calls/explaining.hpp"
 
 #include <algorithm>
 
-#include "decisions/runs/archive.hpp"
-#include "decisions/runs/queries.hpp"
-#include "decisions/runs/restoring.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/archive/archive.hpp"
+#include "decisions/calls/queries.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
+#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 

@@ -1,10 +1,10 @@
-#include "decisions/runs/stepping.hpp"
+#include "decisions/sources/stepping.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 

@@ -1,14 +1,14 @@
-#include "decisions/runs/following.hpp"
+#include "decisions/sources/following.hpp"
 
 #include <algorithm>
 #include <optional>
 
 #include "core/runs/dependency.hpp"
-#include "decisions/runs/explaining.hpp"
+#include "decisions/calls/explaining.hpp"
+#include "decisions/calls/queries.hpp"
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/queries.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 

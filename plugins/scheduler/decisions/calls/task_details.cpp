@@ -1,4 +1,4 @@
-#include "decisions/runs/task_details.hpp"
+#include "decisions/calls/task_details.hpp"
 
 #include "core/runs/job_inputs.hpp"
 

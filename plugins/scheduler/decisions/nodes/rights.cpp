@@ -1,4 +1,4 @@
-#include "decisions/calls/rights.hpp"
+#include "decisions/nodes/rights.hpp"
 
 #include <string>
 #include <utility>

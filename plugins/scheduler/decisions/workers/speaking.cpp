@@ -1,12 +1,12 @@
-#include "decisions/tasks/speaking.hpp"
+#include "decisions/workers/speaking.hpp"
 
 #include <algorithm>
 
-#include "decisions/runs/eviction.hpp"
+#include "decisions/archive/eviction.hpp"
 #include "decisions/runs/repair.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/settle.hpp"
-#include "decisions/tasks/watching.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/watching.hpp"
 
 namespace scheduler {
 

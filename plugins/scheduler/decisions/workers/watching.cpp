@@ -1,4 +1,4 @@
-#include "decisions/tasks/watching.hpp"
+#include "decisions/workers/watching.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -11,12 +11,12 @@
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
-#include "decisions/tasks/settle.hpp"
-#include "decisions/tasks/speaking.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/speaking.hpp"
 #include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {

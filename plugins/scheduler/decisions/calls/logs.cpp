@@ -1,11 +1,11 @@
-#include "decisions/tasks/logs.hpp"
+#include "decisions/calls/logs.hpp"
 
 #include <algorithm>
 #include <utility>
 
+#include "decisions/archive/eviction.hpp"
+#include "decisions/archive/outcome.hpp"
 #include "decisions/nodes/log_store.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/outcome.hpp"
 
 namespace scheduler {
 namespace {

@@ -1,4 +1,4 @@
-#include "decisions/runs/archive.hpp"
+#include "decisions/archive/archive.hpp"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 #include <troupe/base/check.hpp>
 
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 namespace {

@@ -1,21 +1,21 @@
-#include "decisions/runs/triggers.hpp"
+#include "decisions/sources/triggers.hpp"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
 #include "core/cron/firing.hpp"
+#include "decisions/archive/eviction.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/admitting.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/explaining.hpp"
 #include "decisions/runs/failure_event.hpp"
-#include "decisions/runs/following.hpp"
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/restoring.hpp"
-#include "decisions/runs/runs.hpp"
-#include "decisions/runs/stepping.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/sources/following.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/stepping.hpp"
+#include "decisions/tasks/successors.hpp"
+#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 

@@ -1,13 +1,13 @@
-#include "decisions/runs/outcome.hpp"
+#include "decisions/archive/outcome.hpp"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 
 #include "core/znodes/explanation_lines.hpp"
-#include "decisions/runs/explaining.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 namespace {

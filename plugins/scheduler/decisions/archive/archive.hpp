@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "decisions/runs/queries.hpp"
+#include "decisions/calls/queries.hpp"
 
 namespace scheduler {
 

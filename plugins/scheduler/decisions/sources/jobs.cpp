@@ -1,16 +1,16 @@
-#include "decisions/runs/runs.hpp"
+#include "decisions/sources/jobs.hpp"
 
 #include <algorithm>
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
-#include "decisions/calls/rights.hpp"
+#include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/rights.hpp"
 #include "decisions/runs/admitting.hpp"
-#include "decisions/runs/eviction.hpp"
-#include "decisions/runs/following.hpp"
 #include "decisions/runs/history.hpp"
-#include "decisions/runs/triggers.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/sources/following.hpp"
+#include "decisions/sources/triggers.hpp"
+#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 
