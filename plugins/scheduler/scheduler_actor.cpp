@@ -24,7 +24,7 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
     const settings common{paths, {}, {}};
     book with{tree, common, tree.next_zxid().value};
     auto next = handle_restore(with, restore, position);
-    with.commit();
+    finish_decision(with);
     return next;
   });
   for (const auto& served : scheduler_methods()) {

@@ -1,8 +1,8 @@
 #include "decisions/surveys.hpp"
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/sources/triggers.hpp"
-#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 namespace {

@@ -5,12 +5,14 @@
 
 #include "codec/job_codec.hpp"
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/bulk.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/events.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/speaking.hpp"
 #include "decisions/workers/watching.hpp"
+#include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {
 
@@ -66,6 +68,7 @@ void fire_all(book& with, const work& what) {
     if (with.aside().has(with.paths().trigger(job))) continue;
     on_behalf_of(with.paths().job(job), [&] {
       fire(with, job);
+      handle_events(with);
       if (is_one_fire(what)) with.commit();  // all that is written is the job's doing
     });
   }
@@ -109,7 +112,7 @@ work_done do_work(book& with, const work& what) {
     for (const auto& run : compacted.bulk_runs)
       done.bulk_runs.push_back({what.compact, run});
   }
-  with.commit();
+  finish_decision(with);
   done.seen = std::move(with.seen);
   return done;
 }

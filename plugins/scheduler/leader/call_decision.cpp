@@ -28,7 +28,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     } catch (const troupe::sdk::bad_call& wrong) {
       refuse(troupe::error_code::bad_arguments, wrong.what());
     }
-    with.commit();
+    finish_decision(with);
     if (plan.adds_work && plan.object.folder == "jobs") {
       enforce_budget(with, plan.object.name);  // The tree now counts what the call adds.
       with.commit();

@@ -5,6 +5,8 @@
 #include <set>
 #include <string>
 
+#include "decisions/calls/explaining.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/surveys.hpp"
 #include "triggered.hpp"

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "begun.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/work.hpp"
 
 using namespace scheduler;

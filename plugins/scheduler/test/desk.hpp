@@ -11,8 +11,10 @@
 #include "decisions/calls/asked.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/queries.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/history.hpp"
+#include "decisions/sources/events.hpp"
 #include "decisions/sources/jobs.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/workers/assigning.hpp"
@@ -35,10 +37,10 @@ public:
       scheduler::book with{on, common, ++decisions_};
       if constexpr (std::is_void_v<decltype(what(with))>) {
         what(with);
-        with.commit();
+        finish_decision(with);
       } else {
         auto reply = what(with);
-        with.commit();
+        finish_decision(with);
         return reply;
       }
     });

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "decisions/calls/explaining.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "triggered.hpp"
 
 using namespace scheduler;

@@ -4,6 +4,7 @@
 
 #include "core/cron/dates.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/work.hpp"
 #include "triggered.hpp"

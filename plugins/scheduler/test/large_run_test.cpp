@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "begun.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "triggered.hpp"
 

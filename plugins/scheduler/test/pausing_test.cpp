@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "begun.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "triggered.hpp"
 
 using namespace scheduler;

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "begun.hpp"
+#include "decisions/calls/explaining.hpp"
 
 using namespace scheduler;
 using scheduler_tests::begun;

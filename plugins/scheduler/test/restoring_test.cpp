@@ -1,6 +1,7 @@
 /// The rules after a restore that the model does not cover.
 #include <catch2/catch.hpp>
 
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backfill_report.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/restored_workers.hpp"

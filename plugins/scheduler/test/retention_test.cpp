@@ -3,6 +3,7 @@
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/calls/backfill_report.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/calls/logs.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/runs/repair.hpp"

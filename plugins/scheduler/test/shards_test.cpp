@@ -6,6 +6,7 @@
 
 #include "begun.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/calls/explaining.hpp"
 
 using namespace scheduler;
 using scheduler_tests::begun;

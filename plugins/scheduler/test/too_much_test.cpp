@@ -4,6 +4,7 @@
 
 #include "begun.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/work.hpp"
 #include "triggered.hpp"
 

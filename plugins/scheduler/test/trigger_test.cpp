@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <rapidcheck.h>
 
+#include "decisions/calls/explaining.hpp"
 #include "triggered.hpp"
 
 using namespace scheduler;

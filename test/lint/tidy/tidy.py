@@ -5,6 +5,7 @@ import re
 import sys
 
 from caf_adapter import check_caf_internals
+from decision_layers import check_decision_layers
 from layering import check_layering
 from links import check_links
 from locales import check_locale
@@ -178,6 +179,7 @@ def check_schema_names(files):
 
 TREE_RULES = {
     "configs": check_configs,
+    "decision-layers": check_decision_layers,
     "past-bugs": check_past_bugs,
     "links": check_links,
     "schema-names": check_schema_names,

@@ -162,6 +162,17 @@ class TidyTest(unittest.TestCase):
                 self.assertEqual([entry[:3] for entry in found],
                                  [("runtime/cli/a.cpp", 1, "recipe-names")] * (code in named))
 
+    def test_keeps_the_layers_of_the_scheduler(self):
+        def messages(*arrows):
+            return [entry[3] for entry in tidy.check([
+                SourceFile(f"plugins/scheduler/decisions/{a}.cpp", f'#include "decisions/{b}.hpp"')
+                for a, b in arrows])]
+
+        self.assertEqual(messages(("runs/a", "tasks/b"), ("tasks/b", "tasks/c")), [])
+        self.assertIn("above the layer tasks", *messages(("tasks/b", "runs/a")))
+        self.assertIn("form a cycle", *messages(("runs/a", "runs/b"), ("runs/b", "runs/a")))
+        self.assertIn("not a layer", *messages(("other/a", "runs/b")))
+
     def test_names_the_line(self):
         content = "/* a\n b */ int x;\ncall(dlclose);\n"
         found = tidy.check([SourceFile("runtime/plugin/a.cpp", content)])

@@ -40,6 +40,11 @@ struct task_name {
   bool operator==(const task_name&) const = default;
 };
 
+struct run_name {
+  std::string job, run;
+  bool operator==(const run_name&) const = default;
+};
+
 /// The name of an assignment, and of a task in the indexes: job.run.task. Also the key by which a
 /// worker makes its outside effects idempotent.
 inline std::string entry_of(const task_name& task) {

@@ -8,8 +8,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "decisions/runs/history.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
 namespace {

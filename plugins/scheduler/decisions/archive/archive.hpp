@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "decisions/calls/queries.hpp"
+#include "decisions/archive/outcome.hpp"
 
 namespace scheduler {
 

@@ -8,8 +8,8 @@
 
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/outcome.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
-#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 namespace {

@@ -5,9 +5,8 @@
 #include <charconv>
 
 #include "core/znodes/explanation_lines.hpp"
-#include "decisions/calls/explaining.hpp"
-#include "decisions/runs/history.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
 namespace {
@@ -136,31 +135,6 @@ Enum stored_enum(const std::string& word, std::size_t count) {
   return {};
 }
 
-run_outcome decode_history(std::string_view stored) {
-  const auto summary = facts_in(stored);
-  if (!summary) return {.text = std::string{stored}};
-  auto outcome = begin_outcome(*summary);
-  for (auto& line : parse_explanation(stored)) {
-    if (line.word(0) == "task") {
-      outcome.tasks.push_back(
-          {line.word(1), stored_enum<task_state>(line.word(2), task_states),
-           stored_enum<reason>(line.word(3), reasons), stored_number(line, "ready"),
-           stored_number<std::uint32_t>(line, "attempts"), line.field("overdue") != nullptr});
-    } else if (line.word(0) == "attempt" && !outcome.tasks.empty()) {
-      outcome.tasks.back().attempts.push_back(
-          {stored_number<std::uint32_t>(line.word(2)), stored_number<std::uint64_t>(line, "fence"),
-           stored_text(line, "worker"), stored_number(line, "assigned"),
-           stored_number(line, "started"), stored_number(line, "ended"),
-           stored_enum<reason>(line.word(3), reasons), stored_text(line, "error"),
-           stored_text(line, "chosen"), stored_text(line, "log"), stored_text(line, "note")});
-    }
-  }
-  for (const auto& task : outcome.tasks)
-    outcome.text += task_lines(task, outcome_form::shown);
-  if (stored.ends_with(more_tasks_line)) outcome.text += more_tasks_line;
-  return outcome;
-}
-
 }  // namespace
 
 std::optional<run_facts> facts_in(std::string_view outcome) {
@@ -188,20 +162,43 @@ std::string without_tasks(std::string_view stored) {
   return std::string{stored.substr(0, stored.find('\n') + 1)}.append(more_tasks_line);
 }
 
-run_outcome load_outcome(book& with, const std::string& job, const std::string& run) {
-  if (run.empty()) return {.text = explain_job(with, job)};
-  if (with.run(job, run)) return outcome_from_records(with, job, run, outcome_form::shown);
-  if (const auto archived = find_archived(with, job, run))
-    return decode_history(archived->node.data.view());
-  if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
-  if (auto line = explain_dropped_run(with, job, run); !line.empty())
-    return {.text = std::move(line)};
-  refuse(troupe::error_code::no_node,
-         "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
+run_facts summary_of(book& with, const std::string& job, const std::string& name,
+                     const run_record& run) {
+  run_facts summary{name,      run.state,   run.due, run.begun,   run.ended,
+                    run.tasks, run.overdue, {},      run.revision};
+  if (run.waiting) summary.waiting = waiting_reason(with, job, name);
+  summary.started_by = run.started_by;
+  summary.repaired_by = run.repaired_by;
+  return summary;
 }
 
-std::string find_outcome(book& with, const std::string& job, const std::string& run) {
-  return load_outcome(with, job, run).text;
+run_outcome decode_history(std::string_view stored) {
+  const auto summary = facts_in(stored);
+  if (!summary) return {.text = std::string{stored}};
+  auto outcome = begin_outcome(*summary);
+  for (auto& line : parse_explanation(stored)) {
+    if (line.word(0) == "task") {
+      outcome.tasks.push_back(
+          {line.word(1), stored_enum<task_state>(line.word(2), task_states),
+           stored_enum<reason>(line.word(3), reasons), stored_number(line, "ready"),
+           stored_number<std::uint32_t>(line, "attempts"), line.field("overdue") != nullptr});
+    } else if (line.word(0) == "attempt" && !outcome.tasks.empty()) {
+      outcome.tasks.back().attempts.push_back(
+          {stored_number<std::uint32_t>(line.word(2)), stored_number<std::uint64_t>(line, "fence"),
+           stored_text(line, "worker"), stored_number(line, "assigned"),
+           stored_number(line, "started"), stored_number(line, "ended"),
+           stored_enum<reason>(line.word(3), reasons), stored_text(line, "error"),
+           stored_text(line, "chosen"), stored_text(line, "log"), stored_text(line, "note")});
+    }
+  }
+  for (const auto& task : outcome.tasks)
+    outcome.text += task_lines(task, outcome_form::shown);
+  if (stored.ends_with(more_tasks_line)) outcome.text += more_tasks_line;
+  return outcome;
+}
+
+run_outcome current_outcome(book& with, const std::string& job, const std::string& run) {
+  return outcome_from_records(with, job, run, outcome_form::shown);
 }
 
 }  // namespace scheduler

@@ -5,9 +5,22 @@
 #include <string>
 #include <vector>
 
-#include "decisions/calls/queries.hpp"
+#include "decisions/nodes/book.hpp"
 
 namespace scheduler {
+
+struct run_facts {
+  std::string run;
+  run_state state = run_state::active;
+  instant due = 0, begun = 0, ended = 0;
+  std::uint32_t tasks = 0;
+  bool overdue = false;  ///< later than its job promises
+  std::string job = {};
+  std::uint32_t revision = 0;  ///< The revision of the definition that the run uses.
+  bool archived = false;       ///< The run is in the history.
+  std::string waiting = {};    ///< Why the run has to wait its turn, if it does.
+  std::string started_by = {}, repaired_by = {};
+};
 
 struct task_outcome {
   std::string name;
@@ -28,8 +41,19 @@ struct run_outcome {
 /// Shortens an outcome in the history to the line of the run.
 std::string without_tasks(std::string_view stored);
 
-/// Describes a run from its records, or else from the history. For an empty `run`, or a fire time
-/// without a run, there is only a text. Refuses any other run that does not exist.
-run_outcome load_outcome(book& with, const std::string& job, const std::string& run);
+run_facts summary_of(book& with, const std::string& job, const std::string& name,
+                     const run_record& run);
+
+/// What the first line of an outcome in the history says; nothing for other texts.
+std::optional<run_facts> facts_in(std::string_view outcome);
+
+/// The text of a run's outcome; above 256 KiB the rest of its tasks is left out.
+std::string outcome_of(book& with, const std::string& job, const std::string& run);
+
+/// Describes a run from its text in the history.
+run_outcome decode_history(std::string_view stored);
+
+/// Describes a run that has not moved to the history.
+run_outcome current_outcome(book& with, const std::string& job, const std::string& run);
 
 }  // namespace scheduler

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/sources/triggers.hpp"
-#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "decisions/nodes/ready_index.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/events.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -31,7 +31,7 @@ void override_outcome(book& with, const task_name& name, task_state to,
   if (task.state == task_state::dead) return resolve_dead_task(with, name, to, options);
   end_by_request(with, name, task, to);
   with.run(name.job, name.run)->repaired_by = options.user;
-  settle(with);
+  handle_events(with);
 }
 
 void change_priority(book& with, const task_name& name, task_record& task, std::int32_t priority) {
@@ -136,14 +136,14 @@ void resume_task(book& with, const task_name& name) {
   auto& task = existing(with, name);
   move(with, name, task, task.before, reason::resumed);
   reconsider(with, name, task);
-  settle(with);
+  handle_events(with);
 }
 
 void cancel_task(book& with, const task_name& name) {
   auto& task = existing(with, name);
   cancel(with, name, task, reason::cancel_requested);
   if (task.expanded) cancel_items(with, name, task);
-  settle(with);
+  handle_events(with);
 }
 
 void cancel_all(book& with, const std::string& job, const std::string& run) {

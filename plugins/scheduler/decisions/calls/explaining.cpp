@@ -3,10 +3,9 @@
 #include <algorithm>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/queries.hpp"
-#include "decisions/sources/jobs.hpp"
-#include "decisions/sources/triggers.hpp"
-#include "decisions/workers/restoring.hpp"
+#include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
 
@@ -84,23 +83,6 @@ std::string line_of(const dropped_range& one) {
 
 }  // namespace
 
-void note_dropped(book& with, const std::string& job, dropped_range what) {
-  what.noticed = with.now();
-  auto* present = with.dropped(job);
-  auto& record = present != nullptr ? *present : with.add_dropped(job);
-  const auto why = why_dropped(what);
-  const auto run = what.run.empty() ? run_of(what.last) : what.run;
-  const std::string subject = what.run.empty() ? "the fire time" : "the event or followed run";
-  const std::string advice =
-      what.restored ? "; if it has not run, start it with `troupe tasks backfill --force`"
-      : what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
-                      : "; to avoid this, change the settings in parentheses";
-  if (remember(record, std::move(what))) {
-    with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
-                                 subject + " started no run: " + why + advice});
-  }
-}
-
 std::string explain_no_run(book& with, const std::string& job, instant due) {
   return "no run " + run_of(due) + ": " + why_none(with, job, due) + "\n";
 }
@@ -129,6 +111,22 @@ std::string explain_job(book& with, const std::string& job) {
     for (auto one = dropped->ranges.rbegin(); one != dropped->ranges.rend(); ++one)
       text += line_of(*one);
   return text;
+}
+
+run_outcome load_outcome(book& with, const std::string& job, const std::string& run) {
+  if (run.empty()) return {.text = explain_job(with, job)};
+  if (with.run(job, run)) return current_outcome(with, job, run);
+  if (const auto archived = find_archived(with, job, run))
+    return decode_history(archived->node.data.view());
+  if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
+  if (auto line = explain_dropped_run(with, job, run); !line.empty())
+    return {.text = std::move(line)};
+  refuse(troupe::error_code::no_node,
+         "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
+}
+
+std::string find_outcome(book& with, const std::string& job, const std::string& run) {
+  return load_outcome(with, job, run).text;
 }
 
 }  // namespace scheduler

@@ -5,6 +5,7 @@
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/outcome.hpp"
+#include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/log_store.hpp"
 
 namespace scheduler {

@@ -5,10 +5,9 @@
 #include <troupe/base/text.hpp>
 
 #include "core/znodes/text.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/rights.hpp"
-#include "decisions/sources/jobs.hpp"
-#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "decisions/archive/outcome.hpp"
 #include "decisions/calls/queries.hpp"
 #include "decisions/nodes/book.hpp"
 

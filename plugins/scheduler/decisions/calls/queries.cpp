@@ -6,7 +6,6 @@
 
 #include "codec/record_codec.hpp"
 #include "decisions/nodes/rights.hpp"
-#include "decisions/runs/admitting.hpp"
 #include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
@@ -155,16 +154,6 @@ std::optional<run_facts> read_run(book& with, const std::string& folder, const s
   run_record run;
   if (!decode(node->data.view(), run)) return std::nullopt;
   return summary_of(with, std::string{troupe::base_name(folder)}, name, run);
-}
-
-run_facts summary_of(book& with, const std::string& job, const std::string& name,
-                     const run_record& run) {
-  run_facts summary{name,      run.state,   run.due, run.begun,   run.ended,
-                    run.tasks, run.overdue, {},      run.revision};
-  if (run.waiting) summary.waiting = waiting_reason(with, job, name);
-  summary.started_by = run.started_by;
-  summary.repaired_by = run.repaired_by;
-  return summary;
 }
 
 run_page list_runs(book& with, const run_query& query) {

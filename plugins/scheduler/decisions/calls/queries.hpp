@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "decisions/archive/outcome.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -20,21 +21,6 @@ struct run_query {
   troupe::identities caller = {};  ///< The list omits the jobs that it may not read.
 };
 
-struct run_facts {
-  std::string run;
-  run_state state = run_state::active;
-  instant due = 0, begun = 0, ended = 0;
-  std::uint32_t tasks = 0;
-  bool overdue = false;  ///< later than its job promises
-  std::string job = {};
-  std::uint32_t revision = 0;  ///< The revision of the definition that the run uses.
-  bool archived = false;       ///< The run is in the history.
-  std::string waiting = {};    ///< Why the run has to wait its turn, if it does.
-  std::string started_by = {}, repaired_by = {};
-};
-run_facts summary_of(book& with, const std::string& job, const std::string& name,
-                     const run_record& run);
-
 struct run_page {
   std::vector<run_facts> runs;
   std::string next;  ///< where the next page begins; empty: this was the last one
@@ -45,9 +31,6 @@ struct run_page {
 /// the last.
 run_page list_runs(book& with, const run_query& query);
 
-/// What the first line of an outcome in the history says; nothing for other texts.
-std::optional<run_facts> facts_in(std::string_view outcome);
-
 /// Reads the run `name` in a job's folder of runs, or in a folder of its history. Returns nothing
 /// if it is missing or corrupt.
 std::optional<run_facts> read_run(book& with, const std::string& folder, const std::string& name,
@@ -57,10 +40,6 @@ std::optional<run_facts> read_run(book& with, const std::string& folder, const s
 /// number of znodes that it reads to `accesses`: about 16,000 at most.
 std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size_t count,
                                    std::size_t& accesses);
-
-/// The outcome of a run, also from the history; or why there is none for an instant. Refuses other
-/// names of runs that are not there. Without a run: how the job stands, and when it did not run.
-std::string find_outcome(book& with, const std::string& job, const std::string& run);
 
 /// Whether this session is the first one to ask for this slot, or a later one, of what is called
 /// `name`; and the newest slot that somebody has.

@@ -74,6 +74,22 @@ struct tally {
   std::size_t unannounced = 0;  ///< Failed runs that did not reach their `on_failure`.
 };
 
+/// What a layer leaves for the layers above it. `finish_decision` handles all of it, so an event
+/// and its consequences share a transaction.
+struct decision_events {
+  std::deque<task_name> blocked_tasks;  ///< A repair has voided their attempts.
+  std::deque<task_name> ended_tasks;
+  std::deque<run_name> ended_runs;
+  std::deque<std::string> freed_jobs;  ///< A deleted run no longer counts against their limits.
+};
+
+template <class Event>
+Event take_event(std::deque<Event>& events) {
+  auto first = std::move(events.front());
+  events.pop_front();
+  return first;
+}
+
 /// The scheduler's nodes while a decision looks at and changes them. What is changed through the
 /// pointers is written by `commit`. Indexes, inboxes and timers change at once.
 class book {
@@ -157,8 +173,7 @@ public:
   /// one step fails, the leader continues without that entry's scope.
   std::string subject;
 
-  /// Tasks that are over, and whose successors and run have not heard of it.
-  std::deque<task_name> ended;
+  decision_events events;
 
   /// Writes all records that have changed.
   void commit();

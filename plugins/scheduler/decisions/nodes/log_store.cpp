@@ -8,6 +8,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/object_owners.hpp>
 
+
 namespace scheduler {
 namespace {
 

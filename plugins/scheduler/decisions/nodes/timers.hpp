@@ -20,10 +20,6 @@ std::string timer_of(const task_name& task);
 std::string timer_of(std::string_view job);
 /// The name of the entry of a run's promise.
 std::string timer_of(std::string_view job, std::string_view run);
-struct run_name {
-  std::string job, run;
-  bool operator==(const run_name&) const = default;
-};
 /// Whose entry it is: exactly one of them.
 struct timer_owner {
   std::optional<task_name> task;

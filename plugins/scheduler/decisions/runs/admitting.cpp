@@ -6,61 +6,18 @@
 
 #include <troupe/base/check.hpp>
 
+#include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
-#include "decisions/calls/explaining.hpp"
+#include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/bulk.hpp"
-#include "decisions/runs/deleting.hpp"
-#include "decisions/runs/history.hpp"
-#include "decisions/sources/jobs.hpp"
-#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/successors.hpp"
-#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 namespace {
-
-/// Returns null for a quarantined run, which counts as executing.
-const run_record* readable_run(book& with, const std::string& job, const std::string& run) {
-  return with.aside().has_run(with.paths(), job, run) ? nullptr : with.run(job, run);
-}
-
-/// The calendar time since which the run has been waiting, or executing.
-instant turn_time(const book& with, const run_record& run) {
-  const auto changed = std::max(run.repaired, run.released);
-  return changed == 0 ? run.begun : changed + with.clock_offset();
-}
-
-struct job_line {
-  overlap_rules rules;
-  job_load load = {};
-  std::string last_executing = {}, first_waiting = {};
-};
-
-job_line line_of_job(book& with, const std::string& job) {
-  const auto& trigger = trigger_of(with, job);
-  job_line line{newest_definition(with, job).overlap};
-  auto& load = line.load;
-  load.queued = trigger.queued.size();
-  load.max_backfills = trigger.backfill_active;
-  load.is_stopping = trigger.stopping_until > with.elapsed();
-  load.catching_up = trigger.catching_up || load.is_stopping;
-  load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
-  for (const auto& name : trigger.active) {
-    const auto* run = readable_run(with, job, name);
-    const bool is_backfill = run != nullptr && run->cause == run_cause::backfill;
-    ++(is_backfill ? load.backfills : load.active);
-    if (run != nullptr && run->waiting) {
-      if (load.waiting++ == 0) line.first_waiting = name;
-    } else if (run == nullptr || !run->overlaps) {
-      ++load.executing;
-      line.last_executing = name;
-      load.catching_up = load.catching_up || is_backfill;
-    }
-  }
-  return line;
-}
 
 /// Returns the kind of the line's first entry, if that may start now.
 std::optional<run_source> next_in_line(book& with, const std::string& job, const job_line& line) {
@@ -254,20 +211,6 @@ bool would_hold(book& with, const std::string& job, const admission_request& req
   return admit(line.rules, line.load, request) == admission::hold;
 }
 
-void admit_repair(book& with, const std::string& job, const std::string& run, bool now) {
-  auto& record = *with.run(job, run);
-  if (record.state == run_state::active) return;
-  const auto line = line_of_job(with, job);
-  record.waiting = admit(line.rules, line.load, {run_source::repair, now}) == admission::wait;
-  record.overlaps = false;
-  record.repaired = with.elapsed();
-  record.announced = record.state == run_state::failed;
-  record.state = run_state::active;
-  record.ended = record.retained_end = 0;
-  trigger_of(with, job).active.push_back(run);
-  arm_promise(with, job, run, record);
-}
-
 void release_run(book& with, const std::string& job, const std::string& run) {
   auto& record = *with.run(job, run);
   if (!std::exchange(record.waiting, false)) return;
@@ -306,17 +249,6 @@ void end_catching_up_if_slow(book& with, const std::string& job, const schedule&
     if (run == nullptr || run->waiting || run->cause == run_cause::backfill) return false;
     return next_after(when, turn_time(with, *run)).value_or(due) < due;
   });
-}
-
-std::string waiting_reason(book& with, const std::string& job, const std::string& run) {
-  const auto* record = readable_run(with, job, run);
-  if (record == nullptr || !record->waiting) return {};
-  const auto line = line_of_job(with, job);
-  if (line.load.executing > 0)
-    return "run " + line.last_executing + " is active, and the job's runs must not overlap";
-  if (line.load.is_stopping) return "workers have until cancel_grace to stop a deleted run";
-  if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
-  return "the job's runs start one at a time, in the order of their requests";
 }
 
 std::size_t bytes_for_run(book& with, const std::string& job) {

@@ -25,9 +25,6 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer);
 /// Whether `admit` would leave such a request with its source.
 bool would_hold(book& with, const std::string& job, const admission_request& request);
 
-/// Makes a finished run active again, in its turn. An active run stays as it is.
-void admit_repair(book& with, const std::string& job, const std::string& run, bool now);
-
 /// Lets a waiting run start its tasks. Any other run stays as it is.
 void release_run(book& with, const std::string& job, const std::string& run);
 
@@ -41,12 +38,16 @@ void end_catching_up_if_idle(book& with, const std::string& job);
 /// `due`. The job then overlaps by itself, and its queue would never drain.
 void end_catching_up_if_slow(book& with, const std::string& job, const schedule& when, instant due);
 
-/// Returns why a run waits its turn, or an empty text if it does not.
-std::string waiting_reason(book& with, const std::string& job, const std::string& run);
-
 /// Estimates the room that this decision needs with one more run of the job.
 std::size_t bytes_for_run(book& with, const std::string& job);
 /// Whether the tree and the mount have room for one more run of the job.
 bool run_fits_tree(book& with, const std::string& job);
+
+/// One decision begins runs with so many tasks together, or a single larger one: what more there
+/// is has to wait for the next. So it has if the decision has copied much.
+inline constexpr std::size_t most_tasks_begun = 1000;
+
+/// At most this many bytes.
+inline constexpr std::size_t most_parameters = 64 * 1024;
 
 }  // namespace scheduler

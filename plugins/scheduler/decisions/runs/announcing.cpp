@@ -11,9 +11,9 @@
 
 #include <troupe/base/delegation.hpp>
 
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/runs/deleting.hpp"
 #include "decisions/runs/failure_event.hpp"
 
 namespace scheduler {

@@ -5,11 +5,13 @@
 #include <troupe/base/check.hpp>
 
 #include "core/runs/repair_plan.hpp"
+#include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/runs/ending.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
@@ -232,15 +234,18 @@ void refuse_during_bulk(book& with, const std::string& job, const std::string& r
          "run " + run + " of job \"" + job + "\" is being " + verb + advice);
 }
 
-bool is_frozen(book& with, const std::string& job, const std::string& run) {
-  const auto* bulk = with.bulk(job, run);
-  return bulk != nullptr && bulk->phase != bulk_phase::release;
-}
-
-bool is_stopping(book& with, const std::string& job, const std::string& run) {
-  const auto* bulk = with.bulk(job, run);
-  return bulk != nullptr &&
-         (bulk->phase == bulk_phase::cancel || bulk->phase == bulk_phase::remove);
+void admit_repair(book& with, const std::string& job, const std::string& run, bool now) {
+  auto& record = *with.run(job, run);
+  if (record.state == run_state::active) return;
+  const auto line = line_of_job(with, job);
+  record.waiting = admit(line.rules, line.load, {run_source::repair, now}) == admission::wait;
+  record.overlaps = false;
+  record.repaired = with.elapsed();
+  record.announced = record.state == run_state::failed;
+  record.state = run_state::active;
+  record.ended = record.retained_end = 0;
+  trigger_of(with, job).active.push_back(run);
+  arm_promise(with, job, run, record);
 }
 
 }  // namespace scheduler

@@ -29,11 +29,7 @@ bool continue_bulk(book& with, const std::string& job, const std::string& run);
 /// Refuses the decision if the run has a bulk operation.
 void refuse_during_bulk(book& with, const std::string& job, const std::string& run);
 
-/// Returns true while the run's blocked tasks must keep their state, because a bulk operation has
-/// changed only some of the tasks that they depend on.
-bool is_frozen(book& with, const std::string& job, const std::string& run);
-
-/// Returns true while the run is being cancelled or deleted. Its tasks are not assigned then.
-bool is_stopping(book& with, const std::string& job, const std::string& run);
+/// Makes a finished run active again, in its turn. An active run stays as it is.
+void admit_repair(book& with, const std::string& job, const std::string& run, bool now);
 
 }  // namespace scheduler

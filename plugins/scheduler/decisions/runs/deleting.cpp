@@ -4,12 +4,10 @@
 #include <utility>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
-#include "decisions/sources/following.hpp"
-#include "decisions/sources/jobs.hpp"
-#include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 
 namespace scheduler {
@@ -28,24 +26,6 @@ void remove_node(book& with, const std::string& path) {
 /// Deletes at most `allowance` segments of the logs of JOB or JOB.RUN. Returns true if more remain.
 bool remove_logs(book& with, const std::string& owner, std::size_t& allowance) {
   return log_store{with}.erase(owner, allowance);
-}
-
-/// Returns null if the definition is corrupt or missing.
-const known_job* readable_definition(book& with, const std::string& job, std::uint32_t revision) {
-  try {
-    return &with.definition(job, revision);
-  } catch (const troupe::decision_refused&) {
-    return nullptr;
-  }
-}
-
-/// Overwrites a corrupt record. The transaction context must not have read it.
-template <class Record>
-void replace_if_corrupt(book& with, const std::string& path, const Record& replacement) {
-  const auto node = with.tree().node(path);
-  Record probe;
-  if (!node || decode(node->data.view(), probe)) return;
-  must(with.tree().set_data(path, encode(replacement), troupe::any_version), "write", path);
 }
 
 /// Takes a task out of indexes, timers and inboxes.
@@ -103,7 +83,8 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   auto child = children.begin();
   for (; child != children.end() && spent < limit; ++child)
     spent += remove_child(with, {job, run, *child}, is_readable);
-  with.ended.clear();  // nobody is left to hear of it
+  std::erase_if(with.events.ended_tasks,
+                [&](const task_name& name) { return name.job == job && name.run == run; });
   if (child != children.end()) return true;
   const auto allowance = limit - std::min(limit, spent);
   auto left = allowance;
@@ -135,26 +116,6 @@ bool remove_below(book& with, const std::string& path, std::size_t& left) {
 }
 
 }  // namespace
-
-void delete_job(book& with, const std::string& job) {
-  replace_if_corrupt(with, with.paths().job(job), job_record{1, false, false, {}});
-  replace_if_corrupt(with, with.paths().trigger(job), trigger_record{});
-  auto* record = with.job(job);
-  if (record == nullptr) {
-    refuse(error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
-  }
-  if (const auto follower = first_follower(with, job); !follower.empty()) {
-    refuse(error_code::not_empty, "job \"" + job + "\" is followed by \"" + follower +
-                                      "\"; first remove it from that job's `follows`");
-  }
-  if (record->deleted) return;
-  if (const auto* known = readable_definition(with, job, record->revision))
-    unfollow(with, known->job);
-  if (with.trigger(job) == nullptr) with.add_trigger(job, {});
-  record->deleted = true;
-  arm_trigger(with, job);
-}
 
 bool delete_some(book& with, const std::string& job, std::size_t most) {
   std::size_t removed = 0;
@@ -202,15 +163,8 @@ void delete_run(book& with, const std::string& job, const std::string& run) {
 bool continue_deleting_run(book& with, const std::string& job, const std::string& run) {
   std::size_t spent = 0;
   if (remove_run(with, job, run, spent)) return true;
-  arm_trigger(with, job);
+  with.events.freed_jobs.push_back(job);
   return false;
-}
-
-bool is_being_deleted(book& with, const std::string& job, const std::string& run) {
-  const auto* record = with.job(job);
-  if (record == nullptr || record->deleted) return true;
-  const auto* bulk = with.bulk(job, run);
-  return bulk != nullptr && bulk->phase == bulk_phase::remove;
 }
 
 }  // namespace scheduler

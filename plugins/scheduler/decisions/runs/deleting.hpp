@@ -8,10 +8,6 @@
 
 namespace scheduler {
 
-/// Marks a job as deleted: it begins nothing any more, and what is left of it goes with
-/// `delete_some`. Refuses while others follow it. The job's records may be corrupt.
-void delete_job(book& with, const std::string& job);
-
 /// Removes at most `most` nodes of a job that is marked, or one larger run, or a part of one with
 /// thousands of tasks. True if there is more.
 bool delete_some(book& with, const std::string& job, std::size_t most);
@@ -24,8 +20,5 @@ void delete_run(book& with, const std::string& job, const std::string& run);
 /// Removes the next batch of a run's tasks, and the run after the last. Returns true if more
 /// remains.
 bool continue_deleting_run(book& with, const std::string& job, const std::string& run);
-
-/// Returns true if the run or its job is being deleted, so that any of its tasks may be missing.
-bool is_being_deleted(book& with, const std::string& job, const std::string& run);
 
 }  // namespace scheduler

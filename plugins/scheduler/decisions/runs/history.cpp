@@ -5,9 +5,9 @@
 #include <functional>
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/sources/jobs.hpp"
 
 namespace scheduler {
 

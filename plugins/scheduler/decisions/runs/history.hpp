@@ -60,7 +60,4 @@ inline constexpr duration repair_window = 7 * duration{86'400'000};
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {}, duration keep_failed = 0);
 
-/// The text of a run's outcome; above 256 KiB the rest of its tasks is left out.
-std::string outcome_of(book& with, const std::string& job, const std::string& run);
-
 }  // namespace scheduler

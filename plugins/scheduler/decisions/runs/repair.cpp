@@ -9,10 +9,10 @@
 #include <troupe/base/check.hpp>
 
 #include "core/runs/repair_plan.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
-#include "decisions/runs/deleting.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/runs/ending.hpp"
 #include "decisions/tasks/successors.hpp"
 
 namespace scheduler {

@@ -4,10 +4,9 @@
 #include <optional>
 
 #include "core/runs/dependency.hpp"
-#include "decisions/calls/explaining.hpp"
-#include "decisions/calls/queries.hpp"
-#include "decisions/runs/history.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/archive/archive.hpp"
+#include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {

@@ -4,76 +4,18 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/runs/admitting.hpp"
-#include "decisions/runs/history.hpp"
+#include "decisions/runs/ending.hpp"
 #include "decisions/sources/following.hpp"
 #include "decisions/sources/triggers.hpp"
-#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 
 using troupe::error_code;
-
-trigger_record& trigger_of(book& with, const std::string& job) {
-  auto* trigger = with.trigger(job);
-  if (trigger == nullptr) {
-    refuse(error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
-  }
-  return *trigger;
-}
-
-void keep_fence(book& with, const std::string& job, const task_record& task) {
-  auto* trigger = with.trigger(job);
-  if (trigger == nullptr) return;
-  trigger->fence = std::max(trigger->fence, task.fence);
-}
-
-void bequeath_fence(book& with, const std::string& job) {
-  const auto* trigger = with.trigger(job);
-  if (trigger == nullptr || trigger->fence <= with.mount_trigger().fence) return;
-  auto kept = with.mount_trigger();
-  kept.fence = trigger->fence;
-  with.set_mount_trigger(std::move(kept));
-}
-
-const job_definition& newest_definition(book& with, const std::string& job) {
-  const auto* record = with.job(job);
-  if (record == nullptr) {
-    refuse(error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
-  }
-  return with.definition(job, record->revision).job;
-}
-
-void require_quota(book& with, const std::string& job) {
-  const auto path = with.paths().job(job);
-  if (!with.tree().is_quota_full(path)) return;
-  refuse(error_code::quota_exceeded,
-         "a quota of " + path + " is full; delete runs, or raise " +
-             with.tree().quota_at(path).fullest + " (see `troupe quota`)");
-}
-
-bool is_full(book& with, const std::string& job) {
-  if (with.tree().is_quota_full(with.paths().job(job))) return true;
-  const auto facts = with.tree().node(with.paths().runs(job));
-  return facts && static_cast<std::size_t>(facts->stat.num_children) >= most_runs_of_job;
-}
-
-void make_folders(book& with) {
-  const auto& root = with.paths().root();
-  for (auto slash = root.find('/', 1); slash != root.npos; slash = root.find('/', slash + 1))
-    if (!with.tree().node(root.substr(0, slash)))
-      create_node(with.tree(), root.substr(0, slash), {});
-  if (!with.tree().node(root)) create_node(with.tree(), root, {});
-  for (const char* name : {"jobs", "triggers", "runs", "workers", "inbox", "ready", "timers",
-                           "pools", "history", "asked", "events", "once"}) {
-    const auto path = with.paths().folder(name);
-    if (!with.tree().node(path)) create_node(with.tree(), path, {});
-  }
-}
 
 namespace {
 
@@ -107,6 +49,15 @@ void check_room_for_definition(book& with, const std::string& job) {
 bool are_due_together(const job_definition& a, const job_definition& b) {
   return a.schedule == b.schedule && a.zone == b.zone && a.repeat_dst == b.repeat_dst &&
          a.skip_dates == b.skip_dates;
+}
+
+/// Overwrites a corrupt record. The transaction context must not have read it.
+template <class Record>
+void replace_if_corrupt(book& with, const std::string& path, const Record& replacement) {
+  const auto node = with.tree().node(path);
+  Record probe;
+  if (!node || decode(node->data.view(), probe)) return;
+  must(with.tree().set_data(path, encode(replacement), troupe::any_version), "write", path);
 }
 
 }  // namespace
@@ -201,12 +152,24 @@ run_reply request_run(book& with, const run_request& request) {
   return {run, true, reuses_key};
 }
 
-std::vector<task_name> tasks_of(book& with, const std::string& job, const std::string& run) {
-  std::vector<task_name> names;
-  with.commit();  // some may have been made by this decision
-  for (auto& name : with.tree().children(with.paths().run(job, run)))
-    if (!name.starts_with('~')) names.push_back({job, run, std::move(name)});
-  return names;
+void delete_job(book& with, const std::string& job) {
+  replace_if_corrupt(with, with.paths().job(job), job_record{1, false, false, {}});
+  replace_if_corrupt(with, with.paths().trigger(job), trigger_record{});
+  auto* record = with.job(job);
+  if (record == nullptr) {
+    refuse(troupe::error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
+  if (const auto follower = first_follower(with, job); !follower.empty()) {
+    refuse(troupe::error_code::not_empty, "job \"" + job + "\" is followed by \"" + follower +
+                                      "\"; first remove it from that job's `follows`");
+  }
+  if (record->deleted) return;
+  if (const auto* known = readable_definition(with, job, record->revision))
+    unfollow(with, known->job);
+  if (with.trigger(job) == nullptr) with.add_trigger(job, {});
+  record->deleted = true;
+  arm_trigger(with, job);
 }
 
 }  // namespace scheduler

@@ -8,9 +8,6 @@
 
 namespace scheduler {
 
-/// Makes what a namespace consists of, where it is missing.
-void make_folders(book& with);
-
 /// So many can still be listed by a decision that does something else, too.
 inline constexpr std::size_t most_jobs = 15'000;
 /// Definitions of a job: those that its runs have, and some of the former ones. Then it gets no
@@ -39,8 +36,6 @@ struct run_request {
   bool now = false;        ///< The run does not wait its turn, even if it exists already.
   std::string user = {};
 };
-/// At most this many bytes.
-inline constexpr std::size_t most_parameters = 64 * 1024;
 
 /// Returns the run's name, and whether this began it.
 struct run_reply {
@@ -50,26 +45,8 @@ struct run_reply {
 };
 run_reply request_run(book& with, const run_request& request);
 
-/// The tasks of a run, in the order of their names.
-std::vector<task_name> tasks_of(book& with, const std::string& job, const std::string& run);
-
-/// The record of a job's trigger, and the newest definition. Both refuse if there is no such job.
-trigger_record& trigger_of(book& with, const std::string& job);
-const job_definition& newest_definition(book& with, const std::string& job);
-
-/// For a task that is about to be forgotten: the tasks of new runs begin with its fence, or a
-/// higher one.
-void keep_fence(book& with, const std::string& job, const task_record& task);
-/// The same for a job that is about to be forgotten, and for the jobs that are defined after it.
-void bequeath_fence(book& with, const std::string& job);
-
-/// One decision begins runs with so many tasks together, or a single larger one: what more there
-/// is has to wait for the next. So it has if the decision has copied much.
-inline constexpr std::size_t most_tasks_begun = 1000;
-/// Runs of a job that are not in the history. Then it begins no more, until some are.
-inline constexpr std::size_t most_runs_of_job = 8'000;
-bool is_full(book& with, const std::string& job);
-/// Refuses the decision if a hard quota of the job is full. `is_full` then holds too.
-void require_quota(book& with, const std::string& job);
+/// Marks a job as deleted: it begins nothing any more, and what is left of it goes with
+/// `delete_some`. Refuses while others follow it. The job's records may be corrupt.
+void delete_job(book& with, const std::string& job);
 
 }  // namespace scheduler

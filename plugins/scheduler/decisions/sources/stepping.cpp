@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "decisions/sources/jobs.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {

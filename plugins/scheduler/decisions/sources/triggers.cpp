@@ -5,17 +5,14 @@
 #include <utility>
 
 #include "core/cron/firing.hpp"
-#include "decisions/archive/eviction.hpp"
-#include "decisions/calls/explaining.hpp"
+#include "decisions/archive/archive.hpp"
+#include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/ending.hpp"
 #include "decisions/runs/failure_event.hpp"
-#include "decisions/runs/history.hpp"
-#include "decisions/sources/following.hpp"
-#include "decisions/sources/jobs.hpp"
 #include "decisions/sources/stepping.hpp"
-#include "decisions/tasks/successors.hpp"
-#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 
@@ -244,32 +241,8 @@ bool has_admissible_request(book& with, const std::string& job) {
 
 }  // namespace
 
-std::optional<schedule> schedule_of(book& with, const job_definition& job) {
-  if (job.schedule.empty()) return std::nullopt;
-  const auto* zone = with.common().zones(job.zone);
-  if (zone == nullptr) {
-    refuse(error_code::bad_arguments,
-           "job \"" + job.name + "\": \"" + job.zone +
-               "\" is not in the leader's time zone database; install that zone (package tzdata) "
-               "on every server, or change the job's timezone");
-  }
-  auto when = parse_schedule(job.schedule, *zone, job.repeat_dst);
-  if (!when) {
-    refuse(error_code::bad_arguments, "job \"" + job.name + "\": " + when.error().message);
-  }
-  when->skipped = {*zone, job.skip_dates};
-  return std::move(*when);
-}
-
 bool waits_for_room(book& with, const std::string& job) {
   return has_admissible_request(with, job) && !run_fits_tree(with, job);
-}
-
-bool all_are_paused(book& with) {
-  const std::string all{all_tasks};
-  if (with.aside().has(with.paths().pool(all))) return false;
-  const auto* pool = with.pool(all);
-  return pool != nullptr && pool->paused;
 }
 
 void arm_trigger(book& with, const std::string& job) {
@@ -335,16 +308,6 @@ void end_pause(book& with, const std::string& job) {
   trigger_of(with, job).gaps.missed_until = with.now();
 }
 
-instant sla_start(book& with, const std::string& job, const run_record& run) {
-  // A backfill stands for fire times that were over long ago.
-  if (run.cause == run_cause::backfill) return run.begun;
-  const auto* trigger = with.trigger(job);
-  if (trigger == nullptr) return run.due;
-  const auto& gaps = trigger->gaps;
-  if (run.due >= gaps.stepped_at || run.begun < gaps.stepped_at) return run.due;
-  return std::min(run.due + gaps.step, gaps.stepped_at);
-}
-
 due_instants undecided_lost_fire_times(book& with, const std::string& job) {
   const auto* trigger = with.trigger(job);
   const auto end = lost_interval_end(with);
@@ -407,17 +370,14 @@ void stop_backfill(book& with, const std::string& job) {
   end_backfill(trigger);
 }
 
-void run_ended(book& with, const std::string& job, const std::string& run) {
+void wake_sources(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
-  std::erase(trigger.active, run);
-  with.common().retention->add_bytes(job, small_record_bytes * (1 + with.run(job, run)->tasks));
   const auto* record = with.job(job);
   if (!can_advance_line(with, job) && !has_admissible_request(with, job)) {
     end_catching_up_if_idle(with, job);
   } else if (!record->paused && !record->deleted) {
     arm(with, timer_of(job), with.elapsed(), trigger.timer);
   }
-  tell_followers(with, job, run);
 }
 
 }  // namespace scheduler

@@ -7,12 +7,11 @@
 #include "core/runs/attempt.hpp"
 #include "core/runs/job_inputs.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/suspects.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/tasks/promises.hpp"
-#include "decisions/tasks/successors.hpp"
-#include "decisions/workers/restoring.hpp"
 
 namespace scheduler {
 
@@ -126,8 +125,7 @@ void block_stale_task(book& with, const task_name& name, task_record& task) {
   task.state = task_state::blocked;
   task.why = reason::rerun;
   rearm(with, name, task);
-  reconsider(with, name, task);
-  settle(with);
+  with.events.blocked_tasks.push_back(name);
 }
 
 }  // namespace
@@ -183,7 +181,7 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
     task.place = add_ready(with, name, task);
   }
   if (to == task_state::cancelling) tell_worker(with, name, task);
-  if (is_over(to)) with.ended.push_back(name);
+  if (is_over(to)) with.events.ended_tasks.push_back(name);
   count(with.seen, to);
   if (to != task_state::failed) rearm(with, name, task);
 }

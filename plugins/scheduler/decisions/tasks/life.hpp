@@ -10,7 +10,7 @@ namespace scheduler {
 /// Makes the step, if the table of states has it; otherwise the decision is refused. Indexes,
 /// timers, the worker's inbox and what it holds, the pool, and the fence follow: whoever loses a
 /// task loses its fence at the same moment. Who enters a state that ends at a certain time sets
-/// `until` before. Those that are over go to `book::ended`. A `stale` task becomes BLOCKED instead
+/// `until` before. Those that are over go to `book::events`. A `stale` task becomes BLOCKED instead
 /// when its attempt ends, unless it is cancelled.
 void move(book& with, const task_name& name, task_record& task, task_state to, reason why);
 

@@ -4,11 +4,21 @@
 
 #include "core/runs/attempt.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 
 namespace {
+
+/// The calendar time from which a run's SLA counts. It leaves out a clock step before the start.
+instant sla_start(book& with, const std::string& job, const run_record& run) {
+  // A backfill stands for fire times that were over long ago.
+  if (run.cause == run_cause::backfill) return run.begun;
+  const auto* trigger = with.trigger(job);
+  if (trigger == nullptr) return run.due;
+  const auto& gaps = trigger->gaps;
+  if (run.due >= gaps.stepped_at || run.begun < gaps.stepped_at) return run.due;
+  return std::min(run.due + gaps.step, gaps.stepped_at);
+}
 
 /// When a run is later than promised; nothing if nothing was promised, or it was told of.
 std::optional<instant> late_at(book& with, const std::string& job, const std::string& run,

@@ -2,13 +2,8 @@
 
 #include <algorithm>
 
-#include "decisions/runs/announcing.hpp"
-#include "decisions/runs/bulk.hpp"
-#include "decisions/runs/deleting.hpp"
-#include "decisions/sources/jobs.hpp"
-#include "decisions/sources/triggers.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/promises.hpp"
 
 namespace scheduler {
 
@@ -24,13 +19,6 @@ std::optional<task_name> group_of(const task_name& name) {
   const auto tilde = name.task.find('~');
   if (tilde == name.task.npos) return std::nullopt;
   return task_name{name.job, name.run, name.task.substr(0, tilde)};
-}
-
-/// The record of a task of this run, which exists.
-task_record& task_in(book& with, const task_name& name) {
-  auto* task = with.task(name);
-  if (task == nullptr) refuse_unreadable(with.paths().task(name));
-  return *task;
 }
 
 /// The one that stands for many ends with the last of them.
@@ -120,67 +108,7 @@ void skip_group(book& with, const task_name& name, task_record& group) {
   }
 }
 
-void tell_successors(book& with, const task_name& name, task_record& task) {
-  const auto& run = *with.run(name.job, name.run);
-  const auto& known = with.definition(name.job, run.revision);
-  if (const auto group = group_of(name)) {
-    auto& many = task_in(with, *group);
-    if (!many.expanded) return;  // skipped together with the group
-    many.upstream.add(task.state);
-    judge_group(with, *group, many);
-    return;
-  }
-  if (!task.expanded) skip_group(with, name, task);
-  for (const auto next : known.downstream.at(task.definition)) {
-    const task_name successor{name.job, name.run, known.job.tasks[next].name};
-    auto& record = task_in(with, successor);
-    if (!counts_upstream(record)) continue;
-    record.upstream.add(task.state);
-    reconsider(with, successor, record);
-  }
-}
-
-/// Keeps the job's health in its trigger's record, which outlasts the history.
-void note_job_outcome(trigger_record& trigger, const std::string& name, const run_record& run) {
-  if (run.state == run_state::succeeded) trigger.last_success = run.ended;
-  // A run from a clock that was ahead must not hide the runs that came after it.
-  if (run.begun < trigger.newest_begun && trigger.newest_begun <= run.ended) return;
-  trigger.newest_finished = name;
-  trigger.newest_begun = run.begun;
-  trigger.failing = run.state == run_state::failed;
-}
-
-void tell_run(book& with, const task_name& name, const task_record& task) {
-  auto& run = *with.run(name.job, name.run);
-  ++run.over;
-  if (task.state == task_state::dead) ++run.failed;
-  // A group also dies again of items that were dead before the repair.
-  if (task.state == task_state::dead && task.why != reason::upstream_rule) run.announced = false;
-  if (task.state == task_state::cancelled) ++run.cancelled;
-  end_run_if_over(with, name.job, name.run);
-}
-
 }  // namespace
-
-void end_run_if_over(book& with, const std::string& job, const std::string& name) {
-  auto& run = *with.run(job, name);
-  if (run.over < run.tasks || run.state != run_state::active) return;
-  if (with.bulk(job, name) != nullptr) return;
-  run.ended = with.now();
-  run.waiting = false;
-  run.state = run.failed > 0      ? run_state::failed
-              : run.cancelled > 0 ? run_state::cancelled
-                                  : run_state::succeeded;
-  auto& seen = with.seen;
-  const bool is_new_failure = run.state == run_state::failed && !run.announced;
-  if (is_new_failure) ++seen.runs_failed;
-  if (run.state == run_state::succeeded) ++seen.runs_succeeded;
-  if (run.state == run_state::cancelled) ++seen.runs_cancelled;
-  note_job_outcome(trigger_of(with, job), name, run);
-  check_promise(with, job, name, run);
-  if (is_new_failure) announce_failure(with, job, name);
-  run_ended(with, job, name);
-}
 
 task_name item_name(const task_name& group, std::uint32_t number) {
   return {group.job, group.run, group.task + "~" + std::to_string(number)};
@@ -290,14 +218,29 @@ std::size_t most_item_bytes_of(book& with, const task_name& name) {
   return most_bytes_made / std::max<std::size_t>(static_cast<std::size_t>(groups), 1);
 }
 
-void settle(book& with) {
-  while (!with.ended.empty()) {
-    const auto name = with.ended.front();
-    with.ended.pop_front();
-    if (is_being_deleted(with, name.job, name.run)) continue;
-    auto& task = task_in(with, name);
-    tell_successors(with, name, task);
-    tell_run(with, name, task);
+task_record& task_in(book& with, const task_name& name) {
+  auto* task = with.task(name);
+  if (task == nullptr) refuse_unreadable(with.paths().task(name));
+  return *task;
+}
+
+void tell_successors(book& with, const task_name& name, task_record& task) {
+  const auto& run = *with.run(name.job, name.run);
+  const auto& known = with.definition(name.job, run.revision);
+  if (const auto group = group_of(name)) {
+    auto& many = task_in(with, *group);
+    if (!many.expanded) return;  // skipped together with the group
+    many.upstream.add(task.state);
+    judge_group(with, *group, many);
+    return;
+  }
+  if (!task.expanded) skip_group(with, name, task);
+  for (const auto next : known.downstream.at(task.definition)) {
+    const task_name successor{name.job, name.run, known.job.tasks[next].name};
+    auto& record = task_in(with, successor);
+    if (!counts_upstream(record)) continue;
+    record.upstream.add(task.state);
+    reconsider(with, successor, record);
   }
 }
 

@@ -5,14 +5,6 @@
 
 namespace scheduler {
 
-/// Tells the successors and the run of every task in `book::ended`, in the same transaction as
-/// their ends: successors become READY, SCHEDULED or SKIPPED, the run ends with its last task, and
-/// makes room for what waits behind it.
-void settle(book& with);
-
-/// Ends an active run if all its tasks have ended and it has no bulk operation.
-void end_run_if_over(book& with, const std::string& job, const std::string& name);
-
 /// Whether `task.upstream` follows the upstream tasks. An expanded group counts its items there. A
 /// succeeded task counts anew when it is repeated, so that its result is not rewritten meanwhile.
 inline bool counts_upstream(const task_record& task) {
@@ -59,5 +51,11 @@ inline constexpr std::size_t most_tasks_of_run = 10'000;
 std::size_t most_items_of(book& with, const task_name& name, const task_record& task);
 /// The same in bytes, of all items together.
 std::size_t most_item_bytes_of(book& with, const task_name& name);
+
+/// Returns a task that its run must have. Refuses the decision if it is missing.
+task_record& task_in(book& with, const task_name& name);
+
+/// Counts a task that has ended in its group or its successors, and releases or skips them.
+void tell_successors(book& with, const task_name& name, task_record& task);
 
 }  // namespace scheduler

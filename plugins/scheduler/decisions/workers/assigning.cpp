@@ -10,7 +10,6 @@
 #include "core/assignment/assignment.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/ready_index.hpp"
-#include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/placing.hpp"
 #include "decisions/workers/roster.hpp"

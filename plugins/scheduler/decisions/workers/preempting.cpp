@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "decisions/nodes/ready_index.hpp"
-#include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/roster.hpp"
 

@@ -4,9 +4,10 @@
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/runs/repair.hpp"
+#include "decisions/sources/events.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
-#include "decisions/workers/watching.hpp"
+#include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {
 
@@ -178,7 +179,7 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
     if (!task->stale) make_items(with, name, items);
     move(with, name, *task, task_state::succeeded, reason::completed);
   }
-  settle(with);
+  handle_events(with);
   // Quotas see the records only at the end of the decision, so a batch that may fill one ends here.
   if (problem.empty() && needs_quota(result, items) &&
       !with.tree().has_room(with.paths().job(name.job), with.copied))
@@ -195,7 +196,7 @@ hearing fail(book& with, const task_name& name, const claim& by, std::string_vie
   if (task == nullptr) return hearing::stale;
   fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,
            error_class, message);
-  settle(with);
+  handle_events(with);
   return hearing::accepted;
 }
 
@@ -213,7 +214,7 @@ hearing give_up(book& with, const task_name& name, const claim& by) {
     fail_now(with, name, *task, reason::attempt_failed, "given-up",
              "the worker aborted the task; look for the cause in the worker's output");
   }
-  settle(with);
+  handle_events(with);
   return hearing::accepted;
 }
 

@@ -8,10 +8,11 @@
 #include "core/runs/attempt.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/chunked_list.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
-#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/events.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -116,7 +117,6 @@ void ring_entry(book& with, const std::string& entry) {
   const auto owner = owner_of(troupe::base_name(entry));
   if (owner.task) {
     ring_task(with, *owner.task, entry);
-    settle(with);
   } else if (owner.run) {
     ring_run(with, *owner.run, entry);
   } else if (owner.job && with.trigger(*owner.job) != nullptr &&
@@ -129,11 +129,6 @@ void ring_entry(book& with, const std::string& entry) {
 
 }  // namespace
 
-bool is_there(book& with, const std::string& worker) {
-  const auto facts = with.tree().node(with.paths().worker(worker));
-  return facts && facts->stat.ephemeral_owner && with.tree().is_open(facts->stat.ephemeral_owner);
-}
-
 tick_reply tick(book& with, std::size_t most) {
   tick_reply reply;
   for (const auto& entry : due_timers(with, most)) {
@@ -142,6 +137,7 @@ tick_reply tick(book& with, std::size_t most) {
     with.subject = entry;
     on_behalf_of(entry, [&] {
       ring_entry(with, entry);
+      handle_events(with);
       if (most > 1) return;
       // It is alone, so whatever else is too much for the decision is its doing as well.
       with.commit();
@@ -184,7 +180,7 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
     }
   }
   reply.spent = entries.size() + read + cost_of_losing * reply.handled;
-  settle(with);
+  handle_events(with);
   clear_away(with, worker);
   return reply;
 }

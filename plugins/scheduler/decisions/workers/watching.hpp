@@ -45,7 +45,4 @@ void end_earlier_registration(book& with, const std::string& worker, std::string
 /// sentence for the log.
 std::optional<std::string> greet(book& with, const std::string& worker);
 
-/// Whether a worker has a node, whose session is open.
-bool is_there(book& with, const std::string& worker);
-
 }  // namespace scheduler

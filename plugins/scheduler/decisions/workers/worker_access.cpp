@@ -62,4 +62,9 @@ std::shared_ptr<const job_filter> filter_of(book& with, const std::string& worke
   return std::make_shared<const job_filter>(std::move(filter));
 }
 
+bool is_there(book& with, const std::string& worker) {
+  const auto facts = with.tree().node(with.paths().worker(worker));
+  return facts && facts->stat.ephemeral_owner && with.tree().is_open(facts->stat.ephemeral_owner);
+}
+
 }  // namespace scheduler

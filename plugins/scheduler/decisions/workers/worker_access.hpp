@@ -17,4 +17,7 @@ std::shared_ptr<const job_filter> filter_of(book& with, const std::string& worke
                                             troupe::session_id session,
                                             const worker_record& settings);
 
+/// Whether a worker has a node, whose session is open.
+bool is_there(book& with, const std::string& worker);
+
 }  // namespace scheduler

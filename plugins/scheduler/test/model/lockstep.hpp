@@ -8,10 +8,12 @@
 #include <set>
 
 #include "comparison.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/restored_workers.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
+#include "decisions/runs/ending.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "decisions/workers/restoring.hpp"

@@ -1,0 +1,15 @@
+/// Handles the events that the lower layers leave in the transaction context.
+#pragma once
+
+
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+/// Handles all of `book::events`. Call it after each step of a decision that has several.
+void handle_events(book& with);
+
+/// Handles the events, and writes the changed records. Every decision that writes ends with it.
+void finish_decision(book& with);
+
+}  // namespace scheduler
