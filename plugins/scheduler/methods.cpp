@@ -108,7 +108,7 @@ void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
   const auto job = job_param(params);
   const auto reply =
       request_run(in.with, {job, string_of(params.getKey()), string_of(params.getParameters()),
-                            params.getNow(), calling_user(in)});
+                            params.getNow(), calling_user(in), params.getPriority()});
   results.setRun(text_of(reply.run));
   results.setBegun(reply.begun);
   results.setReusedKey(reply.reused_key);

@@ -42,7 +42,8 @@ struct offered_step {
 struct inbox_news {
   std::multiset<std::string> listed = {};          ///< By `poll`.
   std::vector<std::string> ended = {}, next = {};  ///< By `report`.
-  bool may_be_retry = false;  ///< The reply to an earlier report may have been lost.
+  bool may_be_retry = false;   ///< The reply to an earlier report may have been lost.
+  bool has_cancelled = false;  ///< `poll` has listed an assignment that has to stop.
 };
 
 /// The first argument of a handler.

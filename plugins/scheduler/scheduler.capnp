@@ -69,8 +69,8 @@ interface Scheduler {
 
   poll @7 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, known :List(Text))
        -> (assignments :List(Assignment)) $Recipe.needsSession;
-  # Returns all assignments of the worker, as soon as their names differ from `known` or the wait
-  # times out.
+  # Returns all assignments of the worker, as soon as their names differ from `known`, one of them
+  # is cancelled, or the wait times out.
 
   report @8 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, reports :List(Report))
          -> (hearings :List(Hearing) $Recipe.jsonName("replies"),
@@ -513,6 +513,15 @@ struct TriggerRecord {
   fenceEpoch @24 :UInt32;       # The upper 32 bits of `fence`.
   lostUntil @25 :Int64;         # The end of the newest lost interval; for a job, as of its backfill.
   held @26 :List(Int64);        # Fire times of a lost interval that wait for an operator.
+  indexedExecuting @27 :UInt32; # The active runs that are in the job's index, and not in `active`.
+  indexedWaiting @28 :UInt32;
+  stops @29 :List(Stop);        # In the parent znode: attempts of deleted runs that may still execute.
+
+  struct Stop {
+    job @0 :Text;               # The hash of the job's name.
+    attempt @1 :Text;           # The hash of the assignment, worker and fence; empty for several.
+    until @2 :Int64;            # The end of `cancel_grace`; elapsed time.
+  }
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first

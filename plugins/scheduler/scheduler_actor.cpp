@@ -2,6 +2,7 @@
 
 #include "alerts.hpp"
 #include "decisions/calls/guard.hpp"
+#include "decisions/sources/events.hpp"
 #include "decisions/workers/restoring.hpp"
 #include "leader/leader_term.hpp"
 
@@ -24,7 +25,7 @@ scheduler_actor::scheduler_actor(caf::actor_config& config, troupe::sdk::reactor
     const settings common{paths, {}, {}};
     book with{tree, common, tree.next_zxid().value};
     auto next = handle_restore(with, restore, position);
-    finish_decision(with);
+    commit_decision(with);
     return next;
   });
   for (const auto& served : scheduler_methods()) {

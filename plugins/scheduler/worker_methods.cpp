@@ -131,6 +131,7 @@ void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
     const auto& [name, stored] = inbox[i];
     in.inbox.listed.insert(name);
     put_assignment(name, stored, list[i]);
+    if (list[i].getCancelled()) in.inbox.has_cancelled = true;
   }
 }
 

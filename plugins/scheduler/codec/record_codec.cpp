@@ -34,6 +34,17 @@ typename Root::Builder init_record(capnp::AnyPointer::Builder pointer, bool is_e
                      : pointer.initAsAnyStruct(data_words, pointers).as<Root>();
 }
 
+void put_index_and_stops(const trigger_record& record, wire::TriggerRecord::Builder root) {
+  root.setIndexedExecuting(record.indexed_executing);
+  root.setIndexedWaiting(record.indexed_waiting);
+  auto stops = root.initStops(static_cast<unsigned>(record.stops.size()));
+  for (unsigned i = 0; i < stops.size(); ++i) {
+    stops[i].setJob(text_of(record.stops[i].job));
+    stops[i].setAttempt(text_of(record.stops[i].attempt));
+    stops[i].setUntil(record.stops[i].until);
+  }
+}
+
 }  // namespace
 
 troupe::blob encode(const job_record& record) {
@@ -62,10 +73,13 @@ troupe::blob encode(const trigger_record& record) {
     const bool is_restored = fence.epoch() != 0 || record.lost_until != 0 || !record.held.empty();
     const bool is_newest =
         record.catching_up || record.backfill != backfill_options{} || record.stopping_until != 0;
-    auto root = is_newest ? init_record<wire::TriggerRecord>(pointer, is_restored, 14, 6)
-                          : init_record<wire::TriggerRecord>(pointer, is_restored,
-                                                             is_extended ? 13 : 5,
-                                                             is_extended ? 5 : 4);
+    const bool has_level_6 = record.active_count() > record.active.size() || !record.stops.empty();
+    const auto [words, pointers] = is_restored   ? std::pair{15U, 7U}
+                                   : is_newest   ? std::pair{14U, 6U}
+                                   : is_extended ? std::pair{13U, 5U}
+                                                 : std::pair{5U, 4U};
+    auto root = init_record<wire::TriggerRecord>(pointer, has_level_6, words, pointers);
+    if (has_level_6) put_index_and_stops(record, root);
     root.setLast(record.last);
     root.setNext(record.next);
     put_texts(root.initActive(static_cast<unsigned>(record.active.size())), record.active);
@@ -128,6 +142,10 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.newest_begun = root.getNewestBegun();
     to.failing = root.getFailing();
     to.last_success = root.getLastSuccess();
+    to.indexed_executing = root.getIndexedExecuting();
+    to.indexed_waiting = root.getIndexedWaiting();
+    for (const auto stop : root.getStops())
+      to.stops.push_back({string_of(stop.getJob()), string_of(stop.getAttempt()), stop.getUntil()});
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();
     to.backfill = {root.getBackfillNow(), root.getBackfillForce(),

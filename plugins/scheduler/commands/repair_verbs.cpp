@@ -48,7 +48,7 @@ bool backfill_has_to_wait(const task_wish& wish, workplace& at) {
   if (wish.now || !job || job->overlap.policy == scheduler::overlap_policy::allow) return false;
   scheduler::trigger_record trigger;
   const auto node = at.with.read(get_data_op{wish.mount + "/triggers/" + wish.on.job});
-  if (!scheduler::decode(node.data.view(), trigger) || trigger.active.empty()) return false;
+  if (!scheduler::decode(node.data.view(), trigger) || trigger.active_count() == 0) return false;
   return std::ranges::any_of(at.with.server_facts(), [](const auto& fact) {
     return fact.first == "feature_level" && std::strtol(fact.second.c_str(), nullptr, 10) >= 5;
   });

@@ -6,6 +6,7 @@
 #include "codec/job_codec.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/sources/triggers.hpp"
@@ -105,6 +106,7 @@ work_done do_work(book& with, const work& what) {
     done.balanced = rebalance(with, what.balancing, what.balance_after).last_worker;
   }
   if (!what.compact.empty()) {
+    forget_expired_stops(with);
     auto compacted = compact(with, what.compact, with.elapsed() - what.keep, most_compacted,
                              what.compact_from, repair_window);
     done.compact_again = compacted.more;
@@ -112,7 +114,7 @@ work_done do_work(book& with, const work& what) {
     for (const auto& run : compacted.bulk_runs)
       done.bulk_runs.push_back({what.compact, run});
   }
-  finish_decision(with);
+  commit_decision(with);
   done.seen = std::move(with.seen);
   return done;
 }

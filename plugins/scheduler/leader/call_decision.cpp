@@ -4,6 +4,7 @@
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/calls/asked.hpp"
+#include "decisions/sources/events.hpp"
 
 namespace scheduler {
 namespace {
@@ -28,7 +29,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     } catch (const troupe::sdk::bad_call& wrong) {
       refuse(troupe::error_code::bad_arguments, wrong.what());
     }
-    finish_decision(with);
+    commit_decision(with);
     if (plan.adds_work && plan.object.folder == "jobs") {
       enforce_budget(with, plan.object.name);  // The tree now counts what the call adds.
       with.commit();

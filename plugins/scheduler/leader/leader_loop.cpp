@@ -5,7 +5,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "decisions/sources/triggers.hpp"
+#include "decisions/sources/stepping.hpp"
 
 namespace scheduler {
 namespace {

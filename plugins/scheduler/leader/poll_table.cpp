@@ -44,6 +44,7 @@ std::vector<poll_table::open_poll*> poll_table::polls_of(const std::string& work
 
 void poll_table::on_inbox_change(const mount_change& change) {
   const std::string worker{change.name};
+  notified_.erase(worker);
   for (auto* poll : polls_of(worker)) {
     if ((change.created || change.deleted) && reporting_.contains(worker))
       poll->deferred[std::string{change.rest}] = change.created;
@@ -90,7 +91,9 @@ void poll_table::on_read(std::uint64_t number, const call_outcome& outcome) {
   auto& poll = found->second;
   if (outcome.value != nullptr && outcome.value->inbox.listed == poll.known) {
     if (std::exchange(poll.state, poll_state::waiting) == poll_state::outdated) return read(poll);
-    if (!poll.is_expired) return;
+    const bool is_news = outcome.value->inbox.has_cancelled &&
+                         notified_.insert(poll.planned.plan.polling_worker).second;
+    if (!poll.is_expired && !is_news) return;
   }
   remove(number);
   if (outcome.value == nullptr) return term_.actor.refuse(number, outcome.error, outcome.why);

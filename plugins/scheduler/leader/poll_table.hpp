@@ -51,6 +51,9 @@ private:
   std::map<std::uint64_t, open_poll> polls_;
   std::set<std::pair<std::string, std::uint64_t>> by_worker_;  ///< An index of `polls_`.
   std::multiset<std::string> reporting_;  ///< The worker of each report in flight.
+  /// The workers that have received a cancellation since the last change of their inboxes. A
+  /// cancellation changes no name, so the `known` of a poll cannot show that.
+  std::set<std::string> notified_;
 };
 
 }  // namespace scheduler

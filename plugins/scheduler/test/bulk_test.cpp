@@ -9,6 +9,7 @@
 
 #include "begun.hpp"
 #include "decisions/calls/explaining.hpp"
+#include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/work.hpp"
 
 using namespace scheduler;
@@ -85,7 +86,7 @@ struct fanned_out : begun {
     // After a deletion, the job's own timer waits for the end of `cancel_grace`.
     decide([](book& with) {
       auto* trigger = with.trigger("j");
-      if (trigger != nullptr && trigger->stopping_until > with.elapsed())
+      if (trigger != nullptr && stopping_until(with, "j") > with.elapsed())
         arm(with, timer_of("j"), 0, trigger->timer);
     });
     for (const auto* folder : {"ready", "timers", "inbox/w"})

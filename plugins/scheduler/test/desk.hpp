@@ -37,10 +37,10 @@ public:
       scheduler::book with{on, common, ++decisions_};
       if constexpr (std::is_void_v<decltype(what(with))>) {
         what(with);
-        finish_decision(with);
+        commit_decision(with);
       } else {
         auto reply = what(with);
-        finish_decision(with);
+        commit_decision(with);
         return reply;
       }
     });

@@ -33,7 +33,7 @@ public:
       policed_tree view{on, policy};
       scheduler::book with{view, common, on.next_zxid().value};
       decision(with);
-      finish_decision(with);
+      commit_decision(with);
     });
     accesses += tree.stats.max_accesses;
     collect_changes();

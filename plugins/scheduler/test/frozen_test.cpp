@@ -170,6 +170,10 @@ void for_each_record(F f) {
   delayed.lost_until = 10;
   delayed.held = {11, 12};
   f("trigger-4", delayed);
+  delayed.indexed_executing = 13;
+  delayed.indexed_waiting = 14;
+  delayed.stops = {{"job", "attempt", 15}};
+  f("trigger-5", delayed);
   f("dropped-3",
     dropped_record{{{1, 2, 3, drop_reason::missed, "", false, false, 0, false, "", true, true}}});
   f("dropped-2",

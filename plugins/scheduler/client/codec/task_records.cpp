@@ -27,7 +27,9 @@ std::optional<job_state> job_state_in(std::string_view bytes) {
 
 std::optional<trigger_state> trigger_state_in(std::string_view bytes) {
   return made_of<wire::TriggerRecord, trigger_state>(bytes, [](auto from, trigger_state& to) {
-    to = {from.getLast(), from.getNext(), from.getActive().size(), from.getQueued().size()};
+    const auto indexed = from.getIndexedExecuting() + from.getIndexedWaiting();
+    to = {from.getLast(), from.getNext(), from.getActive().size() + indexed,
+          from.getQueued().size()};
   });
 }
 

@@ -57,4 +57,8 @@ struct overlap_rules {
   bool operator==(const overlap_rules&) const = default;
 };
 
+/// The largest `max_active`. A value above `max_listed_runs` needs feature level 6, and does not
+/// apply to backfills.
+inline constexpr std::uint32_t max_active_limit = 3'000, max_listed_runs = 100;
+
 }  // namespace scheduler

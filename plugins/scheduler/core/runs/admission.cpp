@@ -12,16 +12,23 @@ bool is_droppable(run_source source) {
          source == run_source::event;
 }
 
-admission apply_overlap(const overlap_rules& rules, const job_load& load, bool is_fire_time) {
+/// Whether every policy acts as `queue`.
+bool is_delayed(const job_load& load, const admission_request& request) {
+  return (load.catching_up && !request.is_overrun) || load.is_stopping || load.executes_backfill;
+}
+
+admission apply_overlap(const overlap_rules& rules, const job_load& load,
+                        const admission_request& request) {
+  const bool is_fire_time = request.source == run_source::fire_time;
   if (rules.policy == overlap_policy::allow) {
     if (load.active < rules.most_active) return admission::start;
     return is_fire_time ? admission::drop : admission::hold;
   }
   if (load.is_idle()) return admission::start;
-  if (rules.policy != overlap_policy::queue && !load.catching_up)
+  if (rules.policy != overlap_policy::queue && !is_delayed(load, request))
     return rules.policy == overlap_policy::forbid ? admission::drop : admission::replace;
   if (!is_fire_time) return admission::hold;
-  const auto limit = load.catching_up ? max_delayed_fire_times : rules.most_queued;
+  const auto limit = is_delayed(load, request) ? max_delayed_fire_times : rules.most_queued;
   return load.queued < limit ? admission::enqueue : admission::drop;
 }
 
@@ -38,13 +45,14 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
   case run_source::follows:
   case run_source::event:
     if (request.has_replaced) return in_turn(admission::start);
-    return apply_overlap(rules, load, request.source == run_source::fire_time);
+    return apply_overlap(rules, load, request);
   case run_source::failure:
     return is_at_limit ? admission::hold : in_turn(admission::hold);
   case run_source::manual:
     return is_at_limit ? admission::refuse : in_turn(admission::start);
   case run_source::backfill:
-    if (load.backfills >= std::min<std::size_t>(load.max_backfills, rules.most_active))
+    if (load.backfills >=
+        std::min<std::size_t>({load.max_backfills, rules.most_active, max_listed_runs}))
       return admission::hold;
     return in_turn(admission::hold);
   case run_source::repair:
@@ -54,14 +62,26 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
     break;
   case run_source::waiting_run:
     break;
+  case run_source::none:
+    return admission::hold;
   }
   return may_overlap || !load.is_executing() ? admission::start : admission::hold;
 }
 
+bool next_catching_up(const overlap_rules& rules, const job_load& load,
+                      const admission_request& request, admission verdict) {
+  if (request.source == run_source::none) return load.catching_up && !load.is_idle();
+  if (verdict == admission::enqueue) return is_delayed(load, request);
+  const bool takes_turn =
+      request.source == run_source::backfill && !request.now && verdict != admission::hold;
+  if ((takes_turn || request.from_backfill) && rules.policy != overlap_policy::allow) return true;
+  return load.catching_up && !request.is_overrun;
+}
+
 }  // namespace
 
-admission admit(const overlap_rules& rules, const job_load& load,
-                const admission_request& request) {
+admission_result admit(const overlap_rules& rules, const job_load& load,
+                       const admission_request& request) {
   TROUPE_CHECK(load.executing + load.waiting <= load.active + load.backfills,
                "a job's load counts a run twice");
   TROUPE_CHECK(!request.now || !is_droppable(request.source), "only an operator overrides overlap");
@@ -73,7 +93,7 @@ admission admit(const overlap_rules& rules, const job_load& load,
                    (verdict != admission::drop && verdict != admission::replace),
                "a run that has to wait its turn is dropped, or replaces another");
   TROUPE_CHECK(verdict != admission::wait || load.can_wait, "a run waits below feature level 5");
-  return verdict;
+  return {verdict, next_catching_up(rules, load, request, verdict)};
 }
 
 }  // namespace scheduler

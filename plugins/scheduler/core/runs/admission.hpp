@@ -18,6 +18,7 @@ enum class run_source : std::uint8_t {
   repair,       ///< A repair of a finished run.
   queued_time,  ///< A fire time that got `enqueue`, and is first in line.
   waiting_run,  ///< A run that got `wait`, and is first in line.
+  none,         ///< No source has a request that could start. The verdict is `hold`.
 };
 
 /// A job's unfinished runs and queued fire times.
@@ -30,6 +31,7 @@ struct job_load {
   bool catching_up = false;  ///< A backfill has delayed the job's other runs.
   bool can_wait = true;      ///< False while a leader of release 0.4 could strand a waiting run.
   bool is_stopping = false;  ///< Workers may still run the tasks of a deleted run.
+  bool executes_backfill = false;  ///< A backfill's run has the turn.
 
   [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
   [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }
@@ -47,13 +49,23 @@ enum class admission : std::uint8_t {
 
 struct admission_request {
   run_source source = run_source::manual;
-  bool now = false;           ///< An operator has overridden `overlap`.
-  bool has_replaced = false;  ///< The caller has acted on the answer `replace`.
+  bool now = false;            ///< An operator has overridden `overlap`.
+  bool has_replaced = false;   ///< The caller has acted on the answer `replace`.
+  bool from_backfill = false;  ///< The waiting run, or the followed run, belongs to a backfill.
+  /// A run outside a backfill has outlasted the whole period before this fire time. The job then
+  /// overlaps by itself, and its queue would never drain.
+  bool is_overrun = false;
+};
+
+struct admission_result {
+  admission verdict = admission::hold;
+  bool catching_up = false;  ///< The next value of `job_load::catching_up`.
 };
 
 /// The limit of queued fire times while a job catches up.
 inline constexpr std::size_t max_delayed_fire_times = 1'000;
 
-admission admit(const overlap_rules& rules, const job_load& load, const admission_request& request);
+admission_result admit(const overlap_rules& rules, const job_load& load,
+                       const admission_request& request);
 
 }  // namespace scheduler

@@ -51,4 +51,9 @@ duration pause_after_return(const task_record& task, const retry_rules& rules) n
 /// min(longest, backoff · growth^(attempt - 1)).
 duration backoff(const retry_rules& rules, std::uint32_t attempt) noexcept;
 
+/// Whether the task's attempt has timed out, and its worker has yet to confirm the stop.
+inline bool is_timing_out(const task_record& task) noexcept {
+  return task.state == task_state::cancelling && is_timeout(task.why);
+}
+
 }  // namespace scheduler

@@ -119,9 +119,9 @@ std::string problem_of(const job_definition& job) {
     if (!is_length(length))
       return "it has a duration that is negative or over ten years; write 0 to ten years";
   if (job.misfire.most_missed > 100) return "max_missed is above the limit of 100; lower it";
-  if (job.overlap.most_active == 0 || job.overlap.most_active > 100 ||
+  if (job.overlap.most_active == 0 || job.overlap.most_active > max_active_limit ||
       job.overlap.most_queued > 100) {
-    return "max_active must be 1 to 100, and max_queued 0 to 100";
+    return "max_active must be 1 to 3000, and max_queued 0 to 100";
   }
   if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660; lower it";
   if (job.follows.size() > most_followed) {

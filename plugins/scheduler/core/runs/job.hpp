@@ -157,4 +157,7 @@ troupe::result<bool> check_job(const job_definition& job);
 /// that pass, and what they stored is still read.
 troupe::result<bool> check_new_job(const job_definition& job);
 
+/// The priority of a run whose tasks keep those of their definitions.
+inline constexpr std::int32_t no_priority = -1;
+
 }  // namespace scheduler

@@ -84,6 +84,12 @@ constexpr edge allowed[] = {
     {s::cancelling, s::cancelled, r::cancel_forced},
     {s::cancelling, s::cancelled, r::worker_gone},
     {s::cancelling, s::succeeded, r::completed},
+    // Timeouts, which take effect when the worker has stopped
+    {s::running, s::cancelling, r::start_to_close_timeout},
+    {s::running, s::cancelling, r::schedule_to_close_timeout},
+    {s::assigned, s::cancelling, r::schedule_to_close_timeout},
+    {s::cancelling, s::failed, r::start_to_close_timeout},
+    {s::cancelling, s::dead, r::schedule_to_close_timeout},
     // Decided by somebody
     {s::blocked, s::skipped, r::skip_requested},
     {s::scheduled, s::skipped, r::skip_requested},

@@ -95,4 +95,9 @@ constexpr bool is_held(task_state state) noexcept {
          state == task_state::lost || state == task_state::cancelling;
 }
 
+/// Whether the reason is the task's `timeout` or `total_timeout`.
+constexpr bool is_timeout(reason why) noexcept {
+  return why == reason::start_to_close_timeout || why == reason::schedule_to_close_timeout;
+}
+
 }  // namespace scheduler

@@ -138,4 +138,16 @@ std::string layout::once(std::string_view name) const { return joined({root_, "o
 
 std::string layout::history(std::string_view job) const { return joined({root_, "history", job}); }
 
+timer_owner owner_of(std::string_view entry) {
+  timer_owner owner;
+  if (entry.starts_with("t.")) owner.task = task_of(entry.substr(2));
+  if (entry.starts_with("r.")) {
+    const auto dot = entry.find('.', 2);
+    const auto run = dot == entry.npos ? std::string_view{} : entry.substr(dot + 1);
+    if (is_run(run)) owner.run = {std::string{entry.substr(2, dot - 2)}, std::string{run}};
+  }
+  if (entry.starts_with("j.") && is_name(entry.substr(2))) owner.job = entry.substr(2);
+  return owner;
+}
+
 }  // namespace scheduler

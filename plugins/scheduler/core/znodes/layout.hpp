@@ -5,6 +5,9 @@
 ///           /triggers                        the fence with which new jobs begin; lost fire times
 ///           /triggers/<job>                  when it is due, which runs are active
 ///           /triggers/<job>/dropped          instants that became no runs
+///           /triggers/<job>/executing/<run>  an index of active runs, if max_active exceeds 100
+///           /triggers/<job>/waiting/<run>    the same; its data is the run's ticket
+///           /triggers/<job>/line/<ticket>    the waiting runs in the order of their arrival
 ///           /runs/<job>/<run>                a run
 ///           /runs/<job>/<run>/<task>         a task
 ///           /runs/<job>/<run>/~params        what the run was given
@@ -97,5 +100,15 @@ public:
 private:
   std::string root_;
 };
+
+/// Whose entry it is: exactly one of them.
+struct timer_owner {
+  std::optional<task_name> task;
+  std::optional<run_name> run;
+  std::optional<std::string> job;
+};
+
+/// Nobody's, for other texts.
+timer_owner owner_of(std::string_view entry);
 
 }  // namespace scheduler

@@ -40,6 +40,15 @@ struct backfill_options {
   bool operator==(const backfill_options&) const = default;
 };
 
+/// An attempt of a deleted run that its worker may still execute. The names are hashes, because all
+/// jobs share the znode.
+struct unconfirmed_stop {
+  std::string job;
+  std::string attempt;  ///< Empty if it stands for several attempts, which no report confirms.
+  instant until = 0;    ///< The end of `cancel_grace`, in elapsed time.
+  bool operator==(const unconfirmed_stop&) const = default;
+};
+
 /// triggers/<job>: when it is due, and which of its runs are not over.
 struct trigger_record {
   instant last = 0;                 ///< the newest instant that was dealt with
@@ -61,11 +70,18 @@ struct trigger_record {
   instant last_success = 0;          ///< When a run last ended with success.
   bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
   backfill_options backfill = {};
-  instant stopping_until = 0;  ///< Workers may still run a deleted run's tasks; elapsed time.
+  instant stopping_until = 0;  ///< The end of the job's `stops`, for a leader of release 0.5.
   /// In the parent znode: the end of the newest lost interval. In a job's znode: the parent's
   /// value when the job's newest backfill began.
   instant lost_until = 0;
   std::vector<instant> held = {};  ///< Fire times that may have run in a lost interval; ascending.
+  /// The active runs that are in the job's index, and not in `active`. They need level 6.
+  std::uint32_t indexed_executing = 0, indexed_waiting = 0;
+  std::vector<unconfirmed_stop> stops = {};  ///< Only in the parent znode.
+
+  [[nodiscard]] std::size_t active_count() const noexcept {
+    return active.size() + indexed_executing + indexed_waiting;
+  }
   bool operator==(const trigger_record&) const = default;
 };
 

@@ -304,7 +304,7 @@ std::size_t estimate_history(book& with, const std::string& job) {
 
 std::size_t estimate_finished_runs(book& with, const std::string& job) {
   const auto parent = with.paths().runs(job);
-  const auto count = children_count(with, parent), active = trigger_of(with, job).active.size();
+  const auto count = children_count(with, parent), active = trigger_of(with, job).active_count();
   if (count <= active) return 0;
   // The smallest sample, because an estimate that is too high would evict too early.
   auto run_bytes = SIZE_MAX;

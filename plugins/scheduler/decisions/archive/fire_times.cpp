@@ -35,12 +35,12 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
   const auto run = what.run.empty() ? run_of(what.last) : what.run;
   const std::string subject = what.run.empty() ? "the fire time" : "the event or followed run";
   const std::string advice =
-      what.restored ? "; if it has not run, start it with `troupe tasks backfill --force`"
+      what.restored   ? "; if it has not run, start it with `troupe tasks backfill --force`"
       : what.repeated ? "; check that run, and start another with `troupe tasks run` if needed"
                       : "; to avoid this, change the settings in parentheses";
   if (remember(record, std::move(what))) {
-    with.seen.notices.push_back({"scheduler_instant_dropped", job, run, "",
-                                 subject + " started no run: " + why + advice});
+    with.seen.notices.push_back(
+        {"scheduler_instant_dropped", job, run, "", subject + " started no run: " + why + advice});
   }
 }
 

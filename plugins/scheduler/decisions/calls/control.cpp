@@ -4,8 +4,10 @@
 
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/sources/events.hpp"
+#include "decisions/sources/jobs.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/stopping.hpp"
 #include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
@@ -141,7 +143,7 @@ void resume_task(book& with, const task_name& name) {
 
 void cancel_task(book& with, const task_name& name) {
   auto& task = existing(with, name);
-  cancel(with, name, task, reason::cancel_requested);
+  stop_task(with, name, task, reason::cancel_requested);
   if (task.expanded) cancel_items(with, name, task);
   handle_events(with);
 }
@@ -164,11 +166,7 @@ void mark_success(book& with, const task_name& name, const rerun_options& option
 }
 
 void set_priority(book& with, const task_name& name, std::int32_t priority) {
-  if (priority < least_priority || priority > most_priority) {
-    refuse(error_code::bad_arguments,
-           "the priority " + std::to_string(priority) +
-               " is invalid; write 0 (lowest) to 9 (highest)");
-  }
+  check_priority(priority);
   auto& task = existing(with, name);
   change_priority(with, name, task, priority);
   for (std::uint32_t i = 0; i < task.items; ++i) {

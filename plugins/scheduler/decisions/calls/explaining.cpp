@@ -102,7 +102,7 @@ std::string explain_job(book& with, const std::string& job) {
   auto text = "job " + job + (with.job(job)->paused ? " paused" : "") +
               " last=" + (newest.empty() ? "-" : run_of(newest.front().due)) +
               " next=" + (trigger.next == 0 ? "-" : run_of(trigger.next)) +
-              " active=" + std::to_string(trigger.active.size()) +
+              " active=" + std::to_string(trigger.active_count()) +
               " queued=" + std::to_string(trigger.queued.size()) +
               (trigger.backfill_from == 0 ? "" : " backfill=" + run_of(trigger.backfill_from)) +
               "\n";

@@ -136,7 +136,8 @@ bool nodes_guard::is_broken(troupe::tree_view& tree, std::string_view path) cons
   const bool second = !first && rest.empty();
   if (folder == "jobs") return first ? !decodes<job_record>(bytes) : !decode_job(bytes);
   if (folder == "triggers") {
-    return first ? !decodes<trigger_record>(bytes) : !decodes<dropped_record>(bytes);
+    if (first) return !decodes<trigger_record>(bytes);
+    return second && path.ends_with("/dropped") && !decodes<dropped_record>(bytes);
   }
   if (folder == "runs" && troupe::base_name(path) == bulk_znode)
     return !decodes<bulk_record>(bytes);
@@ -194,7 +195,11 @@ std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_
   const auto facts = tree.node(path);  // goes with the right to the task
   if (!facts) return false;
   const auto told = read_assignment(facts->data.view());
-  return told && told->fence == token.value;
+  if (!told || told->fence != token.value) return false;
+  // An attempt that has timed out keeps its assignment only until it has stopped.
+  const auto stored = told->cancelled ? tree.node(paths_.task(told->task)) : std::nullopt;
+  task_record task;
+  return !stored || !decode(stored->data.view(), task) || !is_timeout(task.why);
 }
 
 bool nodes_guard::receive(troupe::decision_tree& tree,

@@ -69,7 +69,7 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
       job, false, record.paused, record.revision, definition.schedule, definition.zone};
   status.tasks = static_cast<std::uint32_t>(definition.tasks.size());
   if (const auto* const trigger = with.trigger(job)) {
-    status.active_runs = static_cast<std::uint32_t>(trigger->active.size());
+    status.active_runs = static_cast<std::uint32_t>(trigger->active_count());
     status.next = trigger->next;
     status.failing = trigger->failing;
     status.last_success = trigger->last_success;

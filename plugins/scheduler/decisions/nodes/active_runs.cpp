@@ -1,12 +1,144 @@
 #include "decisions/nodes/active_runs.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cstdio>
 
 #include <troupe/base/check.hpp>
 
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/unconfirmed_stops.hpp"
 
 namespace scheduler {
+namespace {
+
+/// One of the znodes below a job's trigger whose children stand for runs.
+class run_index {
+public:
+  run_index(book& with, const std::string& job, const char* name)
+      : with_(with), path_(with.paths().trigger(job) + "/" + name) {}
+
+  void insert(const std::string& name, const std::string& data = {}) {
+    if (!with_.tree().node(path_)) {
+      with_.commit();  // This decision may have added the trigger.
+      create_node(with_.tree(), path_, {});
+    }
+    create_node(with_.tree(), path_ + "/" + name, troupe::blob{data});
+    with_.index_heads.erase(path_);
+  }
+
+  /// Returns the entry's data, or nothing if there was no such entry.
+  std::optional<std::string> erase(const std::string& name) {
+    const auto path = path_ + "/" + name;
+    const auto entry = with_.tree().node(path);
+    if (!entry) return std::nullopt;
+    must(with_.tree().remove(path, troupe::any_version), "remove", path);
+    with_.index_heads.erase(path_);
+    return std::string{entry->data.view()};
+  }
+
+  std::vector<std::string> first(std::size_t count) {
+    return count == 0 ? std::vector<std::string>{} : with_.tree().children_after(path_, {}, count);
+  }
+
+  /// Refuses the decision if the index is empty.
+  const std::string& head() {
+    auto& name = with_.index_heads[path_];
+    if (!name.empty()) return name;
+    const auto names = first(1);
+    if (names.empty()) refuse_unreadable(path_);
+    return name = names.front();
+  }
+
+private:
+  book& with_;
+  const std::string path_;
+};
+
+/// Tickets sort in the order of their issue, and end with a dot and the run's name.
+std::string line_ticket(troupe::zxid issued, std::uint32_t position, const std::string& run) {
+  std::array<char, 32> order{};
+  std::snprintf(order.data(), order.size(), "%016llx%04x.",
+                static_cast<unsigned long long>(issued.value), position);
+  return order.data() + run;
+}
+
+void index_as_executing(book& with, const std::string& job, const std::string& run) {
+  run_index{with, job, "executing"}.insert(run);
+  ++trigger_of(with, job).indexed_executing;
+}
+
+/// Returns false if the index does not have the run as a waiting one.
+bool leave_line(book& with, const std::string& job, const std::string& run) {
+  auto& count = trigger_of(with, job).indexed_waiting;
+  const auto ticket = count == 0 ? std::nullopt : run_index{with, job, "waiting"}.erase(run);
+  if (!ticket) return false;
+  run_index{with, job, "line"}.erase(*ticket);
+  --count;
+  return true;
+}
+
+void count_indexed_runs(book& with, const std::string& job, job_line& line) {
+  const auto& trigger = trigger_of(with, job);
+  auto& load = line.load;
+  load.active += trigger.indexed_executing + trigger.indexed_waiting;
+  load.executing += trigger.indexed_executing;
+  if (trigger.indexed_executing > 0) line.last_executing = run_index{with, job, "executing"}.head();
+  if (trigger.indexed_waiting == 0) return;
+  auto name = run_index{with, job, "line"}.head();
+  name.erase(0, name.find('.') + 1);
+  const auto* run = readable_run(with, job, name);
+  if (run == nullptr) {
+    ++load.executing;
+    line.last_executing = name;
+    return;
+  }
+  if (!run->waiting) refuse_unreadable(with.paths().run(job, name));
+  if (load.waiting == 0 ||
+      turn_time(with, *run) < turn_time(with, *with.run(job, line.first_waiting)))
+    line.first_waiting = name;
+  load.waiting += trigger.indexed_waiting;
+}
+
+}  // namespace
+
+void add_active_run(book& with, const std::string& job, const std::string& run) {
+  auto& trigger = trigger_of(with, job);
+  const auto& record = *with.run(job, run);
+  TROUPE_CHECK(record.state == run_state::active, "a finished run is counted as active");
+  if (record.cause == run_cause::backfill ||
+      newest_definition(with, job).overlap.most_active <= max_listed_runs)
+    return trigger.active.push_back(run);
+  with.looked_back += 10;  // A source then leaves its further requests to the next decision.
+  if (!record.waiting) return index_as_executing(with, job, run);
+  const auto ticket = line_ticket(with.tree().next_zxid(), trigger.indexed_waiting++, run);
+  run_index{with, job, "waiting"}.insert(run, ticket);
+  run_index{with, job, "line"}.insert(ticket);
+}
+
+void remove_active_run(book& with, const std::string& job, const std::string& run) {
+  auto& trigger = trigger_of(with, job);
+  if (std::erase(trigger.active, run) > 0 || leave_line(with, job, run)) return;
+  if (trigger.indexed_executing > 0 && run_index{with, job, "executing"}.erase(run))
+    --trigger.indexed_executing;
+}
+
+void note_released(book& with, const std::string& job, const std::string& run) {
+  if (leave_line(with, job, run)) index_as_executing(with, job, run);
+}
+
+std::vector<std::string> active_runs(book& with, const std::string& job,
+                                     std::uint32_t max_indexed) {
+  const auto& trigger = trigger_of(with, job);
+  auto runs = trigger.active;
+  for (const auto& [index, count] : {std::pair{"waiting", trigger.indexed_waiting},
+                                     std::pair{"executing", trigger.indexed_executing}}) {
+    const auto names = run_index{with, job, index}.first(std::min(count, max_indexed));
+    runs.insert(runs.end(), names.begin(), names.end());
+    with.looked_back += 2 * names.size();
+  }
+  return runs;
+}
 
 const run_record* readable_run(book& with, const std::string& job, const std::string& run) {
   return with.aside().has_run(with.paths(), job, run) ? nullptr : with.run(job, run);
@@ -23,8 +155,8 @@ job_line line_of_job(book& with, const std::string& job) {
   auto& load = line.load;
   load.queued = trigger.queued.size();
   load.max_backfills = trigger.backfill_active;
-  load.is_stopping = trigger.stopping_until > with.elapsed();
-  load.catching_up = trigger.catching_up || load.is_stopping;
+  load.is_stopping = stopping_until(with, job) > with.elapsed();
+  load.catching_up = trigger.catching_up;
   load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);
@@ -35,9 +167,10 @@ job_line line_of_job(book& with, const std::string& job) {
     } else if (run == nullptr || !run->overlaps) {
       ++load.executing;
       line.last_executing = name;
-      load.catching_up = load.catching_up || is_backfill;
+      load.executes_backfill = load.executes_backfill || is_backfill;
     }
   }
+  count_indexed_runs(with, job, line);
   return line;
 }
 
@@ -47,7 +180,7 @@ std::string waiting_reason(book& with, const std::string& job, const std::string
   const auto line = line_of_job(with, job);
   if (line.load.executing > 0)
     return "run " + line.last_executing + " is active, and the job's runs must not overlap";
-  if (line.load.is_stopping) return "workers have until cancel_grace to stop a deleted run";
+  if (line.load.is_stopping) return "a worker is stopping a deleted run, for at most cancel_grace";
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
   return "the job's runs start one at a time, in the order of their requests";
 }

@@ -1,4 +1,8 @@
 /// A job's unfinished runs, and what they mean for the admission of another one.
+///
+/// The job's trigger lists them. If `max_active` exceeds `max_listed_runs`, the runs outside a
+/// backfill are in an index instead (layout.hpp), so that admission reads only the trigger's
+/// counts.
 #pragma once
 
 #include <string>
@@ -8,6 +12,20 @@
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
+
+/// Adds a run that has just become active.
+void add_active_run(book& with, const std::string& job, const std::string& run);
+
+/// Does nothing if the run is not active. The run's record may be corrupt or gone.
+void remove_active_run(book& with, const std::string& job, const std::string& run);
+
+/// Notes that a run has stopped waiting.
+void note_released(book& with, const std::string& job, const std::string& run);
+
+/// The listed runs, and up to `max_indexed` of the executing and of the waiting runs in the index.
+/// Adds the cost of reading those to `book::looked_back`.
+std::vector<std::string> active_runs(book& with, const std::string& job,
+                                     std::uint32_t max_indexed = UINT32_MAX);
 
 struct job_line {
   overlap_rules rules;

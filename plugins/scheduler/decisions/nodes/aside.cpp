@@ -4,8 +4,6 @@
 
 #include <troupe/base/decision.hpp>
 
-#include "decisions/nodes/timers.hpp"
-
 namespace scheduler {
 
 namespace {

@@ -48,8 +48,7 @@ const trigger_record& book::mount_trigger() {
 }
 
 void book::set_mount_trigger(trigger_record record) {
-  const auto path = paths().folder("triggers");
-  must(tree_.set_data(path, encode(record), troupe::any_version), "set", path);
+  is_mount_trigger_changed_ = true;
   mount_trigger_ = std::move(record);
 }
 
@@ -150,6 +149,10 @@ const task_definition& book::definition(const task_name& name, const task_record
 }
 
 void book::commit() {
+  if (std::exchange(is_mount_trigger_changed_, false)) {
+    const auto path = paths().folder("triggers");
+    must(tree_.set_data(path, encode(*mount_trigger_), troupe::any_version), "set", path);
+  }
   jobs_.commit(tree_);
   triggers_.commit(tree_);
   dropped_.commit(tree_);

@@ -74,7 +74,7 @@ struct tally {
   std::size_t unannounced = 0;  ///< Failed runs that did not reach their `on_failure`.
 };
 
-/// What a layer leaves for the layers above it. `finish_decision` handles all of it, so an event
+/// What a layer leaves for the layers above it. `commit_decision` handles all of it, so an event
 /// and its consequences share a transaction.
 struct decision_events {
   std::deque<task_name> blocked_tasks;  ///< A repair has voided their attempts.
@@ -121,7 +121,6 @@ public:
   holding_record* holding(std::string_view worker);
   /// The record in the znode `triggers`, whose `fence` and `lost_until` apply to all jobs.
   const trigger_record& mount_trigger();
-  /// Writes it at once.
   void set_mount_trigger(trigger_record record);
 
   /// Of a record that this decision has read or added.
@@ -174,6 +173,8 @@ public:
   std::string subject;
 
   decision_events events;
+  /// The first children of the indexes of active runs, by path, until such an index changes.
+  std::map<std::string, std::string> index_heads;
 
   /// Writes all records that have changed.
   void commit();
@@ -185,6 +186,7 @@ private:
   table<job_record> jobs_;
   table<trigger_record> triggers_;
   std::optional<trigger_record> mount_trigger_;
+  bool is_mount_trigger_changed_ = false;
   table<dropped_record> dropped_;
   table<run_record> runs_;
   table<bulk_record> bulks_;

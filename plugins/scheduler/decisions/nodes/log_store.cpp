@@ -8,7 +8,6 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/object_owners.hpp>
 
-
 namespace scheduler {
 namespace {
 

@@ -70,18 +70,6 @@ std::string timer_of(std::string_view job, std::string_view run) {
   return "r." + std::string{job} + "." + std::string{run};
 }
 
-timer_owner owner_of(std::string_view entry) {
-  timer_owner owner;
-  if (entry.starts_with("t.")) owner.task = task_of(entry.substr(2));
-  if (entry.starts_with("r.")) {
-    const auto dot = entry.find('.', 2);
-    const auto run = dot == entry.npos ? std::string_view{} : entry.substr(dot + 1);
-    if (is_run(run)) owner.run = {std::string{entry.substr(2, dot - 2)}, std::string{run}};
-  }
-  if (entry.starts_with("j.") && is_name(entry.substr(2))) owner.job = entry.substr(2);
-  return owner;
-}
-
 std::string scope_of_timer(const layout& paths, std::string_view path) {
   if (const auto job = owner_of(troupe::base_name(path)).job) return paths.trigger(*job);
   const auto run = scope_of(paths, path);

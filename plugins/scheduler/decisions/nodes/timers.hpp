@@ -20,14 +20,6 @@ std::string timer_of(const task_name& task);
 std::string timer_of(std::string_view job);
 /// The name of the entry of a run's promise.
 std::string timer_of(std::string_view job, std::string_view run);
-/// Whose entry it is: exactly one of them.
-struct timer_owner {
-  std::optional<task_name> task;
-  std::optional<run_name> run;
-  std::optional<std::string> job;
-};
-/// Nobody's, for other texts.
-timer_owner owner_of(std::string_view entry);
 /// Returns the scope whose quarantine postpones the entry at `path`, but not its owner's tasks.
 std::string scope_of_timer(const layout& paths, std::string_view path);
 

@@ -28,7 +28,7 @@ std::optional<run_source> next_in_line(book& with, const std::string& job, const
                             (queued.empty() || line.rules.policy == overlap_policy::allow ||
                              turn_time(with, *with.run(job, line.first_waiting)) < queued.front());
   const auto source = is_run_first ? run_source::waiting_run : run_source::queued_time;
-  if (admit(line.rules, line.load, {source}) != admission::start) return std::nullopt;
+  if (admit(line.rules, line.load, {source}).verdict != admission::start) return std::nullopt;
   return source;
 }
 
@@ -55,8 +55,7 @@ bool is_spared(const run_record& run) {
 
 /// Cancels the runs that `replace` does not spare. Returns false if that needs more decisions.
 bool replace_runs(book& with, const std::string& job) {
-  const auto active = trigger_of(with, job).active;  // A cancellation changes the list.
-  return std::ranges::all_of(active, [&](const std::string& name) {
+  return std::ranges::all_of(active_runs(with, job), [&](const std::string& name) {
     const auto* run = readable_run(with, job, name);
     if (run == nullptr || run->withdrawn || is_spared(*run) || is_being_deleted(with, job, name))
       return true;
@@ -77,13 +76,14 @@ run_cause cause_of(run_source source) {
   return is_event ? run_cause::event : run_cause::trigger;
 }
 
-void create_tasks(book& with, const std::string& job, const std::string& run,
+void create_tasks(book& with, const std::string& job, const run_offer& offer,
                   const job_definition& definition) {
+  const auto& run = offer.run;
   for (std::uint32_t i = 0; i < definition.tasks.size(); ++i) {
     const auto& defined = definition.tasks[i];
     auto& task = with.add_task({job, run, defined.name}, {});
     task.definition = i;
-    task.priority = defined.priority;
+    task.priority = offer.priority == no_priority ? defined.priority : offer.priority;
     task.fence = trigger_of(with, job).fence;
     task.upstream.total = static_cast<std::uint32_t>(defined.upstream.size());
     if (defined.shards > 0) make_shards(with, {job, run, defined.name}, task);
@@ -92,13 +92,6 @@ void create_tasks(book& with, const std::string& job, const std::string& run,
     const task_name name{job, run, defined.name};
     if (defined.upstream.empty()) reconsider(with, name, *with.task(name));
   }
-}
-
-/// A backfill that takes turns delays the job's other runs.
-void note_turn(book& with, const std::string& job, const run_record& run) {
-  if (run.cause == run_cause::backfill && !run.overlaps &&
-      newest_definition(with, job).overlap.policy != overlap_policy::allow)
-    trigger_of(with, job).catching_up = true;
 }
 
 void create_run(book& with, const std::string& job, const run_offer& offer, bool waits) {
@@ -114,15 +107,14 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   run.started_by = offer.user;
   with.begun_tasks += tasks_at_first(definition);
   with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
-  trigger_of(with, job).active.push_back(offer.run);
-  note_turn(with, job, run);
+  add_active_run(with, job, offer.run);
   const auto parameters = offer.parameters.empty() ? definition.parameters : offer.parameters;
   if (!parameters.empty()) {
     with.create_later(with.paths().run(job, offer.run) + "/~params", std::string{parameters});
     with.copied += parameters.size();
   }
   arm_promise(with, job, offer.run, run);
-  create_tasks(with, job, offer.run, definition);
+  create_tasks(with, job, offer, definition);
 }
 
 void note_overlap(book& with, const std::string& job, const run_offer& offer,
@@ -179,45 +171,57 @@ bool start_next_in_line(book& with, const std::string& job) {
   return true;
 }
 
+/// The only function that changes a job's `catching_up`.
+admission apply_admission(book& with, const std::string& job, const job_line& line,
+                          const admission_request& request) {
+  const auto result = admit(line.rules, line.load, request);
+  trigger_of(with, job).catching_up = result.catching_up;
+  return result.verdict;
+}
+
 }  // namespace
 
 admission offer_run(book& with, const std::string& job, const run_offer& offer) {
-  const auto line = line_of_job(with, job);
-  auto verdict = admit(line.rules, line.load, offer.request);
-  if (verdict == admission::drop) note_overlap(with, job, offer, line);
-  if (verdict == admission::enqueue) {
-    trigger_of(with, job).queued.push_back(offer.due);
-    trigger_of(with, job).catching_up = line.load.catching_up;
-  }
-  if (verdict != admission::start && verdict != admission::wait && verdict != admission::replace)
+  auto line = line_of_job(with, job);
+  const auto verdict = admit(line.rules, line.load, offer.request).verdict;
+  if (verdict != admission::start && verdict != admission::wait && verdict != admission::replace) {
+    apply_admission(with, job, line, offer.request);
+    if (verdict == admission::drop) note_overlap(with, job, offer, line);
+    if (verdict == admission::enqueue) trigger_of(with, job).queued.push_back(offer.due);
     return verdict;
+  }
   // The tree itself refuses a call for which it has no room.
   const auto room =
       offer.request.source == run_source::manual ? run_room::fits : room_for_run(with, job);
   if (room == run_room::later) return admission::hold;
   if (room == run_room::none) return miss_for_lack_of_room(with, job, offer);
+  auto request = offer.request;
   if (verdict == admission::replace) {
     if (!replace_runs(with, job) || room_for_run(with, job) != run_room::fits)
       return admission::hold;
-    verdict = admit(line.rules, line_of_job(with, job).load,
-                    {.source = offer.request.source, .has_replaced = true});
+    request.has_replaced = true;
+    line = line_of_job(with, job);
   }
-  create_run(with, job, offer, verdict == admission::wait);
-  return verdict;
+  const auto applied = apply_admission(with, job, line, request);
+  create_run(with, job, offer, applied == admission::wait);
+  return applied;
 }
 
 bool would_hold(book& with, const std::string& job, const admission_request& request) {
   const auto line = line_of_job(with, job);
-  return admit(line.rules, line.load, request) == admission::hold;
+  return admit(line.rules, line.load, request).verdict == admission::hold;
 }
 
 void release_run(book& with, const std::string& job, const std::string& run) {
   auto& record = *with.run(job, run);
   if (!std::exchange(record.waiting, false)) return;
   record.released = with.elapsed();
-  note_turn(with, job, record);
+  note_released(with, job, run);
+  if (record.cause == run_cause::backfill)
+    note_request(with, job, {.source = run_source::waiting_run, .from_backfill = true});
   if (is_frozen(with, job, run)) return;  // Its bulk operation ends the tasks, or releases them.
-  with.begun_tasks += record.tasks;
+  constexpr std::size_t release_overhead = 4;  // For the index and the bulk record.
+  with.begun_tasks += release_overhead + record.tasks;
   with.set_bulk(job, run, {bulk_phase::release});
   continue_bulk(with, job, run);
 }
@@ -235,16 +239,13 @@ bool can_advance_line(book& with, const std::string& job) {
   return next_in_line(with, job, line_of_job(with, job)).has_value();
 }
 
-void end_catching_up_if_idle(book& with, const std::string& job) {
-  auto& trigger = trigger_of(with, job);
-  if (trigger.catching_up && line_of_job(with, job).load.is_idle()) trigger.catching_up = false;
+void note_request(book& with, const std::string& job, const admission_request& request) {
+  apply_admission(with, job, line_of_job(with, job), request);
 }
 
-void end_catching_up_if_slow(book& with, const std::string& job, const schedule& when,
-                             instant due) {
-  auto& trigger = trigger_of(with, job);
-  if (!trigger.catching_up) return;
-  trigger.catching_up = std::ranges::none_of(trigger.active, [&](const std::string& name) {
+bool is_overrun(book& with, const std::string& job, const schedule& when, instant due) {
+  if (!trigger_of(with, job).catching_up) return false;  // The answer would change nothing.
+  return std::ranges::any_of(active_runs(with, job, max_listed_runs), [&](const std::string& name) {
     const auto* run = readable_run(with, job, name);
     if (run == nullptr || run->waiting || run->cause == run_cause::backfill) return false;
     return next_after(when, turn_time(with, *run)).value_or(due) < due;

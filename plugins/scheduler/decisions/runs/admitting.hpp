@@ -16,6 +16,7 @@ struct run_offer {
   instant due = 0;
   std::string_view parameters = {};
   std::string user = {};
+  std::int32_t priority = no_priority;
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is
@@ -32,11 +33,11 @@ void release_run(book& with, const std::string& job, const std::string& run);
 void advance_line(book& with, const std::string& job);
 bool can_advance_line(book& with, const std::string& job);
 
-/// Ends the job's catching up if it is idle. Call it when no source has a request left.
-void end_catching_up_if_idle(book& with, const std::string& job);
-/// Ends it if a run other than a backfill's has outlasted a whole period of the schedule before
-/// `due`. The job then overlaps by itself, and its queue would never drain.
-void end_catching_up_if_slow(book& with, const std::string& job, const schedule& when, instant due);
+/// Passes a request to `admit` only for its effect on the job's catching up.
+void note_request(book& with, const std::string& job, const admission_request& request);
+
+/// Returns `admission_request::is_overrun` for a fire time.
+bool is_overrun(book& with, const std::string& job, const schedule& when, instant due);
 
 /// Estimates the room that this decision needs with one more run of the job.
 std::size_t bytes_for_run(book& with, const std::string& job);

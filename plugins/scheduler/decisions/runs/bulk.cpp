@@ -238,13 +238,14 @@ void admit_repair(book& with, const std::string& job, const std::string& run, bo
   auto& record = *with.run(job, run);
   if (record.state == run_state::active) return;
   const auto line = line_of_job(with, job);
-  record.waiting = admit(line.rules, line.load, {run_source::repair, now}) == admission::wait;
+  record.waiting =
+      admit(line.rules, line.load, {run_source::repair, now}).verdict == admission::wait;
   record.overlaps = false;
   record.repaired = with.elapsed();
   record.announced = record.state == run_state::failed;
   record.state = run_state::active;
   record.ended = record.retained_end = 0;
-  trigger_of(with, job).active.push_back(run);
+  add_active_run(with, job, run);
   arm_promise(with, job, run, record);
 }
 

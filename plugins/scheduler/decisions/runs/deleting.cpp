@@ -4,11 +4,13 @@
 #include <utility>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/stopping.hpp"
 
 namespace scheduler {
 
@@ -31,20 +33,7 @@ bool remove_logs(book& with, const std::string& owner, std::size_t& allowance) {
 /// Takes a task out of indexes, timers and inboxes.
 void let_go(book& with, const task_name& name, task_record& task) {
   if (std::exchange(task.behind, false)) rearm(with, name, task);
-  if (task.state == task_state::assigned || task.state == task_state::running) {
-    // `move` would rewrite the assignment, with its payload, only to remove it.
-    task.state = task_state::cancelling;
-  }
-  if (task.state == task_state::cancelling) {
-    // The worker can no longer report that it has stopped, so the next run waits for its grace.
-    const auto& job = with.definition(name.job, with.run(name.job, name.run)->revision).job;
-    if (auto* trigger = with.trigger(name.job);
-        trigger != nullptr && job.overlap.policy != overlap_policy::allow)
-      trigger->stopping_until = with.elapsed() + job.cancel_grace;
-    move(with, name, task, task_state::cancelled, reason::cancel_forced);
-  } else if (!is_over(task.state)) {
-    move(with, name, task, task_state::cancelled, reason::cancel_requested);
-  }
+  stop_deleted_task(with, name, task);
 }
 
 /// Removes a child of a run. Returns the cost, in the unit of `most_tasks_removed`.
@@ -96,7 +85,7 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   remove_node(with, path);
   with.forget_run(job, run);
   if (auto* trigger = with.trigger(job)) {
-    std::erase(trigger->active, run);
+    remove_active_run(with, job, run);
     if (trigger->newest_finished == run) trigger->failing = false;
   }
   ++spent;

@@ -1,6 +1,7 @@
 #include "decisions/runs/ending.hpp"
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -48,7 +49,7 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   note_job_outcome(trigger_of(with, job), name, run);
   check_promise(with, job, name, run);
   if (is_new_failure) announce_failure(with, job, name);
-  std::erase(trigger_of(with, job).active, name);
+  remove_active_run(with, job, name);
   with.common().retention->add_bytes(job, small_record_bytes * (1 + run.tasks));
   with.events.ended_runs.push_back({job, name});
 }

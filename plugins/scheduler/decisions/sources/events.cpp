@@ -19,7 +19,7 @@ void handle_events(book& with) {
   }
 }
 
-void finish_decision(book& with) {
+void commit_decision(book& with) {
   handle_events(with);
   with.commit();
 }

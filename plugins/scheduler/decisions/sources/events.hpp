@@ -1,7 +1,6 @@
 /// Handles the events that the lower layers leave in the transaction context.
 #pragma once
 
-
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -10,6 +9,6 @@ namespace scheduler {
 void handle_events(book& with);
 
 /// Handles the events, and writes the changed records. Every decision that writes ends with it.
-void finish_decision(book& with);
+void commit_decision(book& with);
 
 }  // namespace scheduler

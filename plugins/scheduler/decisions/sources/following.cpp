@@ -7,6 +7,7 @@
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/runs/admitting.hpp"
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
@@ -99,9 +100,8 @@ void tell_follower(book& with, const std::string& job, const std::string& follow
     return note_dropped(with, follower, std::move(dropped));
   }
   trigger.following.push_back(run);
-  if (ended != nullptr && ended->cause == run_cause::backfill &&
-      definition.overlap.policy != overlap_policy::allow)
-    trigger.catching_up = true;
+  if (ended != nullptr && ended->cause == run_cause::backfill)
+    note_request(with, follower, {.source = run_source::follows, .from_backfill = true});
   arm_trigger(with, follower);
 }
 

@@ -73,6 +73,8 @@ void check_definition(book& with, const job_definition& job,
   }
   if (const std::string key{first_key_of_level_5(job)}; !key.empty())
     with.tree().require_level(troupe::feature_level::v0_5, "the job key `" + key + "`");
+  if (job.overlap.most_active > max_listed_runs)
+    with.tree().require_level(troupe::feature_level::v0_6, "a `max_active` above 100");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
@@ -114,6 +116,7 @@ run_reply request_run(book& with, const run_request& request) {
            "\"" + request.key.substr(0, 80) +
                "\" is not a valid key; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
   }
+  if (request.priority != no_priority) check_priority(request.priority);
   if (request.parameters.size() > most_parameters) {
     refuse(error_code::bad_arguments,
            "the parameters have " + std::to_string(request.parameters.size()) + " bytes; at most " +
@@ -139,14 +142,17 @@ run_reply request_run(book& with, const run_request& request) {
                                            " runs, which is the limit; try again in a minute, when "
                                            "ended runs have moved to the history");
   }
-  const run_offer offer{
-      {run_source::manual, request.now}, run, with.now(), request.parameters, request.user};
+  const run_offer offer{{run_source::manual, request.now}, run, with.now(),
+                        request.parameters, request.user, request.priority};
   if (offer_run(with, request.job, offer) == admission::refuse) {
     refuse(error_code::quota_exceeded,
            "job \"" + request.job + "\" has reached its limit of " +
                std::to_string(definition.overlap.most_active) +
                (definition.overlap.most_active == 1 ? " active run" : " active runs") +
-               " (max_active); try again when fewer runs are active");
+               " (max_active); try again when fewer runs are active" +
+               (definition.overlap.most_active < max_active_limit
+                    ? ", or raise the limit, up to " + std::to_string(max_active_limit)
+                    : ""));
   }
   settle(with);
   return {run, true, reuses_key};
@@ -170,6 +176,14 @@ void delete_job(book& with, const std::string& job) {
   if (with.trigger(job) == nullptr) with.add_trigger(job, {});
   record->deleted = true;
   arm_trigger(with, job);
+}
+
+void check_priority(std::int32_t priority) {
+  if (priority < least_priority || priority > most_priority) {
+    refuse(error_code::bad_arguments,
+           "the priority " + std::to_string(priority) +
+               " is invalid; write 0 (lowest) to 9 (highest)");
+  }
 }
 
 }  // namespace scheduler

@@ -35,6 +35,7 @@ struct run_request {
   std::string parameters;  ///< kept beside the tasks
   bool now = false;        ///< The run does not wait its turn, even if it exists already.
   std::string user = {};
+  std::int32_t priority = no_priority;  ///< Replaces the priorities of all tasks.
 };
 
 /// Returns the run's name, and whether this began it.
@@ -48,5 +49,8 @@ run_reply request_run(book& with, const run_request& request);
 /// Marks a job as deleted: it begins nothing any more, and what is left of it goes with
 /// `delete_some`. Refuses while others follow it. The job's records may be corrupt.
 void delete_job(book& with, const std::string& job);
+
+/// Refuses a priority outside 0 to 9.
+void check_priority(std::int32_t priority);
 
 }  // namespace scheduler

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "decisions/nodes/job_state.hpp"
-#include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 

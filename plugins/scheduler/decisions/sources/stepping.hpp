@@ -13,4 +13,7 @@ inline constexpr duration look_at_paused = 10'000;
 /// Adapts the job's trigger to the clock steps since the last call, and returns their sum.
 duration follow_steps(book& with, const std::string& job);
 
+/// The leader notices a clock step within this time.
+inline constexpr duration step_notice_time = 5'000;
+
 }  // namespace scheduler

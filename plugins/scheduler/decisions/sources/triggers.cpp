@@ -9,6 +9,7 @@
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/failure_event.hpp"
@@ -124,8 +125,8 @@ void begin_due(book& with, const std::string& job, const job_definition& definit
       continue;
     }
     if (!later && hold_if_lost(with, job, one)) continue;
-    if (!later) end_catching_up_if_slow(with, job, *when, one);
-    const run_offer offer{{run_source::fire_time}, run_of(one), one};
+    run_offer offer{{run_source::fire_time}, run_of(one), one};
+    offer.request.is_overrun = !later && is_overrun(with, job, *when, one);
     if (later || offer_run(with, job, offer) == admission::hold) {
       newest = one - 1;  // not yet, and what comes after it has to wait, too
       break;
@@ -263,10 +264,10 @@ void arm_trigger(book& with, const std::string& job) {
   } else if (has_admissible_request(with, job)) {
     at = with.now() + (run_fits_tree(with, job) ? 0 : look_again);
   } else {
-    end_catching_up_if_idle(with, job);
+    if (trigger.catching_up) note_request(with, job, {run_source::none});
   }
-  if (trigger.stopping_until > with.elapsed()) {
-    const auto stopped = trigger.stopping_until + with.clock_offset();
+  if (const auto stopped = stopping_until(with, job) + with.clock_offset();
+      stopped > with.now() && definition.overlap.policy != overlap_policy::allow) {
     at = at == 0 ? stopped : std::min(at, stopped);
   }
   if (at != 0 && is_full(with, job)) at = std::max(at, with.now() + look_again);
@@ -374,7 +375,7 @@ void wake_sources(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
   const auto* record = with.job(job);
   if (!can_advance_line(with, job) && !has_admissible_request(with, job)) {
-    end_catching_up_if_idle(with, job);
+    if (trigger.catching_up) note_request(with, job, {run_source::none});
   } else if (!record->paused && !record->deleted) {
     arm(with, timer_of(job), with.elapsed(), trigger.timer);
   }

@@ -21,9 +21,6 @@ bool waits_for_room(book& with, const std::string& job);
 /// Arms a job's trigger for its next instant, or for now if something waits that could begin.
 void arm_trigger(book& with, const std::string& job);
 
-/// The leader notices a clock step within this time.
-inline constexpr duration step_notice_time = 5'000;
-
 /// Whether the job needs `fire` because calendar time has stepped since its timer was set.
 bool is_off_schedule(book& with, const std::string& job);
 

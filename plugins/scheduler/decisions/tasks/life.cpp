@@ -186,14 +186,6 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   if (to != task_state::failed) rearm(with, name, task);
 }
 
-void cancel(book& with, const task_name& name, task_record& task, reason why) {
-  const auto& job = with.definition(name.job, with.run(name.job, name.run)->revision).job;
-  const bool has_worker = task.state == task_state::assigned || task.state == task_state::running;
-  if (has_worker) with.copied += task.item.size() + with.definition(name, task).payload.size();
-  task.until = with.elapsed() + job.cancel_grace;
-  move(with, name, task, has_worker ? task_state::cancelling : task_state::cancelled, why);
-}
-
 void tell_worker(book& with, const task_name& name, const task_record& task) {
   const auto path = with.paths().assignment(task.attempts.back().worker, name);
   const auto text = assignment_of(with, name, task);

@@ -17,9 +17,6 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
 /// Gives a repeated task all its attempts and time again, and clears its result.
 void forget_attempts(task_record& task);
 
-/// Cancels the task at once, or asks its worker to stop within the job's `cancel_grace`.
-void cancel(book& with, const task_name& name, task_record& task, reason why);
-
 /// Arms the task's timer for what comes next; after a change that is no step.
 void rearm(book& with, const task_name& name, task_record& task);
 

@@ -4,6 +4,7 @@
 
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/stopping.hpp"
 
 namespace scheduler {
 
@@ -127,9 +128,10 @@ void count_in_batch(book& with, const task_record& task) {
 }
 
 void cancel_unfinished(book& with, const task_name& name, task_record& task, reason why) {
-  if (is_over(task.state) || task.state == task_state::cancelling) return;
+  if (is_over(task.state) || (task.state == task_state::cancelling && !is_timeout(task.why)))
+    return;
   count_in_batch(with, task);
-  cancel(with, name, task, why);
+  stop_task(with, name, task, why);
 }
 
 void cancel_items(book& with, const task_name& name, task_record& group) {

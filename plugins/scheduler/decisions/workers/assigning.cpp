@@ -9,6 +9,7 @@
 #include "codec/job_codec.hpp"
 #include "core/assignment/assignment.hpp"
 #include "decisions/nodes/chunked_list.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/placing.hpp"

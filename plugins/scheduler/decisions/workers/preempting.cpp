@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/roster.hpp"

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/repair.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/stopping.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "decisions/workers/worker_access.hpp"
 
@@ -75,7 +77,7 @@ void fail_now(book& with, const task_name& name, task_record& task, reason why,
               std::string_view error_class, std::string_view message) {
   task.attempts.back().error = without_zeros(shortened(message, most_words));
   if (task.state == task_state::cancelling) {
-    move(with, name, task, task_state::cancelled, reason::cancel_acknowledged);
+    finish_stop(with, name, task, reason::cancel_acknowledged);
     return;
   }
   move(with, name, task, task_state::failed, why);
@@ -143,6 +145,16 @@ std::string problem_of(book& with, const task_name& name, const task_record& tas
          std::to_string(most_item_bytes_of(with, name)) + " are allowed";
 }
 
+/// Handles the end of an attempt that has timed out or was deleted. Its outcome comes too late.
+hearing confirm_late_end(book& with, const task_name& name, task_record* task, const claim& by) {
+  if (task != nullptr)
+    finish_stop(with, name, *task, reason::cancel_acknowledged);
+  else
+    confirm_stop(with, name, by);
+  handle_events(with);
+  return hearing::stale;
+}
+
 }  // namespace
 
 hearing begin(book& with, const task_name& name, const claim& by) {
@@ -160,12 +172,13 @@ hearing heartbeat(book& with, const task_name& name, const claim& by, std::strin
 }
 
 hearing complete(book& with, const task_name& name, const claim& by, std::string_view result,
-                 const std::vector<std::string>& items) {
+                 const std::vector<std::string>& items, bool is_committed) {
   if (ended_by(with, name, by, {reason::completed, reason::fan_out_exceeded})) {
     return hearing::known;
   }
   auto* task = begun(with, name, by);
-  if (task == nullptr) return hearing::stale;
+  if (task == nullptr || (is_timing_out(*task) && !is_committed))
+    return confirm_late_end(with, name, task, by);
   if (task->stale && task->state == task_state::cancelling) return give_up(with, name, by);
   if (with.definition(name, *task).discards_result) result = {};
   with.copied += result.size();
@@ -193,7 +206,7 @@ hearing fail(book& with, const task_name& name, const claim& by, std::string_vie
     return hearing::known;
   }
   auto* task = begun(with, name, by);
-  if (task == nullptr) return hearing::stale;
+  if (task == nullptr || is_timing_out(*task)) return confirm_late_end(with, name, task, by);
   fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,
            error_class, message);
   handle_events(with);
@@ -205,9 +218,9 @@ hearing give_up(book& with, const task_name& name, const claim& by) {
     return hearing::known;
   }
   auto* task = claimed(with, name, by);
-  if (task == nullptr) return hearing::stale;
+  if (task == nullptr) return confirm_late_end(with, name, task, by);
   if (task->state == task_state::cancelling) {
-    move(with, name, *task, task_state::cancelled, reason::cancel_acknowledged);
+    finish_stop(with, name, *task, reason::cancel_acknowledged);
   } else if (task->state == task_state::assigned) {
     give_back(with, name, *task);
   } else {
@@ -219,7 +232,7 @@ hearing give_up(book& with, const task_name& name, const claim& by) {
 }
 
 hearing hear_report(book& with, const task_name& name, const std::string& worker,
-                    const report_text& report) {
+                    const report_text& report, bool is_committed) {
   const claim by{worker, report.attempt, report.fence};
   auto* task = report.log.empty() && report.note.empty() ? nullptr : with.task(name);
   if (task != nullptr && is_live(*task, by)) {
@@ -231,7 +244,7 @@ hearing hear_report(book& with, const task_name& name, const std::string& worker
   case report_text::what::running:
     return heartbeat(with, name, by, report.body);
   case report_text::what::succeeded:
-    return complete(with, name, by, report.body, report.items);
+    return complete(with, name, by, report.body, report.items, is_committed);
   case report_text::what::failed:
     return fail(with, name, by, report.error_class, report.body, !report.retry);
   case report_text::what::cancelled:
@@ -260,7 +273,7 @@ troupe::result<hearing> take_report(book& with, const std::string& worker,
   // What it has ended counts, but who is gone works on nothing: nobody would take that from it.
   const bool works = report->state == report_text::what::running;
   if (works && !is_there(with, worker)) return hearing::stale;
-  return hear_report(with, *name, worker, *report);
+  return hear_report(with, *name, worker, *report, true);
 }
 
 void hear_unread(book& with, const task_name& name) {

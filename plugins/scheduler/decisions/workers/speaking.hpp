@@ -24,9 +24,10 @@ enum class hearing : std::uint8_t {
 hearing begin(book& with, const task_name& name, const claim& by);
 hearing heartbeat(book& with, const task_name& name, const claim& by, std::string_view progress);
 /// `items`: for the tasks that are one for each. More than those take, or too large ones, are a
-/// failure for good.
+/// failure for good. `is_committed`: a multi may have stored the task's writes with the report, so
+/// the success counts even after a timeout.
 hearing complete(book& with, const task_name& name, const claim& by, std::string_view result,
-                 const std::vector<std::string>& items);
+                 const std::vector<std::string>& items, bool is_committed = false);
 /// `for_good`: another attempt makes no sense.
 hearing fail(book& with, const task_name& name, const claim& by, std::string_view error_class,
              std::string_view message, bool for_good);
@@ -35,7 +36,7 @@ hearing give_up(book& with, const task_name& name, const claim& by);
 
 /// Does what a worker's text says.
 hearing hear_report(book& with, const task_name& name, const std::string& worker,
-                    const report_text& report);
+                    const report_text& report, bool is_committed = false);
 
 /// Does what a plain client's report below its inbox says, and removes the report. One that is not
 /// understood changes nothing; the failure says why, for the log.

@@ -16,6 +16,7 @@
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
+#include "decisions/tasks/stopping.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "decisions/workers/speaking.hpp"
 #include "decisions/workers/worker_access.hpp"
@@ -76,14 +77,11 @@ void ring(book& with, const task_name& name, task_record& task, reason why) {
   case reason::grace_over:
     return give_up_on_worker(with, name, task);
   case reason::cancel_forced:
-    return move(with, name, task, task_state::cancelled, why);
+    return finish_stop(with, name, task, why);
   case reason::heartbeat_timeout:
     return lose(with, name, task, why);
-  case reason::start_to_close_timeout:
-    move(with, name, task, task_state::failed, why);
-    return after_failed_attempt(with, name, task, why, "timeout");
   default:
-    return move(with, name, task, task_state::dead, why);
+    return stop_task(with, name, task, why);
   }
 }
 
@@ -175,9 +173,7 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
       continue;
     }
     hear_unread(with, *name);
-    if (!is_over(task->state)) {
-      move(with, *name, *task, task_state::cancelled, reason::worker_gone);
-    }
+    if (task->state == task_state::cancelling) finish_stop(with, *name, *task, reason::worker_gone);
   }
   reply.spent = entries.size() + read + cost_of_losing * reply.handled;
   handle_events(with);

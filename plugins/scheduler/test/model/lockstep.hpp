@@ -8,6 +8,7 @@
 #include <set>
 
 #include "comparison.hpp"
+#include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/restored_workers.hpp"
@@ -15,7 +16,6 @@
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/tasks/life.hpp"
-#include "decisions/tasks/successors.hpp"
 #include "decisions/workers/restoring.hpp"
 #include "guarantees.hpp"
 #include "scheduler_driver.hpp"

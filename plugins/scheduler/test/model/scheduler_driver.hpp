@@ -7,7 +7,8 @@
 #include "../desk.hpp"
 #include "comparison.hpp"
 #include "decisions/runs/bulk.hpp"
-#include "decisions/tasks/settle.hpp"
+#include "decisions/tasks/life.hpp"
+#include "decisions/tasks/successors.hpp"
 #include "tree_with_quotas.hpp"
 #include "worker_model.hpp"
 
@@ -126,7 +127,7 @@ private:
         ++with.followed;
       with.followed -= batch_size;
       body(with);
-      with.commit();
+      commit_decision(with);
       if (!commits) throw lost_decision{};
     });
     read_changes(server.tree, server.common.paths, state.stored);
