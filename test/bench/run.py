@@ -35,6 +35,7 @@ from runner.single import SINGLE as ALONE
 from runner.submit_paths import SUBMIT_PATHS
 from runner.task_crowd import TASK_CROWD
 from runner.task_logs import TASK_LOGS
+from runner.task_ratios import ONE_SLOT, RUN_CROWD
 from runner.undo import UNDO
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
@@ -43,7 +44,7 @@ RESULTS = ROOT / "build" / "bench"
 PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
-SINGLE |= DISTANT_JOIN
+SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 MOST_STOLEN = 0.02
@@ -72,6 +73,8 @@ def arguments():
                "`quota-instructions` counts those that quotas add; "
                "`task-instructions` counts those of a scheduler's task; "
                "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
+               "`one-slot` measures what workers gain when a report returns the next task; "
+               "`run-crowd` measures a start beside 3,000 active runs; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
@@ -247,7 +250,7 @@ def main():
     bare = ["bare-epoll", "bare-kj"] if wishes.limit else []
     if wishes.baseline and not shutil.which(wishes.baseline):
         raise BenchError(f"--baseline: {wishes.baseline} is not a program")
-    unpaired = [name for name in names if name not in COMPARABLE | LOG_RESTART]
+    unpaired = [name for name in names if name not in COMPARABLE | LOG_RESTART | ONE_SLOT]
     if wishes.baseline and unpaired:
         raise BenchError(f"a baseline does not apply to {unpaired[0]}, which has no paired rounds")
     others = [] if wishes.baseline else ["zookeeper", "bare-epoll"]

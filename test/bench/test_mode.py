@@ -31,6 +31,7 @@ from runner.scheduler import scheduler
 from runner.servers import BareEpoll, BareKj, Troupe, binary
 from runner.task_crowd import task_crowd
 from runner.task_logs import task_logs
+from runner.task_ratios import one_slot, run_crowd
 from runner.undo import undo
 from runner.workloads import COMPARABLE, run_load
 from support.ports import FIRST_OUTGOING, free_port
@@ -170,6 +171,7 @@ def test_scheduler(folder):
     """The scheduler's measurements of ./dev bench."""
     figures = scheduler(folder, Tiny(), ["troupe"], 2, 16, 2)
     figures += task_crowd(folder, Tiny(), ["troupe"], 20)
+    figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
     expect_page_rows(figures, "scheduler")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 

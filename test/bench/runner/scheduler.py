@@ -32,9 +32,11 @@ class SchedulerServer(Troupe):
 
     configuration = "scheduler.yaml"
 
-    def __init__(self, folder: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, **options: str) -> None:
         self.native = f"127.0.0.1:{free_port()}"
-        super().__init__(folder, **{"native.listen": self.native})
+        self.http_port = free_port()
+        super().__init__(folder, **{"native.listen": self.native,
+                                    "http.listen": f"127.0.0.1:{self.http_port}", **options})
 
 
 class CountedScheduler(CountedTroupe, SchedulerServer):
