@@ -109,6 +109,7 @@ public:
 
   /// Returns the number of assigned tasks.
   std::size_t run() {
+    window_ = planning_window(limits_.tasks, cache_.workers().totals());
     for (const auto& name : cache_.queued_kinds(limits_.classes)) {
       examine(name);
       if (listed_ >= most_listed || requeued_ >= limits_.tasks || cache_.is_exhausted()) break;
@@ -262,7 +263,7 @@ private:
   book& with_;
   const batch_limits& limits_;
   match_cache& cache_;
-  const std::size_t window_ = planning_window(limits_.tasks, cache_.workers().totals());
+  std::size_t window_ = 0;  ///< The number of tasks to plan for.
   std::vector<waiting_class> fitting_;
   std::map<std::string, std::vector<task_name>> receivers_;
   std::size_t listed_ = 0, assigned_ = 0, requeued_ = 0;
