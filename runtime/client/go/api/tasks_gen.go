@@ -118,8 +118,8 @@ func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (Tasks
 	return Send[TasksListWorkersResult](ctx, c.Caller, c.route("list_workers", false), p)
 }
 
-// Poll: Returns all assignments of the worker, as soon as their names differ from `known` or the
-// wait times out.
+// Poll: Returns all assignments of the worker, as soon as their names differ from `known`, one of
+// them is cancelled, or the wait times out.
 func (c Tasks) Poll(ctx context.Context, p TasksPollParams) (TasksPollResult, error) {
 	return Send[TasksPollResult](ctx, c.Caller, c.route("poll", true), p)
 }

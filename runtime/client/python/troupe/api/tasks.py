@@ -162,8 +162,8 @@ class Tasks(_api.Calls[_api.CallerT]):
     @_api.method
     def poll(self, *, known: Sequence[str] | None = None, wait_ms: int | None = None,
              worker: str) -> _api.Request[PollResult]:
-        """Returns all assignments of the worker, as soon as their names differ from `known` or the
-        wait times out.
+        """Returns all assignments of the worker, as soon as their names differ from `known`, one of
+        them is cancelled, or the wait times out.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """

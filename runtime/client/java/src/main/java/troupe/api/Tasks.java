@@ -138,8 +138,8 @@ public final class Tasks {
   }
 
   /**
-   * Returns all assignments of the worker, as soon as their names differ from `known` or the wait
-   * times out.
+   * Returns all assignments of the worker, as soon as their names differ from `known`, one of them
+   * is cancelled, or the wait times out.
    */
   public PollResult poll(PollParams params) {
     return route("poll", true).send(caller, params, PollResult.class);
