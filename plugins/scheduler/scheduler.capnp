@@ -272,6 +272,10 @@ struct EvictionRecord {
   fireTime @0 :Int64;           # The newest fire time whose run was evicted from the history.
   keyedEnd @1 :Int64;           # The latest end of an evicted run that had a key.
   at @2 :Int64;                 # The last eviction, in elapsed time.
+  keysUntil @3 :Int64;          # Surplus runs hold keys from the history until then; elapsed time.
+  listedAfter @4 :Int64;
+  listedUntil @5 :Int64;
+  listed @6 :List(Int64);       # All evicted fire times in (listedAfter, listedUntil], ascending.
 }
 
 struct OnceRecord {

@@ -93,6 +93,8 @@ work_done do_work(book& with, const work& what) {
     done.over_budget = jobs_over_budget(with);
     if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.elapsed(), 0);
   }
+  for (const auto& job : std::exchange(with.common().retention->crowded_jobs, {}))
+    done.over_budget.push_back(job);
   // Runs with many tasks are enough for one decision, and so are large results.
   const bool is_enough = swept_much || with.begun_tasks + with.followed > most_begun_beside ||
                          with.copied >= most_copied;

@@ -367,7 +367,7 @@ TEST_CASE("of too many runs, the failed ones go last", "[repair]") {
     f.decide([&](book& with) { with.add_run("j", "k-s" + std::to_string(i), success); });
   f.start("2");
   f.execute();
-  f.compact_after(0);
+  f.compact_after(60'000);
   CHECK(f.whole_runs().size() == most_runs_kept);
   CHECK(f.whole_runs().contains("k-1"));
 }

@@ -7,6 +7,7 @@
 #include "decisions/calls/logs.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/runs/repair.hpp"
+#include "decisions/work.hpp"
 #include "fed_desk.hpp"
 #include "forwarding_tree.hpp"
 
@@ -187,6 +188,31 @@ TEST_CASE("retention: an eviction during a backfill neither skips nor repeats a 
   CHECK(executed == 5);
   CHECK(desk.node_names("/tasks/eu/history/j").empty());
   CHECK(desk.backfill_one(until, false) == 0);
+}
+
+TEST_CASE("retention: followers follow a whole backfill despite evictions", "[retention]") {
+  retention_desk desk;
+  desk.define("after", [](auto& job) { job.follows = {"j"}; });
+  const auto first = desk.run_schedule();
+  desk.decide([&](book& with) { backfill(with, "j", first - 200 * retention_hour, first, 4); });
+  std::size_t executed = 0;
+  for (int i = 0; i < 60; ++i) {
+    executed += desk.execute();
+    desk.compact_after(result_grace, "/", "after");
+  }
+  CHECK(executed == 400);
+  CHECK(desk.node_data("/tasks/eu/history/after").size() < 1'200);
+  CHECK(desk.backfill_one(first - GENERATE(10, 200) * retention_hour, true) == 1);
+}
+
+TEST_CASE("retention: a job near its limit of runs is compacted at once", "[retention]") {
+  retention_desk desk;
+  for (std::size_t i = 0; i < most_runs_of_job - 100; ++i)
+    desk.put_node("/tasks/eu/runs/j/k-" + std::to_string(i), "");
+  desk.start("new");
+  const auto to_compact = [](book& with) { return do_work(with, {}).over_budget; };
+  CHECK(desk.decide(to_compact) == std::vector<std::string>{"j"});
+  CHECK(desk.decide(to_compact).empty());
 }
 
 TEST_CASE("retention: a backfill repeats none of very many runs in its range", "[retention]") {

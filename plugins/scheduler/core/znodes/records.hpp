@@ -242,6 +242,10 @@ struct eviction_record {
   instant fire_time = 0;  ///< The newest fire time whose run was evicted.
   instant keyed_end = 0;  ///< The latest end of an evicted run that had a key.
   instant at = 0;         ///< The last eviction, in elapsed time.
+  instant keys_until = 0;  ///< Surplus runs hold keys from the history until then; elapsed time.
+  /// For a backfill: all evicted fire times in (listed_after, listed_until], ascending.
+  instant listed_after = 0, listed_until = 0;
+  std::vector<instant> listed = {};
   bool operator==(const eviction_record&) const = default;
 };
 

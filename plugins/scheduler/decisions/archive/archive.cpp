@@ -167,11 +167,16 @@ bool holds_key(book& with, const std::string& job, const archived_run& archived)
 std::optional<archived_run> archived_key_holder(book& with, const std::string& job,
                                                 const std::string& run) {
   if (due_of(run)) return std::nullopt;
+  archive_days days;
   if (!has_unique_keys(with, job)) {
-    const auto evicted = evictions_of(with, job).at;
-    if (evicted == 0 || evicted + with.common().keep_runs <= with.elapsed()) return std::nullopt;
+    const auto evicted = evictions_of(with, job);
+    if (evicted.at == 0 || evicted.at + with.common().keep_runs <= with.elapsed()) {
+      if (evicted.keys_until <= with.elapsed()) return std::nullopt;
+      // A job with surplus runs can have thousands of folders. The day allows for a clock step.
+      days.since = with.now() - with.common().keep_runs - one_day;
+    }
   }
-  auto found = find_archived(with, job, run);
+  auto found = find_archived(with, job, run, days);
   if (found && !holds_key(with, job, *found)) found.reset();
   return found;
 }

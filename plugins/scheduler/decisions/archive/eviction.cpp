@@ -6,6 +6,7 @@
 
 #include <troupe/base/room.hpp>
 
+#include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/outcome.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -24,8 +25,6 @@ constexpr std::size_t max_evicted_records = 300, eviction_page_runs = 500, max_e
 constexpr std::size_t max_measured_folders = 256;
 /// The estimates are too coarse to rule out a smaller run.
 constexpr std::size_t large_run_bytes = 32 << 10;
-/// A client that waits for a run has this long to read its results.
-constexpr duration result_grace = 5'000;
 constexpr duration budget_check_period = 1'000, eviction_idle_time = 2'000;
 constexpr duration eviction_cursor_life = 600'000, cut_short_time = 3'600'000;
 
@@ -129,13 +128,31 @@ std::string victim_for_job(book& with, const std::string& job, std::size_t bytes
   return is_over ? job : "";
 }
 
+/// The job's backfill, or else that of the nearest job that it follows.
+backfill_range pending_backfill(book& with, const std::string& job) {
+  constexpr std::size_t max_searched_jobs = 64;
+  std::vector jobs{job};
+  for (std::size_t i = 0; i < std::min(jobs.size(), max_searched_jobs); ++i) {
+    const auto name = jobs[i];
+    const auto* record = with.aside().has_job(with.paths(), name) ? nullptr : with.job(name);
+    if (record == nullptr || record->deleted) continue;
+    if (const auto& trigger = trigger_of(with, name); trigger.backfill_from != 0)
+      return {trigger.backfill_from, trigger.backfill_until};
+    const auto& followed = newest_definition(with, name).follows;
+    jobs.insert(jobs.end(), followed.begin(), followed.end());
+    with.eviction_cost += 3 * followed.size();
+  }
+  return {};
+}
+
 /// Evicts the first records of one job in this order: the history, then the finished runs, and then
 /// both again for failed runs. A finished run first loses its logs, and then moves to the history.
 class eviction_batch {
 public:
   eviction_batch(book& with, const std::string& job, std::size_t wanted_bytes, bool takes_newest)
       : with_(with), job_(job), wanted_bytes_(wanted_bytes), takes_newest_(takes_newest),
-        hints_(with.common().retention->of(job)), logs_(with), marks_(evictions_of(with, job)) {
+        hints_(with.common().retention->of(job)), logs_(with), marks_(evictions_of(with, job)),
+        backfill_(pending_backfill(with, job)) {
     if (hints_.cursors_expire > with.elapsed()) return;
     hints_.cursors = {};
     hints_.cursors_expire = with.elapsed() + eviction_cursor_life;
@@ -199,11 +216,13 @@ private:
       must(with_.tree().remove(folder, troupe::any_version), "remove", folder);
   }
 
-  /// An entry that holds its key shrinks to its first line. Any other one raises a watermark.
+  /// An entry that has to stay shrinks to its first line. Any other one raises a watermark.
   void evict_entry(const archived_run& entry) {
     const auto text = entry.node.data.view();
     const auto key_record = without_tasks(text);
-    const bool stays = holds_key(with_, job_, entry);
+    const auto due = due_of(entry.run);
+    const bool stays =
+        due ? !can_record_eviction(marks_, *due, backfill_) : holds_key(with_, job_, entry);
     if (stays && key_record.size() >= text.size()) return;
     if (logs_.erase(job_ + "." + entry.run, allowance_, entry.node.stat.mzxid)) return;
     if (stays) {
@@ -213,9 +232,8 @@ private:
     }
     must(with_.tree().remove(entry.path, troupe::any_version), "remove", entry.path);
     count(1, stored_bytes(entry.path, text.size()));
-    const auto due = due_of(entry.run);
-    auto& watermark = due ? marks_.fire_time : marks_.keyed_end;
-    watermark = std::max(watermark, due.value_or(entry.summary.ended));
+    if (due) return record_eviction(marks_, *due, backfill_);
+    marks_.keyed_end = std::max(marks_.keyed_end, entry.summary.ended);
   }
 
   bool search_runs(bool failed) {
@@ -286,6 +304,7 @@ private:
   retention_hints::job_hints& hints_;
   log_store logs_;
   eviction_record marks_;
+  const backfill_range backfill_;
   std::size_t freed_ = 0, recent_bytes_ = 0, allowance_ = max_evicted_records;
 };
 

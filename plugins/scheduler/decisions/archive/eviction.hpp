@@ -17,6 +17,8 @@ namespace scheduler {
 
 /// About what a znode with a small record counts against the limits.
 inline constexpr std::size_t small_record_bytes = 384;
+/// A client that waits for a run has this long to read its results.
+inline constexpr duration result_grace = 5'000;
 
 /// Evicts until the budget holds beside `bytes` more of the job. Returns true if the decision can
 /// afford no further eviction, and another one has to continue.

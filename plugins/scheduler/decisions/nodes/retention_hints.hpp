@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 
 #include <troupe/base/check.hpp>
@@ -52,7 +53,8 @@ public:
     jobs_.erase(job);
   }
 
-  instant next_check = 0;  ///< Of `jobs_over_budget`.
+  instant next_check = 0;              ///< Of `jobs_over_budget`.
+  std::set<std::string> crowded_jobs;  ///< They are near their limit of runs.
 
 private:
   std::map<std::string, job_hints> jobs_;

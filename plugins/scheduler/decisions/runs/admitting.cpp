@@ -94,7 +94,16 @@ void create_tasks(book& with, const std::string& job, const run_offer& offer,
   }
 }
 
+/// Beside thousands of active runs, the limit could be reached before the periodic compaction.
+void request_compaction_if_crowded(book& with, const std::string& job) {
+  constexpr std::size_t margin = 600;
+  const auto runs = with.tree().node(with.paths().runs(job));
+  if (runs && std::cmp_greater(runs->stat.num_children, most_runs_of_job - margin))
+    with.common().retention->crowded_jobs.insert(job);
+}
+
 void create_run(book& with, const std::string& job, const run_offer& offer, bool waits) {
+  request_compaction_if_crowded(with, job);
   vacate_key(with, job, offer.run);
   TROUPE_CHECK(with.run(job, offer.run) == nullptr, "a run is created twice");
   const auto& definition = newest_definition(with, job);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <functional>
+#include <utility>
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -54,13 +55,17 @@ public:
 
   /// Marks the run if it stays beyond `keep_runs`.
   bool keeps(const std::string& run, run_record& record, bool has_surplus,
-             const compact_place& place) {
+             compact_place& place) {
     const auto end = elapsed_end(with_, job_, run);
     const auto* trigger = with_.trigger(job_);
     const bool is_newest = trigger != nullptr && trigger->newest_finished == run;
     const bool has_failed = record.state == run_state::failed;
-    const bool is_evicted =
-        has_surplus && (has_failed || is_newest ? place.takes_failed : place.takes_recent);
+    const bool goes_last = has_failed || is_newest;
+    if (has_surplus && !place.takes_recent && !goes_last && end >= before_)
+      place.recent_ends.push_back(end);
+    const bool is_oldest = place.surplus_end == 0 || end <= place.surplus_end;
+    const bool is_evicted = has_surplus && end + result_grace <= with_.elapsed() &&
+                            (goes_last ? place.takes_failed : place.takes_recent && is_oldest);
     if (end >= before_) return !is_evicted;
     // `vacate_key` has only one decision.
     if (!retains_ || (!due_of(run) && record.tasks > most_together)) return false;
@@ -77,6 +82,28 @@ private:
   const duration keep_failed_;
   const bool retains_;
 };
+
+/// A run that moves within `keep_runs` takes its key along.
+void archive_with_key(book& with, const std::string& job, const std::string& run) {
+  const auto key_until = elapsed_end(with, job, run) + with.common().keep_runs;
+  if (due_of(run) || key_until <= with.elapsed() ||
+      !with.tree().has_level(troupe::feature_level::v0_5))
+    return archive_run(with, job, run);
+  archive_run(with, job, run, key_until);
+  auto evicted = evictions_of(with, job);
+  if (evicted.keys_until >= key_until) return;
+  evicted.keys_until = with.elapsed() + with.common().keep_runs;  // One write serves many runs.
+  store_evictions(with, job, evicted);
+}
+
+/// Prepares another pass over a job that still has `surplus` runs too many.
+void begin_surplus_pass(compact_place& place, std::size_t surplus) {
+  auto ends = std::exchange(place.recent_ends, {});
+  std::ranges::sort(ends);
+  if (surplus <= ends.size()) place.surplus_end = ends[surplus - 1];
+  place.takes_failed = std::exchange(place.takes_recent, true);
+  place.run.clear();
+}
 
 /// Unlike `book::job`, this does not refuse a corrupt record.
 bool is_marked_as_deleted(book& with, const std::string& job) {
@@ -215,7 +242,9 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     return reply;
   }
   const auto runs = with.tree().children(with.paths().runs(job));
-  auto surplus = runs.size() - std::min(runs.size(), most_runs_kept);
+  const auto* trigger = with.trigger(job);
+  const auto max_runs = most_runs_kept + (trigger == nullptr ? 0 : trigger->active_count());
+  auto surplus = runs.size() - std::min(runs.size(), max_runs);
   std::size_t spent = 0, looked_at = 0;
   run_retention retention{with, job, before, keep_failed};
   if (keep_failed == 0) place.takes_recent = place.takes_failed = true;
@@ -240,7 +269,7 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
         break;
       }
       spent += cost_of_moving(record->tasks);
-      archive_run(with, job, *run);
+      archive_with_key(with, job, *run);
       ++reply.compacted;
       if (surplus > 0) --surplus;
     } else if (record != nullptr) {
@@ -250,10 +279,9 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     }
     place.run = *run;
   }
-  if (!reply.more && surplus > 0 && !place.takes_failed) {
-    place.takes_failed = place.takes_recent;
-    place.takes_recent = reply.more = true;
-    place.run.clear();
+  if (!reply.more && surplus > 0 && !place.takes_failed && place.surplus_end == 0) {
+    begin_surplus_pass(place, surplus);
+    reply.more = true;
   }
   reply.more = reply.more || reply.compacted > 0;
   if (!reply.more) forget_days(with, job, most, reply);

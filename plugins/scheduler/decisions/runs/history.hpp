@@ -25,6 +25,8 @@ struct compact_place {
   std::string to_shorten = {};          ///< A large run that gets the next decision to itself.
   /// The job still had too many runs after a pass that spared those younger than `keep_runs`.
   bool takes_recent = false;
+  std::vector<instant> recent_ends = {};  ///< Of the spared runs that have not failed.
+  instant surplus_end = 0;  ///< Enough of those have ended by then; 0 if all of them are too few.
   bool takes_failed = false;  ///< The same after a further pass that spared the failed runs.
   compact_phase phase = compact_phase::by_age;
 };
@@ -37,7 +39,7 @@ struct compact_reply {
   std::vector<std::string> bulk_runs;  ///< Runs with an unfinished bulk operation.
 };
 
-/// Runs of a job that stay with all their tasks, however short ago they ended.
+/// Finished runs of a job that stay with all their tasks, however short ago they ended.
 inline constexpr std::size_t most_runs_kept = 4'000;
 
 /// Definitions that stay, the newest ones, because the history may name them.
@@ -46,7 +48,7 @@ inline constexpr std::size_t most_definitions_kept = 100;
 /// For so long, a failed run keeps its tasks.
 inline constexpr duration repair_window = 7 * duration{86'400'000};
 
-/// Replaces runs that ended before `before`, and the first ones by name of those that are too many,
+/// Replaces runs that ended before `before`, and the oldest of those that are too many,
 /// by their outcomes, history/<job>/<day>/<run>: text of one line for the run and one for each
 /// task, with attempts, times, workers and reasons. Looks at some of the runs after `from`. Once
 /// nothing is to be replaced, forgets days that the job does not keep, and then definitions that no

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/runs/dependency.hpp"
+#include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -40,7 +41,10 @@ std::optional<run_state> state_of_namesake(book& with, const std::string& job,
 /// Whether `state_of_namesake` might have found a run before an eviction.
 bool may_be_evicted(book& with, const std::string& job, const std::string& run,
                     const run_record* repaired) {
-  if (const auto due = due_of(run)) return *due <= evictions_of(with, job).fire_time;
+  if (const auto due = due_of(run)) {
+    const auto evicted = evictions_of(with, job);
+    return *due <= watermark_for(evicted, *due) || is_listed_as_evicted(evicted, *due);
+  }
   return repaired != nullptr &&
          evictions_of(with, job).keyed_end >= repaired->begun - with.common().keep_runs;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/cron/firing.hpp"
+#include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -155,9 +156,11 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
   while (may_look_back(with) && !would_hold(with, job, request)) {
     const auto due = when ? next_after(*when, trigger.backfill_from - 1) : std::nullopt;
     if (!due || *due > trigger.backfill_until) return end_backfill(trigger);
-    if (!was_run(with, job, *due)) {
+    const auto evicted = evictions_of(with, job);
+    ++with.looked_back;
+    if (!is_listed_as_evicted(evicted, *due) && !was_run(with, job, *due)) {
       const auto unrecorded =
-          std::max(evictions_of(with, job).fire_time, lost_and_dropped_until(with, job, *due));
+          std::max(watermark_for(evicted, *due), lost_and_dropped_until(with, job, *due));
       if (*due <= unrecorded && !trigger.backfill.force) {
         note_unrecorded(with, job, *due, std::min(unrecorded, trigger.backfill_until));
         trigger.backfill_from = unrecorded + 1;
@@ -353,6 +356,9 @@ void backfill(book& with, const std::string& job, instant from, instant until,
            "a backfill of job \"" + job +
                "\" is in progress; wait for its end, or use `troupe tasks stop-backfill`");
   }
+  // A new backfill starts from the watermark, as `report_backfill` has announced.
+  if (const auto old = evictions_of(with, job); old.listed_until != 0)
+    store_evictions(with, job, {old.fire_time, old.keyed_end, old.at, old.keys_until});
   trigger.backfill_from = from;
   trigger.backfill_until = std::min(until, with.now());  // what is not due yet comes by itself
   trigger.backfill_active = at_a_time;

@@ -59,10 +59,12 @@ public:
   job_model(const task_graph& graph, const scheduler::job_definition& job)
       : graph_(&graph), rules_(job.overlap), misfire_(job.misfire) {}
 
-  /// Returns false if the job has had this run, or may have had it.
-  bool follow(const ended_run& run) {
-    if (has_run(run.name) || run.name <= watermark_ || std::ranges::count(follows, run.name) > 0)
-      return false;
+  /// Returns false if the job has had this run, or may have had it. Up to the watermark, only the
+  /// scheduler knows whether it can still rule that out.
+  bool follow(const ended_run& run, bool is_ruled_out) {
+    if (has_run(run.name) || evicted_.contains(run.name)) return false;
+    if (std::ranges::count(follows, run.name) > 0) return false;
+    if (run.name <= watermark() && !is_ruled_out) return false;
     follows.push_back(run.name);
     if (run.is_backfill) past_.push_back(job_event::followed_backfill);
     return true;
@@ -88,7 +90,7 @@ public:
   /// Removes a fire time's run from the history.
   void evict(const std::string& name) {
     archived.erase(name);
-    watermark_ = std::max(watermark_, name);
+    evicted_.insert(name);
     backfill_.evicted.insert(name);
   }
 
@@ -127,7 +129,7 @@ public:
   void begin_backfill(backfill_model request) {
     backfill_ = std::move(request);
     backfill_.lost_until = lost_until;
-    backfill_.watermark = watermark_;
+    backfill_.watermark = watermark();
     const bool covers_lost = std::ranges::any_of(fire_times, [&](const auto& entry) {
       return entry.first <= lost_until && std::ranges::count(backfill_.names, entry.second) > 0;
     });
@@ -191,6 +193,8 @@ private:
       if (holds(runs.at(name))) ++count;
     return count;
   }
+  /// The newest evicted fire time. The names of keyed runs sort after it.
+  [[nodiscard]] std::string watermark() const { return evicted_.empty() ? "" : *evicted_.rbegin(); }
   [[nodiscard]] bool is_exclusive() const { return rules_.policy != overlap_policy::allow; }
   [[nodiscard]] bool executes() const {
     return clock < deleted_until ||
@@ -370,7 +374,7 @@ private:
   std::vector<job_event> past_{job_event::idle};
   backfill_model backfill_;
   instant resumed_at_ = 0;
-  std::string watermark_;  ///< The newest evicted fire time. Keyed runs sort after fire times.
+  std::set<std::string> evicted_;
 };
 
 }  // namespace scheduler_model

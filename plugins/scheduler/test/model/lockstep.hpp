@@ -408,7 +408,10 @@ private:
         const auto& follower = other.definition;
         if (std::ranges::count(follower.follows, job.name) == 0) continue;
         if (!run.succeeded && follower.follow_rule != dependency_rule::all_done) continue;
-        if (!state.models.at(follower.name).follow(run)) continue;
+        const bool is_pending = server.decide([&](book& with) {
+          return std::ranges::count(with.trigger(follower.name)->following, run.name) > 0;
+        });
+        if (!state.models.at(follower.name).follow(run, is_pending)) continue;
         state.open_requests[follower.name][run.name] = origin::follows;
       }
     }

@@ -49,6 +49,7 @@ inline modelled_job random_job(troupe::prng& random, const std::string& name,
   definition.overlap = {static_cast<overlap_policy>(random.below(4)),
                         static_cast<std::uint32_t>(1 + random.below(4)),
                         static_cast<std::uint32_t>(1 + random.below(2))};
+  if (random.chance(1, 4)) definition.overlap.most_active = 3'000;
   definition.misfire = {static_cast<misfire_policy>(random.below(3)), 2,
                         random.chance(1, 3) ? 2'000 : 60'000, random.chance(1, 4) ? 15'000 : 0};
   definition.grace = 2'000;

@@ -6,11 +6,13 @@
 #include <set>
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/testing/memory_tree.hpp>
 
 #include "codec/record_codec.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/book.hpp"
 
 /// Much cheaper than Catch2's assertions. It ends the history, whose later steps would mean
@@ -95,6 +97,10 @@ public:
   void check(const stored_jobs& jobs) {
     for (const auto& [job, runs] : jobs) {
       timers_.insert(with_.trigger(job)->timer);
+      const auto active = std::ranges::count_if(
+          runs, [](const auto& run) { return run.second.state == run_state::active; });
+      MODEL_EXPECT(std::cmp_equal(with_.trigger(job)->active_count(), active),
+                   "the count of active runs is wrong: " + job);
       for (const auto& [name, run] : runs)
         add_run(job, name, run);
     }
@@ -129,7 +135,7 @@ private:
     MODEL_EXPECT(run.tasks == run.parts.size() && run.over == over && run.failed == dead &&
                      run.cancelled == cancelled,
                  "the counters of " + name + " are wrong");
-    MODEL_EXPECT(std::ranges::count(with_.trigger(job)->active, name) == (over < run.tasks ? 1 : 0),
+    MODEL_EXPECT(std::ranges::count(active_runs(with_, job), name) == (over < run.tasks ? 1 : 0),
                  "the list of active runs is wrong about " + name);
   }
 
