@@ -75,6 +75,16 @@ class NextTask(unittest.TestCase):
         self.assertEqual(worker.finish(second["assignment"]), [])
         self.assertEqual(poll.finish(), [third["assignment"]])
 
+    def test_a_corrupt_task_of_another_run_does_not_fail_the_report(self) -> None:
+        self.start({"name": "second"}, **{"tasks.protect": "false"})
+        worker = HttpWorker(self.api, "ann")
+        first, = worker.poll()
+        self.call("define_job", job={"name": "bad", "tasks": [{"name": "t", "priority": 9}]})
+        self.call("start_run", job="bad", key="1")
+        self.api.put("/tree/troupe/tasks/runs/bad/k-1/t", b"corrupt").ok()
+        self.assertEqual(worker.finish(first), [])
+        self.assertEqual(worker.poll()[0]["task"], "second")
+
     def test_it_needs_the_feature_and_level_6(self) -> None:
         for level, features in (("6", []), ("5", ["next-task"])):
             self.start({"name": "second"}, **{"broadcast.max_level": level})

@@ -2,7 +2,9 @@
 """Idle consumers and workers wait long, but not through a stop or a failover."""
 
 import contextlib
+import pathlib
 import re
+import tempfile
 
 from driver import Driver
 from proxied import ProxiedCase
@@ -35,6 +37,20 @@ class Idling(ProxiedCase):
             consumer.stop()
             self.assertIn(polls(driver.proxy, "take")[-1], [(key, 0), (key, 1)])
 
+        self.play(scenario)
+
+    def test_a_new_load_ends_a_long_poll(self):
+        def scenario(driver, name):
+            driver.proxy.requests = []
+            (folder / name).write_text("1")
+            worker = driver.send("work", label="idle", secrets_dir="", load_file=str(folder / name))
+            key = await_long_poll(driver.proxy, "poll")
+            (folder / name).write_text("2")
+            wait_until(lambda: b"load: 2" in b"".join(driver.proxy.requests), "the new load")
+            self.assertTrue({(key, 0), (key, 1)} & set(polls(driver.proxy, "poll")))
+            worker.stop()
+
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.play(scenario)
 
     def test_a_worker_leaves_a_silent_member_and_then_polls_briefly(self):

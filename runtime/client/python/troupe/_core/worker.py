@@ -409,7 +409,7 @@ class Worker:
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
         registration = Registration(self._sessions, self._component, self._settings,
-                                     self._secrets_dir, self._name_prefix, self._load)
+                                    self._secrets_dir, self._name_prefix, self._load)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
             attempts = _Attempts(registration, self._function, self._slots, runner)

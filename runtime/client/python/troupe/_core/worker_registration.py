@@ -78,8 +78,8 @@ class Registration:
         The features therefore take effect as soon as the servers are upgraded.
         """
         secrets = "" if self.secrets_dir is None else ",secrets,masking"
-        fields = {**self._settings, "load": load, "draining": "yes" if is_draining else "no",
-                  "features": f"env{secrets},no-commands,next-task"}
+        fields: Json = {**self._settings, "load": load, "draining": "yes" if is_draining else "no",
+                        "features": f"env{secrets},no-commands,next-task"}
         for resource in fields.pop("resources"):
             fields[f"resource-{resource['name']}"] = resource["amount"]
         return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"
