@@ -270,6 +270,7 @@ TEST_CASE("the four timeouts", "[life]") {
     }
     f.pass(100);
     f.tick();
+    CHECK(f.fail("a", {"w", 1, 1}) == hearing::stale);
     CHECK(f.state("a") == s::retry_wait);
     CHECK(f.record(f.name("a")).attempts.back().why == reason::start_to_close_timeout);
     for (int i = 0; i < 40; ++i) {
@@ -278,7 +279,8 @@ TEST_CASE("the four timeouts", "[life]") {
       if (f.state("a") == s::dead) break;
       f.assign();
       const auto now = f.record(f.name("a"));
-      if (is_held(now.state)) f.beat("a", {"w", now.attempt, now.fence});
+      const claim by{"w", now.attempt, now.fence};
+      if (f.beat("a", by) == hearing::give_up) f.fail("a", by);
     }
     CHECK(f.state("a") == s::dead);
     CHECK(f.why("a") == reason::schedule_to_close_timeout);

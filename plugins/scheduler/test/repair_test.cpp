@@ -325,6 +325,7 @@ TEST_CASE("a late repair starts a follower once, or reports why not", "[repair]"
   }
   const auto notices = f.decide([&](book& with) {
     mark_success(with, f.name("a"));
+    handle_events(with);
     return with.seen.notices;
   });
   CHECK(notices.size() == (!has_run && other == "deleted" ? 1U : 0U));

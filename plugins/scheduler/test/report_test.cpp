@@ -98,7 +98,7 @@ TEST_CASE("a report that says nothing is told of, and saves no task", "[report]"
   });
   REQUIRE(seen.notices.size() == 1);
   CHECK(seen.notices[0].event == "scheduler_report_refused");
-  CHECK(f.state("a") == s::retry_wait);
+  CHECK(is_timing_out(f.record(f.name("a"))));
 }
 
 TEST_CASE("the token of an assignment is its fence, as long as the task is the worker's",
