@@ -26,7 +26,7 @@ namespace {
 
 using namespace detail;
 
-/// A cancellation does not end a poll, so a pool that has tasks looks for one at this interval.
+/// A leader before 0.6.0 reports a cancellation only when a poll has waited this long.
 constexpr milliseconds busy_poll{1'000};
 constexpr milliseconds idle_poll{30'000};
 constexpr milliseconds load_interval{1'000};

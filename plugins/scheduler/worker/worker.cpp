@@ -15,7 +15,7 @@ namespace {
 
 namespace client = troupe::client;
 
-/// A cancellation does not end a poll, so a worker that has tasks looks for one at this interval.
+/// A leader before 0.6.0 reports a cancellation only when a poll has waited this long.
 constexpr duration busy_poll_ms = 1'000;
 constexpr duration idle_poll_ms = 30'000;
 constexpr auto close_timeout = 2 * kj::SECONDS;

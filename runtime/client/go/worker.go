@@ -185,7 +185,7 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	}
 	poll := api.TasksPollParams{Worker: w.name}
 	if isDraining == w.isInboxFinal {
-		poll.WaitMs = pollMs // A poll reports a cancellation only when its wait is over.
+		poll.WaitMs = pollMs // A leader before 0.6.0 reports a cancellation only after this wait.
 	}
 	known := map[attemptKey]bool{}
 	w.inboxMutex.Lock()

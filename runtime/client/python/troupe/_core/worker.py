@@ -28,7 +28,7 @@ from .task_command import RETURNED_NOTE
 from .worker_load import Load, check_load
 from .worker_registration import SESSION_CHECK_S, Registration
 
-POLL_MS = 1000  # A poll reports a cancellation only when its wait is over.
+POLL_MS = 1000  # A leader before 0.6.0 reports a cancellation only after this wait.
 MAX_ERROR_BYTES = 1000
 STOP_WAIT_S = 5
 

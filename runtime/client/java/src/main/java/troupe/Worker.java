@@ -20,7 +20,7 @@ import troupe.api.Tasks;
  * unless the task requires one of its labels.
  */
 public final class Worker extends Loop {
-  private static final long POLL_MS = 1000; // A poll reports a cancellation only after its wait.
+  private static final long POLL_MS = 1000; // An older leader reports a cancellation only then.
 
   String name = uniqueName("java");
   final Handler handler;
