@@ -314,6 +314,7 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
   query.limit = params.getLimit();
   query.after = string_of(params.getAfter());
   query.caller = in.call.who;
+  query.skip_history = params.getSkipHistory();
   const auto page = list_runs(in.with, query);
   put_each(page.runs, results.initRuns(list_size(page.runs)));
   results.setNext(text_of(page.next));

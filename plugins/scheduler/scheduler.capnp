@@ -82,11 +82,12 @@ interface Scheduler {
   listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates),
                fromMs :Int64 $Recipe.timestamp,
                untilMs :Int64 = 9223372036854775807 $Recipe.timestamp, limit :UInt32 = 100,
-               after :Text)
+               after :Text, skipHistory :Bool $Recipe.addedIn(6))
       -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
   # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
   # newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
-  # to continue.
+  # to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
+  # release 0.5.0 ignores it.
 
   runOnce @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, slot :Int64)
           -> (mine :Bool, newest :Int64) $Recipe.needsSession;

@@ -98,9 +98,11 @@ private:
   /// False if the page is full.
   bool list(const std::string& job, const page_cursor& from) {
     if (!from.history && !walk(job, "/r/", with_.paths().runs(job), from.run)) return false;
+    listed_ += 3;
+    if (query_.skip_history) return true;
     const auto history = with_.paths().history(job);
     auto days = with_.tree().children(history);
-    listed_ += 3 + days.size();
+    listed_ += days.size();
     std::reverse(days.begin(), days.end());
     for (const auto& one : days) {
       if (one < first_day_) break;

@@ -19,6 +19,7 @@ struct run_query {
   std::size_t limit = 100;
   std::string after;  ///< `run_page::next` of the page before
   troupe::identities caller = {};  ///< The list omits the jobs that it may not read.
+  bool skip_history = false;
 };
 
 struct run_page {
