@@ -109,6 +109,10 @@ public:
     return self(option->needs(static_cast<argument_node*>(other)->option));
   }
   [[nodiscard]] bool given() const override { return option->count() > 0; }
+  argument_spec* only_before_program() override {
+    precedes_program_ = true;
+    return this;
+  }
 
   [[nodiscard]] argument_info describe() const {
     const bool is_positional = option->get_positional();
@@ -118,7 +122,8 @@ public:
             .default_value = placeholder.empty() ? "" : option->get_default_str(),
             .choices = choices,
             .is_required = option->get_required(),
-            .is_repeated = is_repeated};
+            .is_repeated = is_repeated,
+            .precedes_program = precedes_program_};
   }
 
   CLI::Option* const option;
@@ -149,6 +154,7 @@ private:
 
   std::string typed_quantity_;  ///< The duration or size as it was typed, for error messages.
   bool accepts_unlimited_ = false;
+  bool precedes_program_ = false;
 };
 
 }  // namespace
@@ -227,6 +233,14 @@ public:
     app_.alias(name);
     return this;
   }
+  command_spec* weak_alias(const std::string& name) override {
+    weak_aliases_.push_back(name);
+    return this;
+  }
+  command_spec* suggest(const std::string& form, const std::vector<std::string>& words) override {
+    suggestions_.push_back({form, words});
+    return this;
+  }
   command_spec* footer(const std::string& text) override {
     footer_ = text;
     return this;
@@ -265,6 +279,7 @@ public:
     info.footer = footer_;
     info.group = group_;
     info.examples = examples_;
+    info.suggestions = suggestions_;
     info.requires_subcommand = app_.get_require_subcommand_min() > 0;
     info.keeps_remaining = app_.get_prefix_command();
     for (const auto& each : arguments_) {
@@ -401,6 +416,8 @@ private:
   std::string footer_;
   std::string group_;
   std::vector<std::string> examples_;
+  std::vector<std::string> weak_aliases_;
+  std::vector<suggestion_info> suggestions_;
 };
 
 void take_help_flag(command_spec& command, bool& into) {

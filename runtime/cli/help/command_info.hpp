@@ -14,7 +14,14 @@ struct argument_info {
   std::vector<std::string> choices;
   bool is_required = false;
   bool is_repeated = false;
-  bool is_program = false;  ///< It takes the words after `--`.
+  bool is_program = false;        ///< It takes the words after `--`.
+  bool precedes_program = false;  ///< See `argument_spec::only_before_program`.
+};
+
+/// The arguments of `command_spec::suggest`.
+struct suggestion_info {
+  std::string form;
+  std::vector<std::string> words;
 };
 
 struct command_info {
@@ -24,6 +31,7 @@ struct command_info {
   std::string footer;
   std::string group;  ///< Empty unless the command has chosen one.
   std::vector<std::string> examples;
+  std::vector<suggestion_info> suggestions;
   std::vector<argument_info> positionals;
   std::vector<argument_info> options;
   std::vector<command_info> subcommands;

@@ -59,6 +59,10 @@ public:
   /// Whether the parsed command line contains this argument.
   [[nodiscard]] virtual bool given() const = 0;
 
+  /// Rejects the option after the first word of a program that is written without `--`. Use it for
+  /// a short option that the user may have meant for the program, as in `make -n`.
+  virtual argument_spec* only_before_program() = 0;
+
 protected:
   ~argument_spec() = default;
 };
@@ -86,7 +90,8 @@ public:
   /// Requires a subcommand, and accepts this command's options after the subcommand's name.
   virtual command_spec* require_subcommand() = 0;
 
-  /// @param names `-n,--count` for an option, `PATH` for a positional argument.
+  /// @param names `-n,--count` for an option, `PATH` for a positional argument, or `-f,FILE` for an
+  /// argument that can be written in both ways.
   template <class T>
   argument_spec* add_option(const std::string& names, T& into, const std::string& help = {}) {
     return add_variable(names, &into, help);
@@ -117,6 +122,18 @@ public:
   virtual command_spec* complete_with(completer candidates) = 0;
   /// Sets the function that runs after a command line has selected this command.
   virtual command_spec* callback(std::function<void()> on_parsed) = 0;
+
+  /// Adds an alias that yields to another command of that name, whichever is declared first.
+  virtual command_spec* weak_alias(const std::string& name) = 0;
+  /// Declares what other tools call a subcommand or an option. The words stay usage errors, whose
+  /// message suggests `form`. Common synonyms, such as `rm` for `delete`, need no declaration.
+  ///
+  ///     queue.suggest("put", {"push", "send"});
+  ///     queue.suggest("take --wait DURATION", {"--block", "blpop"});
+  ///
+  /// @param form the words after this command's name: subcommands, and then any options.
+  /// @param words verbs, options, or phrases that start a command line, such as `kv put`.
+  virtual command_spec* suggest(const std::string& form, const std::vector<std::string>& words) = 0;
 
 protected:
   ~command_spec() = default;
