@@ -9,6 +9,7 @@ from typing import Any
 
 from driver import Command, Driver, installed, selected_languages
 from scenario import play, wait_until
+from support import servers
 from support.access import Access
 from support.case import Worker, main
 from support.ensemble import Ensemble
@@ -291,8 +292,9 @@ class JobHandleFaults(HandleCase):
             job.define(ECHO)
             for key in ("old", "new"):
                 self.assertEqual(job.result(job.start(key, key)), key)
-            wait_until(lambda: job.admin("describe_run", run="k-old")["summary"]["archived"],
-                       "the run in the history")
+            servers.wait_until(  # The move can take a minute.
+                lambda: job.admin("describe_run", run="k-old")["summary"]["archived"],
+                "the run in the history", 180, poll_s=0.5)
             job.send("cancel", "old").result()
             self.assertEqual(job.send("wait", "old").result(), "succeeded")
             job.fails("result", "old", "no_result", "history.*keep_runs")
