@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 
@@ -94,9 +95,12 @@ void count_indexed_runs(book& with, const std::string& job, job_line& line) {
     return;
   }
   if (!run->waiting) refuse_unreadable(with.paths().run(job, name));
-  if (load.waiting == 0 ||
-      turn_time(with, *run) < turn_time(with, *with.run(job, line.first_waiting)))
-    line.first_waiting = name;
+  const auto arrival = [&](const std::string& waiting) {
+    const auto time = turn_time(with, *with.run(job, waiting));
+    return std::pair{time, with.run_zxids(job, waiting).created.value};
+  };
+  // Within one decision, a backfill's run, which is listed, arrives last.
+  if (load.waiting == 0 || arrival(name) <= arrival(line.first_waiting)) line.first_waiting = name;
   load.waiting += trigger.indexed_waiting;
 }
 

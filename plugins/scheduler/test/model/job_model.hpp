@@ -74,6 +74,11 @@ public:
     return runs.contains(name) || archived.contains(name);
   }
 
+  void note_if_idle() {
+    if (!must_wait() && follows.empty() && events.empty() && !is_backfill_due())
+      past_.push_back(job_event::idle);
+  }
+
   void pause(bool wanted) {
     if (is_paused && !wanted) resumed_at_ = clock;
     is_paused = wanted;
@@ -226,11 +231,6 @@ private:
   }
   [[nodiscard]] bool is_at_max_active() const {
     return count_active([](const auto& run) { return !run.is_backfill; }) >= rules_.most_active;
-  }
-
-  void note_if_idle() {
-    if (!must_wait() && follows.empty() && events.empty() && !is_backfill_due())
-      past_.push_back(job_event::idle);
   }
 
   /// Applies `misfire` and `start_deadline` to the pending fire times up to `until`.

@@ -233,14 +233,19 @@ public:
     end_attempt(name, succeeds ? task_state::succeeded : task_state::dead, items.size());
   }
 
+  /// A report on an attempt that has ended can only confirm the stop of a deleted task.
   void report_late(worker_report kind, const task_name& name, const claim& by) {
-    const auto commands = state.workers.commands.size();
+    note("late report " + entry_of(name));
     const auto reply = send_report(kind, name, by, {});
-    const bool confirms_stop = state.workers.commands.size() < commands;
-    if (confirms_stop) note("stopped " + entry_of(name));
+    const auto is_about_stop = [&](const std::string& path) {
+      return kind <= worker_report::give_up &&
+             (path.starts_with(server.common.paths.folder("triggers")) ||
+              path.starts_with(server.common.paths.folder("timers")));
+    };
     MODEL_EXPECT((reply == hearing::stale || reply == hearing::known) &&
-                     (confirms_stop || server.tree.changes().empty()),
+                     std::ranges::all_of(server.tree.changed(), is_about_stop),
                  "a report with an old fence had an effect: " + entry_of(name));
+    if (!server.tree.changed().empty()) state.models.at(name.job).note_if_idle();
   }
 
   /// Runs a decision that gives tasks to workers, or takes tasks from them.

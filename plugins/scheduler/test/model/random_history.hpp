@@ -111,6 +111,7 @@ private:
     }
     both_.start_backfill("etl", defined - 2 * fire_interval, defined + fire_interval, 1, false,
                          random_.chance(1, 4));
+    both_.check();
   }
 
   void step() {
@@ -197,6 +198,7 @@ private:
     const auto kind = static_cast<worker_report>(random_.below(2) * random_.below(6));
     const auto by = both_.claim_of(name);
     both_.report(random_.chance(1, 6) ? worker_report::die : kind, name, random_.below(3));
+    both_.check();
     claims_.emplace_back(name, by);
     const auto& [old_name, old_claim] = pick(claims_);
     if (std::ranges::count(both_.held_tasks(), old_name) == 0 ||
@@ -326,9 +328,10 @@ private:
       for (int rings = 0; both_.ring_timer(); both_.check())
         MODEL_EXPECT(++rings < 200, "a timer rings without end");
       assign();
-      for (const auto& name : both_.held_tasks())
+      for (const auto& name : both_.held_tasks()) {
         both_.report(worker_report::complete, name, 2);
-      both_.check();
+        both_.check();
+      }
     }
     both_.audit();
   }
