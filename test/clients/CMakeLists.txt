@@ -5,6 +5,8 @@ if(NOT TARGET troupe_program)
 endif()
 
 troupe_process_test(clients:call shell/test_call.py 120)
+troupe_process_test(clients:command_tree shell/test_command_tree.py 180)
+troupe_process_test(clients:usage shell/test_usage.py 180)
 troupe_process_test(clients:finding shell/test_finding.py 120)
 troupe_process_test(clients:help shell/test_help.py 60)
 troupe_process_test(clients:name_outage shell/test_name_outage.py 60)
@@ -16,6 +18,8 @@ troupe_process_test(clients:shell_lock shell/test_shell_lock.py 120)
 troupe_process_test(clients:shell_multi shell/test_shell_multi.py 120)
 troupe_process_test(clients:suspend shell/test_suspend.py 120)
 troupe_process_test(clients:typed_shell shell/test_typed_shell.py 120)
+troupe_process_test(clients:values shell/test_values.py 60)
+troupe_process_test(clients:waits shell/test_waits.py 120)
 
 troupe_process_test(clients:http_api http/test_http_api.py 180)
 troupe_process_test(clients:http_api_ensemble http/test_http_api_ensemble.py 180)
@@ -90,7 +94,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
-                            UnrestrictedWorkers Assignments JobHandles GoModule)
+                            UnrestrictedWorkers Assignments JobHandles WrongPorts GoModule)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
   # For `./dev check history` and `./dev check long`.

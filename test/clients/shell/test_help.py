@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The help, the completion and the pages that the parser generates, with the shipped plugins."""
+"""The help and the pages that the parser generates, with the shipped plugins."""
 
 import re
 import shutil
@@ -8,15 +8,7 @@ import unittest
 
 from support import servers
 from support.case import main
-from support.secure import DEADLINE_S, environment, run_troupe
-
-# Does what bash does for a Tab at the end of the line $2.
-PRESS_TAB = """
-source <("$1" completion bash)
-COMP_LINE=$2 COMP_POINT=${#2}
-_troupe "$1"
-echo "${COMPREPLY[@]}"
-"""
+from support.secure import DEADLINE_S, run_troupe
 
 
 def output(*words):
@@ -60,21 +52,6 @@ class Help(unittest.TestCase):
                               timeout=DEADLINE_S, check=True)
         self.assertEqual(done.stderr, "")
         self.assertIn("$ troupe lock backup --wait 5m -- ./backup.sh", done.stdout)
-
-    def test_bash_completes(self):
-        for line, expected in (("troupe quota-", "quota-set quota-remove"),
-                               ("troupe --server host:2190 queue pu", "put purge"),
-                               ("troupe watch --rec", "--recursive"),
-                               ("troupe graph --format ", "mermaid dot"),
-                               ("troupe completion ", "bash zsh"),
-                               ("troupe help member tr", "transfer-leader"),
-                               ("troupe lock a -- tar --w", ""),
-                               ("troupe run ", "")):
-            with self.subTest(line):
-                shown = subprocess.check_output(
-                    ["bash", "-c", PRESS_TAB, "bash", servers.troupe_program(), line], text=True,
-                    env=environment({}), timeout=DEADLINE_S)
-                self.assertCountEqual(shown.split(), expected.split())
 
 
 if __name__ == "__main__":

@@ -37,6 +37,10 @@ class ThirdPartyCommands(CommandCase):
         self.assertIn("Greet the name", self.troupe("shell", stdin="help --all\n").stdout)
         self.assertIn("The znode", self.troupe("greet", "--help").stdout)
         self.assertIn('did you mean "greet"', self.troupe("greeet", code=2).stderr)
+        self.assertIn("Usage: troupe greet PATH\nExample: troupe greet /name\n",
+                      self.troupe("greet", code=2).stderr)
+        servers.wait_until(lambda: self.troupe("__complete", "greet", "su").stdout == "suggested\n",
+                           "the plugin's candidate")
         self.expect_completion("gre", "greet")
         self.expect_completion("greet su", "suggested")
 
@@ -55,8 +59,8 @@ class ThirdPartyCommands(CommandCase):
 
     def test_a_plugins_command_replaces_a_built_in_one_of_a_later_release(self):
         self.troupe("create", "/later", "plugin")
-        for name in ("auth", "changes", "completion", "doctor", "follow", "help", "init",
-                     "migrate", "recipe", "reload", "role", "token", "undo", "user"):
+        for name in ("auth", "changes", "completion", "doctor", "follow", "help", "init", "job",
+                     "jobs", "migrate", "recipe", "reload", "role", "token", "undo", "user"):
             with self.subTest(name):
                 self.environment["GREETER_NAME"] = name
                 for done in (self.troupe(name, "/later"),

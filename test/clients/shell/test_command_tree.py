@@ -1,0 +1,117 @@
+#!/usr/bin/python3
+"""Walks the whole command tree, so that a new command cannot omit what all commands share."""
+
+import dataclasses
+import functools
+import re
+
+from support import servers
+from support.case import main
+from support.commands import CommandCase
+from support.secure import run_troupe
+
+# For each recipe's command with a `list`: the arguments that create the object `sample`.
+SAMPLES = {
+    "barrier": "set sample",
+    "config": "set sample 1",
+    "counter": "add sample",
+    "group": "configure sample --partitions 2",
+    "latch": "create sample 1",
+    "queue": "put sample 1",
+    "ratelimit": "set sample 1",
+    "service": "register sample 127.0.0.1:80 --ttl 10m",
+    "topic": "publish sample 1",
+    "trigger": "define sample /sample --queue sample",
+}
+
+
+@dataclasses.dataclass
+class Command:
+    words: list[str]
+    usage: str
+    options: list[str]  # Such as "-n,--count N".
+    subcommands: list[str]  # With their aliases.
+    help: str
+
+
+def labels(text: str, heading: str) -> list[str]:
+    section = text.partition(f"\n{heading}:\n")[2].partition("\n\n")[0]
+    return re.findall(r"(?m)^  (\S+(?: \S+)*)", section)
+
+
+@functools.cache
+def commands() -> list[Command]:
+    reference = run_troupe("help", "--format", "markdown").stdout
+    found = [
+        Command(name.split(), re.findall(r"(?m)^Usage: .*\n", text)[0], labels(text, "Options"),
+                re.findall(r"[\w-]+", " ".join(labels(text, "Subcommands"))), text)
+        for name, text in re.findall(r"(?ms)^#+ troupe ([^\n]+)\n\n```text\n(.*?)^```", reference)
+    ]
+    assert len(found) == reference.count("\nUsage: ") - 1 > 150
+    return found
+
+
+class EveryCommand(CommandCase):
+
+    def usage_error(self, *words: str) -> str:
+        done = self.troupe(*words, code=2)
+        self.assertEqual(done.stdout, "")
+        self.assertRegex(done.stderr, "^troupe: ")
+        return done.stderr
+
+    def test_an_unknown_option_gives_the_usage_line_and_a_valid_form(self) -> None:
+        for command in commands():
+            with self.subTest(command.words):
+                error = self.usage_error(*command.words, "--xyzzy")
+                self.assertIn("--xyzzy", error)
+                self.assertIn(command.usage, error)
+                self.assertIn("Subcommands:" if command.subcommands else "Example: troupe ", error)
+
+    def test_a_missing_or_unknown_subcommand_lists_the_subcommands(self) -> None:
+        for command in (each for each in commands() if each.subcommands):
+            for extra in [["xyzzy"]] + ([[]] if " SUBCOMMAND" in command.usage else []):
+                with self.subTest(command.words + extra):
+                    error = self.usage_error(*command.words, *extra)
+                    self.assertIn(command.usage, error)
+                    self.assertEqual(labels(error, "Subcommands"),
+                                     labels(command.help, "Subcommands"))
+
+    def test_common_synonyms_are_suggested(self) -> None:
+        for command in commands():
+            for name, synonym in (("delete", "rm"), ("show", "inspect")):
+                if name in command.subcommands:
+                    with self.subTest([*command.words, synonym]):
+                        self.assertIn(f'did you mean "{name}"',
+                                      self.usage_error(*command.words, synonym))
+
+    def test_list_and_apply_have_their_short_forms(self) -> None:
+        for command in commands():
+            with self.subTest(command.words):
+                self.assertEqual("ls" in command.subcommands, "list" in command.subcommands)
+                if command.words[-1] == "apply":
+                    self.assertRegex(command.help, r"\n  -f\b")
+
+    def test_a_program_without_the_dashes_gives_the_corrected_line(self) -> None:
+        for command in (each for each in commands() if "-- " in each.usage):
+            with self.subTest(command.words):
+                arguments = re.findall(r" [A-Z]+", command.usage.partition("-- ")[0])
+                words = command.words + ["a:1"] * len(arguments)
+                self.assertIn(f"troupe {' '.join(words)} -- echo 'b c'\n",
+                              self.usage_error(*words, "echo", "b c"))
+
+    def test_each_recipe_completes_its_names(self) -> None:
+        self.define("sample", {"name": "a", "command": "true"})
+        self.troupe("create", "/troupe/locks/sample")
+        for name, arguments in SAMPLES.items():
+            self.troupe(name, *arguments.split())
+        for command in commands():
+            if command.words[-1] == "show" and "--mount" in command.help:
+                with self.subTest(command.words):
+                    # A busy machine can exceed the completion's time limit.
+                    complete = functools.partial(self.troupe, "__complete", *command.words, "sa")
+                    servers.wait_until(lambda ask=complete: ask().stdout == "sample\n",
+                                       "the name; call complete_names, and add a row to SAMPLES")
+
+
+if __name__ == "__main__":
+    main()
