@@ -3,11 +3,15 @@
 #include <ostream>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
+#include <troupe/commands/values.hpp>
 
 #include "../core/line_diff.hpp"
 #include "../core/release_limits.hpp"
+#include "key_watcher.hpp"
 #include "value_files.hpp"
 
 namespace configuration {
@@ -19,15 +23,15 @@ using cli::recipe_client;
 
 struct arguments {
   std::string mount, key, message, label, subscriber, prefix, path;
-  std::optional<std::string> data;
+  cli::value_source data;
   std::vector<std::string> assignments, labels;
   std::int64_t revision = 0, to = 0, expected = -1;
   std::uint32_t percent = 0;
   bool purge = false, remove = false, raw = false;
+  watch_options watch;
 };
 
-json_value change_of(const std::string& key, const std::optional<std::string>& data,
-                     const cli::workplace& at) {
+json_value change_of(const std::string& key, const std::string& data, const cli::workplace& at) {
   auto change = cli::data_field(data, at);
   change["key"] = key;
   return change;
@@ -40,9 +44,9 @@ int print_revision(recipe_client& client, const json_value& results) {
 }
 
 int set_value(recipe_client& client, const arguments& given) {
-  if (!given.data && given.key.find('=') != std::string::npos)
+  if (!given.data.is_given() && given.key.find('=') != std::string::npos)
     throw cli::usage_error{"write the key and the value as two arguments: config set KEY VALUE"};
-  auto params = change_of(given.key, given.data, client.at);
+  auto params = change_of(given.key, cli::read_value(given.data, client.at.err), client.at);
   params.update({{"message", given.message}, {"expected_revision", given.expected}});
   return print_revision(client, client.call("set", params));
 }
@@ -53,6 +57,10 @@ int get_value(recipe_client& client, const arguments& given) {
                                            {"subscriber", given.subscriber},
                                            {"labels", given.labels}});
   return given.raw ? client.print(results, cli::data_in(results)) : client.print_data(results);
+}
+
+int watch_value(recipe_client& client, const arguments& given) {
+  return watch_key(client, given.key, given.watch);
 }
 
 int show_history(recipe_client& client, const arguments& given) {
@@ -206,6 +214,9 @@ int export_files(recipe_client& client, const arguments& given) {
 
 int list_keys(recipe_client& client, const arguments& given) {
   auto keys = all_keys(client, given.prefix, false);
+  if (keys.empty() && !given.prefix.empty())
+    client.at.err << "troupe: there is no readable key below " << cli::harmless(given.prefix)
+                  << "; `troupe config list` shows all keys\n";
   for (auto& entry : keys)
     entry.erase("data");
   return client.print_table("keys", keys, {"key", "revision", "staged_revision"});
@@ -235,7 +246,7 @@ int manage_schema(recipe_client& client, const arguments& given) {
 }
 
 int stage_value(recipe_client& client, const arguments& given) {
-  auto params = change_of(given.key, given.data, client.at);
+  auto params = change_of(given.key, cli::read_value(given.data, client.at.err), client.at);
   params.update({{"message", given.message},
                  {"expected_revision", given.expected},
                  {"percent", given.percent},
@@ -286,7 +297,7 @@ int run_at_mount(cli::workplace& at, handler run, const arguments& given) {
   try {
     recipe_client client{
         at, cli::choose_mount(at.with.mounts(), {"config", "recipe.config"}, given.mount)};
-    return run(client, given);
+    return cli::with_name_hint(client, given.key, known_keys, [&] { return run(client, given); });
   } catch (const cli::recipe_refusal& refusal) {
     at.err << "troupe: " << cli::harmless(refusal.what()) << " (" << to_string(refusal.error)
            << ")\n";
@@ -318,7 +329,8 @@ public:
     return *this;
   }
   subcommand& value() {
-    return option("VALUE", &arguments::data, "The value (default: read from stdin)");
+    cli::add_value(spec, "VALUE", given->data, "The value (default: read from stdin)");
+    return *this;
   }
   subcommand& message() {
     return option("-m,--message", &arguments::message,
@@ -420,8 +432,23 @@ void add_examples(cli::command_spec& config) {
     config.find_subcommand(example.substr(0, example.find(' ')))->example("config " + example);
 }
 
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& config = *root.find_subcommand("config");
+  cli::complete_names(config, {"config", "recipe.config"}, {{"list", "keys", "key"}});
+  config.suggest("history", {"log", "revisions", "rollout history"});
+  config.suggest("rollback", {"undo", "revert", "rollout undo"});
+  config.suggest("stage", {"canary", "rollout"});
+  config.suggest("import", {"load"});
+  config.suggest("export", {"dump"});
+  for (const char* const name : {"import", "export"})
+    config.find_subcommand(name)->complete_with({});
+}
+
 void add_config_commands(cli::command_host& host) {
   add_value_commands(host);
+  subcommand watch{host, "watch", "Print a key's value and its changes, or run a command for each",
+                   watch_value};
+  add_watch_options(watch.key().spec, watch.given->watch);
   subcommand{host, "stage", "Start a rollout: give a new value to some subscribers only",
              stage_value}
       .key()
@@ -441,6 +468,7 @@ void add_config_commands(cli::command_host& host) {
   auto& config = *host.root.find_subcommand("config");
   config.footer("The subcommands manage the application settings that recipe.config stores.");
   add_examples(config);
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace

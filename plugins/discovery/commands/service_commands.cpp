@@ -2,6 +2,8 @@
 #include <ostream>
 
 #include <troupe/commands/lifecycle.hpp>
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 
 namespace services {
@@ -249,16 +251,24 @@ int pick_command(recipe_client& client, const arguments& given) {
   return client.print(chosen, host + ":" + chosen.at("port").dump() + "\n");
 }
 
+std::vector<std::string> known_services(recipe_client& client) {
+  return cli::listed_names(client, "services", "services", "service");
+}
+
+void report_no_instances(recipe_client& client, const std::string& service) {
+  client.at.err << "troupe: the service " << cli::harmless(service)
+                << " does not exist, or has no instances that you may read; `troupe service "
+                   "list` shows the services"
+                << cli::name_hint(service, known_services(client)) << '\n';
+}
+
 int list_command(recipe_client& client, const arguments& given) {
   if (given.service.empty())
     return client.print_table("services",
                               client.call_for_all("services", {}, "services", "service"),
                               {"service", "instances", "unavailable"});
   const auto results = client.call("list", {{"service", given.service}});
-  if (results.at("instances").empty())
-    client.at.err << "troupe: the service " << cli::harmless(given.service)
-                  << " does not exist, or has no instances that you may read; `troupe service "
-                     "list` shows the services\n";
+  if (results.at("instances").empty()) report_no_instances(client, given.service);
   return client.print_table("instances", results.at("instances"),
                             {"id", "address", "port", "state", "weight", "load", "zone", "tags"});
 }
@@ -275,6 +285,7 @@ int watch_command(recipe_client& client, const arguments& given) {
   cli::reconnector sessions{client.at, given.max_outage_s};
   for (std::uint64_t printed = 0; given.count == 0 || printed < given.count; ++printed) {
     const auto results = sessions.call(client.mount(), "list", params);
+    if (printed == 0 && results.at("instances").empty()) report_no_instances(client, given.service);
     std::string text = results.at("complete") == true ? "all instances:\n" : "";
     for (const auto& listed : results.at("instances"))
       text.append(listed.at("state").get<std::string>() + " ")
@@ -302,9 +313,9 @@ void declare_register(declared added) {
                      "The instance's relative weight; 0 excludes it from picks (default: 1)");
   command.add_option("--zone", given.zone, "The instance's zone, such as eu-1");
   command.add_option("--tag", given.tags, "A tag; may be repeated");
-  command.add_option(
-      "--check", given.check,
-      "The health check: tcp, http:/PATH, or ttl, for which the service itself sends heartbeats");
+  command.add_option("--check", given.check,
+                     "The health check: tcp, http:/PATH, https:/PATH, or ttl, for which "
+                     "the service itself sends heartbeats");
   cli::add_duration(command, "--interval", given.interval_s,
                     "The time between checks, or between heartbeats for a ttl check (default: 5s)");
   cli::add_duration(command, "--ttl", given.ttl_s,
@@ -330,12 +341,27 @@ void declare_pick(declared added) {
                      "Do not pick the instance with this id; may be repeated");
 }
 
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& service = *root.find_subcommand("service");
+  cli::complete_names(service, {"services", "recipe.discovery"},
+                      {{"services", "services", "service"}});
+  service.suggest("list", {"catalog", "instances", "endpoints"});
+  service.suggest("register", {"announce", "expose"});
+  service.suggest("deregister", {"unregister", "remove"});
+  service.suggest("pick", {"resolve", "lookup", "discover"});
+  service.suggest("drain", {"maint", "cordon"});
+  service.suggest("drain --undo", {"uncordon"});
+  service.suggest("heartbeat", {"keep-alive", "renew"});
+  service.suggest("show", {"health"});
+}
+
 void add_service_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "service", "recipe.discovery",
                                       "Register the instances of services, and pick one",
                                       "services"};
   const auto for_service = [&](const char* name, const char* summary, auto run) {
-    const declared added = commands.add(name, summary, run);
+    const declared added =
+        cli::add_with_hint(commands, name, summary, run, &arguments::service, known_services);
     added.command.add_option("SERVICE", added.given.service, "The service's name")->required();
     return added;
   };
@@ -379,6 +405,7 @@ void add_service_commands(cli::command_host& host) {
                          "heartbeat web 10.0.0.5:80", "report-failure web 10.0.0.5:80",
                          "delete web", "update web 10.0.0.5:80 --weight 3", "drain web 10.0.0.5:80",
                          "show web", "list"});
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace

@@ -3,7 +3,11 @@
 #include <ostream>
 
 #include <troupe/commands/lifecycle.hpp>
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
+#include <troupe/commands/values.hpp>
+#include <troupe/commands/waiting.hpp>
 
 namespace groups {
 namespace {
@@ -17,7 +21,8 @@ using cli::recipe_client;
 constexpr troupe::milliseconds poll_interval{250};
 
 struct arguments {
-  std::string group, member, data, token;
+  std::string group, member, token;
+  cli::value_source data;
   std::vector<std::string> command;
   std::optional<std::int64_t> partitions;
   std::int64_t after = 0, weight = 1, partition = 0;
@@ -96,7 +101,7 @@ int join_group(recipe_client& client, const arguments& given) {
   if (given.max_outage_s > 0 && !given.rejoin)
     throw cli::usage_error{"--max-outage needs --rejoin"};
   json_value member{{"group", given.group}, {"member", given.member}};
-  auto request = cli::data_field(given.data, client.at);
+  auto request = cli::data_field(cli::read_optional_value(given.data, client.at.err), client.at);
   request.update(member);
   request.update({{"weight", given.weight}, {"wait_ms", cli::to_milliseconds(given.wait_s)}});
   cli::lifecycle life{client,
@@ -106,7 +111,12 @@ int join_group(recipe_client& client, const arguments& given) {
   while (life.keep_going()) {
     // A lost session keeps the member's name until it expires.
     if (life.sessions().session_number() > 1) request["wait_ms"] = -1;
+    std::optional<cli::wait_notice> notice;
+    if (life.sessions().session_number() <= 1)
+      notice.emplace(client.at.err,
+                     "the other member " + given.member + " to leave the group " + given.group);
     const auto joined = life.wait("join", request);
+    notice.reset();
     if (!joined) continue;
     if (joined->at("joined") == false) {
       throw cli::recipe_refusal{troupe::error_code::node_exists,
@@ -185,6 +195,10 @@ int verify_token(recipe_client& client, const arguments& given) {
   return client.print(client.call("verify", params), "");
 }
 
+std::vector<std::string> known_groups(recipe_client& client) {
+  return cli::listed_names(client, "list", "groups", "group");
+}
+
 int list_groups(recipe_client& client, const arguments& /*given*/) {
   return client.print_table(
       "groups", client.call_for_all("list", {}, "groups", "group"),
@@ -200,12 +214,23 @@ int delete_group(recipe_client& client, const arguments& given) {
   return client.print(client.call("delete", {{"group", given.group}}), "");
 }
 
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& group = *root.find_subcommand("group");
+  cli::complete_names(group, {"groups", "recipe.group"}, {{"list", "groups", "group"}});
+  group.suggest("join", {"add", "register"});
+  group.suggest("configure", {"create", "scale"});
+  group.suggest("remove", {"leave", "kick", "evict"});
+  group.suggest("show", {"members"});
+  group.suggest("views --follow", {"watch"});
+}
+
 void add_group_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "group", "recipe.group",
                                       "Join groups, follow their views, and share partitions",
                                       "groups"};
   const auto add = [&](const char* name, const char* summary, auto run) {
-    auto [command, given] = commands.add(name, summary, run);
+    auto [command, given] =
+        cli::add_with_hint(commands, name, summary, run, &arguments::group, known_groups);
     command.add_option("GROUP", given.group, "The group's name")->required();
     return cli::declared_command<arguments>{command, given};
   };
@@ -217,7 +242,7 @@ void add_group_commands(cli::command_host& host) {
         .add_program("COMMAND", given.command,
                      "The command to run; TROUPE_PARTITIONS lists its partitions")
         ->required();
-    command.add_option("--data", given.data, "Data for other members, such as an address");
+    cli::add_value(command, "--data", given.data, "Data for other members, such as an address");
     command.add_option("--weight", given.weight, "The member's relative share of the partitions")
         ->show_default();
     cli::add_duration(command, "--wait", given.wait_s, "How long to wait if the name is taken");
@@ -255,6 +280,7 @@ void add_group_commands(cli::command_host& host) {
   commands.add("list", "List the groups", list_groups);
   commands.add_examples({"configure crawlers --partitions 12", "verify crawlers 3 4294967301",
                          "show crawlers", "delete crawlers", "remove crawlers crawler-1", "list"});
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <vector>
 
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -63,6 +64,19 @@ json_value row_of(const json_value& status) {
 
 }  // namespace
 
+void report_free_lock(workplace& at, const std::string& mount, const std::string& path) {
+  // The common prefix would make any two paths look alike.
+  const auto name_in_mount = [&](const std::string& full) {
+    return full.substr(std::min(full.size(), mount.size() + 1));
+  };
+  recipe_client client{at, mount};
+  auto names = listed_names(client, "list", "locks", "path", {{"path", mount}});
+  std::ranges::transform(names, names.begin(), name_in_mount);
+  at.err << "troupe: the lock " << harmless(path)
+         << " has no holder or waiter; `troupe locks` lists the locks in use"
+         << name_hint(name_in_mount(path), names) << '\n';
+}
+
 int list_locks(workplace& at, const std::string& name, const std::string& mount) try {
   const auto configured = at.with.mounts();
   const auto mounts = mounts_of_type(configured, "recipe.lock");
@@ -74,6 +88,7 @@ int list_locks(workplace& at, const std::string& name, const std::string& mount)
       return name.starts_with('/') ? exit_refused : exit_usage;
     }
     read_pages(at, *address, statuses);
+    if (statuses.empty()) report_free_lock(at, address->mount, address->path);
   } else if (mount.empty() && mounts.empty()) {
     throw recipe_refusal{error_code::unimplemented,
                          "the server reports no mount of recipe.lock; add one to its deployment "

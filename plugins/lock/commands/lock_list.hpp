@@ -12,4 +12,7 @@ namespace troupe::cli {
 /// @param mount the value of `--mount`. If both are empty, the table covers all lock mounts.
 int list_locks(workplace& at, const std::string& name, const std::string& mount);
 
+/// A mistyped name looks like a free lock, so this notice names the nearest lock in use.
+void report_free_lock(workplace& at, const std::string& mount, const std::string& path);
+
 }  // namespace troupe::cli

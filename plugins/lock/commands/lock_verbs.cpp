@@ -12,6 +12,8 @@
 #include <troupe/commands/plugin.hpp>
 #include <troupe/commands/reconnector.hpp>
 #include <troupe/commands/times.hpp>
+#include <troupe/commands/values.hpp>
+#include <troupe/commands/waiting.hpp>
 
 #include "commands/lock_calls.hpp"
 #include "commands/lock_list.hpp"
@@ -28,10 +30,12 @@ struct lock_wish {
   std::string path, mount;
   std::string kind = "exclusive";
   double wait_s = -1, max_outage_s = unlimited_outage;
-  std::string owner, data;
+  std::string owner;
+  value_source data;
   std::uint64_t revoke = 0;  ///< a token; 0: none
   bool force = false;
   std::vector<std::string> command;
+  std::string script;     ///< The value of `-c`.
   std::size_t count = 0;  ///< of news to observe; 0: for ever
 };
 
@@ -77,24 +81,40 @@ int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
   }
   at.show.lines("claims", {"state", "kind", "since", "token", "session", "client", "data", "node"},
                 all);
-  if (all.empty() && (wish.path.ends_with("/list") || wish.path.ends_with("/ls")))
-    at.err << "troupe: this is the lock " << harmless(wish.path)
-           << ", which is free; `troupe locks` lists the locks in use\n";
+  if (all.empty()) report_free_lock(at, door.mount(), wish.path);
   return exit_ok;
 }
 
 int revoke(const lock_wish& wish, lock_calls& door, workplace& at) {
   const auto grace = wish.wait_s < 0 ? milliseconds{0} : milliseconds_of(wish.wait_s);
+  const wait_notice notice{at.err, "the holder of " + wish.path + " to release it"};
   const auto revoked = door.call(locks::revoke{wish.path, wish.revoke, wish.force, grace});
   if (!revoked) return refused(at, wish.path, revoked.error());
   at.show.done();
   return exit_ok;
 }
 
+std::string describe_held_lock(const std::string& path, lock_calls& calls) {
+  constexpr std::size_t max_data_bytes = 80;
+  auto text = "the lock " + path;
+  const auto listed = calls.call(locks::claims{path});
+  if (!listed) return text;
+  std::size_t holders = 0;
+  for (const auto& claim : listed->claims) {
+    if (!claim.holds || ++holders > 1) continue;
+    text += ", held by session " + to_string(session_id{claim.session});
+    if (!claim.data.empty()) text += " (" + claim.data.substr(0, max_data_bytes) + ")";
+  }
+  return holders > 1 ? text + " and " + std::to_string(holders - 1) + " more" : text;
+}
+
 int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
   const client::lock_terms terms{wish.wait_s < 0 ? milliseconds{-1} : milliseconds_of(wish.wait_s),
-                                 wish.owner, wish.data};
-  const auto got = door.acquire({wish.path, kinds.at(wish.kind)}, terms);
+                                 wish.owner, read_optional_value(wish.data, at.err)};
+  const auto got = [&] {
+    const wait_notice notice{at.err, [&] { return describe_held_lock(wish.path, door); }};
+    return door.acquire({wish.path, kinds.at(wish.kind)}, terms);
+  }();
   if (!got.why.ok())
     return print_refusal(at, wish.path, std::string{to_string(got.why.what)}, got.why.text);
   const auto token = got.got->token();
@@ -198,6 +218,21 @@ constexpr const char* observe_footer =
     "been missed. A term that ended before the server read it has no session or data. The end of "
     "a term is not reported; `troupe locks show` shows the current leader.";
 
+/// The options of flock(1).
+void add_flock_options(command_spec& command, lock_wish& wish) {
+  auto* const wait = command.get_option("--wait");
+  auto* const short_wait = command.add_option("-w", wish.wait_s, "The same as --wait");
+  short_wait->seconds()->or_unlimited()->excludes(wait)->only_before_program();
+  command.add_flag_callback(
+             "-n", [&wish] { wish.wait_s = 0; }, "The same as --wait 0")
+      ->excludes(wait)
+      ->excludes(short_wait)
+      ->only_before_program();
+  command.add_option("-c", wish.script, "Run this text with /bin/sh -c, instead of COMMAND")
+      ->excludes(command.get_option("COMMAND"))
+      ->only_before_program();
+}
+
 void add_lock(command_spec& app, const take_job& take) {
   const auto wish = std::make_shared<lock_wish>();
   auto& command = *app.add_subcommand(
@@ -222,15 +257,19 @@ void add_lock(command_spec& app, const take_job& take) {
       ->or_unlimited();
   command.add_option("--owner", wish->owner,
                      "The owner's name, to tell several holders in one session apart");
-  command.add_option("--data", wish->data, "Text that other clients see in the list of holders");
+  add_value(command, "--data", wish->data, "Text that other clients see in the list of holders");
   command
       .add_option("--revoke", wish->revoke, "Ask the holder with this token to release the lock")
       ->type_name("TOKEN")
       ->positive();
   command.add_flag("--force", wish->force,
                    "With --revoke: release the lock even if the holder does not");
+  add_flock_options(command, *wish);
   command.footer(lock_footer);
-  command.callback([take, wish] { take(at_door(wish, lock)); });
+  command.callback([take, wish, script = command.get_option("-c")] {
+    if (script->given()) wish->command = {"/bin/sh", "-c", wish->script};
+    take(at_door(wish, lock));
+  });
 }
 
 void add_locks(command_spec& app, const take_job& take) {
@@ -273,10 +312,24 @@ void add_observe(command_spec& app, const take_job& take) {
   command.callback([take, wish] { take(at_door(wish, observe)); });
 }
 
+void add_lock_suggestions(command_spec& root) {
+  root.suggest("lock", {"flock", "mutex", "locks acquire"});
+  root.suggest("lock --kind read", {"-s", "--shared"});
+  root.suggest("lock --kind exclusive", {"-x", "-e", "--exclusive"});
+  root.suggest("lock --kind leader", {"elect", "election", "campaign"});
+  root.suggest("lock --wait 0", {"--nonblock", "--nb", "--no-wait", "--try", "-try"});
+  root.suggest("lock -c TEXT", {"--command", "-shell"});
+  root.suggest("lock --revoke TOKEN",
+               {"unlock", "-u", "--unlock", "locks release", "locks delete"});
+  root.suggest("lock --timeout DURATION", {"--ttl"});
+  root.suggest("observe", {"leader", "elect -l", "elect --listen"});
+}
+
 void add_lock_verbs(command_host& host) {
   add_lock(host.root, host.take);
   add_locks(host.root, host.take);
   add_observe(host.root, host.take);
+  add_lock_suggestions(host.root);
 }
 
 }  // namespace

@@ -13,6 +13,8 @@
 #include <variant>
 
 #include <troupe/commands/lifecycle.hpp>
+#include <troupe/commands/name_hints.hpp>
+#include <troupe/commands/time_limit.hpp>
 
 #include "client/consumer_core.hpp"
 #include "commands/pending_calls.hpp"
@@ -65,20 +67,28 @@ std::string text_of(const consumer_core::notice& notice) {
          "check the servers with `troupe doctor`";
 }
 
+struct running_command {
+  running_command(cli::lifecycle& life, const cli::supervised_options& options, double limit_s)
+      : command(life, options), limit(limit_s) {}
+
+  cli::supervised_command command;
+  cli::time_limit limit;
+};
+
 /// Runs the jobs of a `consumer_core` as commands.
 class consumer_loop {
 public:
   consumer_loop(cli::recipe_client& client, const consumer_options& options)
       : client_(client), queue_(options.queue), words_(options.command),
-        core_(rules_of(options, client.mount())),
+        time_limit_s_(options.time_limit_s), core_(rules_of(options, client.mount())),
         life_(client, {.max_outage_s = options.max_outage_s,
                        .drain = options.concurrency == 1 ? "a running command finishes first"
                                                          : "running commands finish first"}) {}
 
   /// Stops all commands first, so that their grace periods overlap.
   ~consumer_loop() noexcept {
-    for (auto& [id, command] : commands_)
-      command.stop();
+    for (auto& [id, running] : commands_)
+      running.command.stop();
   }
 
   int run() {
@@ -119,7 +129,8 @@ private:
                    // `take` reports the other refusals, if they concern it too.
                    if (!results && results.error().is(troupe::client::fault::no_node))
                      report("the queue " + cli::harmless(queue_) +
-                            " does not exist yet; `troupe queue list` shows the queues");
+                            " does not exist yet; `troupe queue list` shows the queues" +
+                            cli::name_hint(queue_, known_queues(client_)));
                  });
   }
 
@@ -134,18 +145,23 @@ private:
   void advance() {
     if (life_.is_draining()) core_.drain();
     for (auto entry = commands_.begin(); entry != commands_.end();) {
-      if (!entry->second.has_ended()) {
+      auto& [command, limit] = entry->second;
+      limit.enforce(command);
+      if (!command.has_ended()) {
         ++entry;
         continue;
       }
-      on_command_end(entry->first, entry->second.wait());
+      on_command_end(entry->first, command.wait(), limit);
       entry = commands_.erase(entry);
     }
     carry_out(core_.advance(steady_now()));
   }
 
-  void on_command_end(std::uint64_t id, std::optional<int> code) {
-    if (!code)
+  void on_command_end(std::uint64_t id, std::optional<int> code, const cli::time_limit& limit) {
+    if (!code && limit.is_exceeded())
+      core_.failed(id, "the command exceeded --time-limit, and was stopped",
+                   std::random_device{}());
+    else if (!code)
       core_.stopped(id);
     else if (*code == 0)
       core_.handled(id);
@@ -172,7 +188,8 @@ private:
     for (const auto& notice : effects.notices)
       report(cli::harmless(notice.message_id) + ": " + text_of(notice));
     for (const auto id : effects.aborts)
-      if (const auto found = commands_.find(id); found != commands_.end()) found->second.stop();
+      if (const auto found = commands_.find(id); found != commands_.end())
+        found->second.command.stop();
     for (const auto& [id, message] : effects.starts) {
       const cli::supervised_options command{
           words_,
@@ -181,7 +198,7 @@ private:
            {"TROUPE_MESSAGE_GROUP", message.group},
            {"TROUPE_MESSAGE_DELIVERIES", std::to_string(message.deliveries)}},
           message.data};
-      commands_.try_emplace(id, life_, command);
+      commands_.try_emplace(id, life_, command, time_limit_s_);
     }
   }
 
@@ -212,17 +229,22 @@ private:
   cli::recipe_client& client_;
   const std::string queue_;
   const std::vector<std::string> words_;
+  const double time_limit_s_;
   consumer_core core_;
   cli::lifecycle life_;
   cli::reconnector& sessions_ = life_.sessions();
   /// After `life_`, so that commands end before their session does.
-  std::map<std::uint64_t, cli::supervised_command> commands_;
+  std::map<std::uint64_t, running_command> commands_;
   std::optional<pending_calls> calls_;  ///< Empty during an outage.
   bool has_paused_ = false;
   int exit_code_ = cli::exit_ok;
 };
 
 }  // namespace
+
+std::vector<std::string> known_queues(cli::recipe_client& client) {
+  return cli::listed_names(client, "list", "queues", "queue");
+}
 
 int consume(cli::recipe_client& client, const consumer_options& options) {
   return consumer_loop{client, options}.run();

@@ -3,8 +3,12 @@
 #include <memory>
 #include <ostream>
 
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/stdout_pipe.hpp>
+#include <troupe/commands/values.hpp>
+#include <troupe/commands/waiting.hpp>
 
 #include "commands/consumer.hpp"
 
@@ -17,26 +21,34 @@ using cli::recipe_client;
 
 struct arguments {
   std::string queue, receipt, group, dedup_id, reason;
-  std::optional<std::string> data;
+  cli::value_source data;
   std::uint32_t priority = 100, count = 1;
   double delay_s = 0, ttl_s = 0, wait_s = 0, visibility_s = 0;
   bool ack = false, dead = false;
   consumer_options consumer;
 };
 
-int put_message(recipe_client& client, const arguments& given) {
-  auto params = cli::data_field(given.data, client.at);
+void put_message(recipe_client& client, const arguments& given, const std::string& data,
+                 std::size_t line) {
+  auto params = cli::data_field(data, client.at);
   params.update({{"queue", given.queue},
                  {"priority", given.priority},
                  {"delay_ms", cli::to_milliseconds(given.delay_s)},
                  {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
-                 {"dedup_id", given.dedup_id},
+                 {"dedup_id", cli::id_of_line(given.dedup_id, line)},
                  {"group", given.group}});
   const auto results = client.call("put", params);
   if (results.at("duplicates") != 0)
     client.at.err << "troupe: the message is a duplicate: the queue has already seen this "
                      "--dedup-id, so nothing was added\n";
-  return client.print(results, results.at("ids").at(0).get<std::string>() + "\n");
+  client.print(results, results.at("ids").at(0).get<std::string>() + "\n");
+}
+
+int put_messages(recipe_client& client, const arguments& given) {
+  cli::send_messages(given.data, client.at.err, [&](const std::string& data, std::size_t line) {
+    put_message(client, given, data, line);
+  });
+  return cli::exit_ok;
 }
 
 /// Waits until the reader of stdout has taken the message, or has closed the pipe.
@@ -50,15 +62,26 @@ bool print_to_reader(recipe_client& client, const cli::json_value& message) {
   return state == cli::stdout_pipe::state::taken && !client.at.show.failed();
 }
 
+json_value wait_for_messages(recipe_client& client, const arguments& given) {
+  const cli::wait_notice notice{client.at.err, "a message in the queue " + given.queue};
+  return client.call("take", {{"queue", given.queue},
+                              {"max", given.count},
+                              {"wait_ms", cli::to_milliseconds(given.wait_s)},
+                              {"visibility_ms", cli::to_milliseconds(given.visibility_s)}});
+}
+
+std::string hint_if_missing(recipe_client& client, const std::string& queue) {
+  const auto found = client.at.with.read(troupe::exists_op{cli::child_path(client.mount(), queue)});
+  if (found.error != troupe::error_code::no_node) return {};
+  return ", because it does not exist" + cli::name_hint(queue, known_queues(client));
+}
+
 int take_messages(recipe_client& client, const arguments& given) {
-  const auto results =
-      client.call("take", {{"queue", given.queue},
-                           {"max", given.count},
-                           {"wait_ms", cli::to_milliseconds(given.wait_s)},
-                           {"visibility_ms", cli::to_milliseconds(given.visibility_s)}});
+  const auto results = wait_for_messages(client, given);
   if (results.at("messages").empty()) {
     client.at.err << "troupe: the queue " << cli::harmless(given.queue)
-                  << " has no ready message that you can take\n";
+                  << " has no ready message that you can take"
+                  << hint_if_missing(client, given.queue) << '\n';
     return cli::exit_refused;
   }
   for (const auto& message : results.at("messages")) {
@@ -144,14 +167,15 @@ int delete_queue(recipe_client& client, const arguments& given) {
 cli::declared_command<arguments> add(const cli::recipe_commands& commands, const char* name,
                                      const char* summary,
                                      int (*run)(recipe_client&, const arguments&)) {
-  const auto declared = commands.add(name, summary, run);
+  const auto declared =
+      cli::add_with_hint(commands, name, summary, run, &arguments::queue, known_queues);
   declared.command.add_option("QUEUE", declared.given.queue, "The queue's name")->required();
   return declared;
 }
 
 void add_put(const cli::recipe_commands& commands) {
-  auto [command, given] = add(commands, "put", "Add a message, and print its id", put_message);
-  command.add_option("DATA", given.data, "The message's data (default: read from stdin)");
+  auto [command, given] = add(commands, "put", "Add a message, and print its id", put_messages);
+  cli::add_messages(command, "DATA", given.data, "The message's data (default: read from stdin)");
   command
       .add_option("--priority", given.priority,
                   "Among ready messages, lower numbers are delivered first")
@@ -202,6 +226,8 @@ void add_consume(const cli::recipe_commands& commands) {
   cli::add_duration(command, "--retry-delay", options.retry_delay_s,
                     "A fixed delay for a message whose command has failed (default: twice as long "
                     "each time, from 1s to 5m)");
+  cli::add_duration(command, "--time-limit", options.time_limit_s,
+                    "Stop a command that runs longer, and count it as failed (default: no limit)");
   command.add_option("-n,--count", options.count, "Exit after this many deliveries");
   cli::add_max_outage(command, options.max_outage_s);
   command.add_program("COMMAND", options.command, "The command to run, with the message on stdin")
@@ -224,6 +250,21 @@ void add_receipt_commands(const cli::recipe_commands& commands) {
                           "Why the message failed; `queue peek` shows it");
   cli::add_duration(extend.command, "--visibility", extend.given.visibility_s,
                     "The new visibility timeout, counted from now");
+}
+
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& queue = *root.find_subcommand("queue");
+  cli::complete_names(queue, {"queues", "recipe.queue"}, {{"list", "queues", "queue"}});
+  queue.suggest(
+      "put", {"push", "send", "enqueue", "publish", "produce", "add", "create", "lpush", "rpush"});
+  queue.suggest("take", {"pop", "get", "receive", "dequeue", "pull", "lpop", "rpop"});
+  queue.suggest("take --wait DURATION", {"blpop", "brpop"});
+  queue.suggest("consume", {"work", "listen", "subscribe"});
+  queue.suggest("show", {"len", "length", "size", "count", "llen"});
+  queue.suggest("peek", {"head", "tail", "browse", "lrange"});
+  queue.suggest("peek --dead", {"dlq", "dead", "dead-letters"});
+  queue.suggest("nack", {"reject", "release"});
+  queue.suggest("redrive", {"retry", "requeue"});
 }
 
 void add_queue_commands(cli::command_host& host) {
@@ -249,6 +290,7 @@ void add_queue_commands(cli::command_host& host) {
       {"put mail 'hello world'", "take mail --wait 30s --ack", "consume mail -- ./send-mail.sh",
        "ack mail RECEIPT", "nack mail RECEIPT --delay 1m", "extend mail RECEIPT --visibility 5m",
        "list", "show mail", "peek mail --dead", "purge mail", "redrive mail", "delete mail"});
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace

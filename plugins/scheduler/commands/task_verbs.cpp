@@ -78,10 +78,10 @@ std::string new_key() {
 }
 
 tasks::start_run_result request_start(const task_wish& wish, const std::string& key,
-                                      task_door& door) {
+                                      const std::string& parameters, task_door& door) {
   tasks::start_run request{.job = wish.on.job,
                            .key = key,
-                           .parameters = wish.parameters,
+                           .parameters = parameters,
                            .mount = wish.mount,
                            .now = starts_now(wish)};
   if (!wish.run_priority) return door.call(request);
@@ -95,7 +95,7 @@ tasks::start_run_result request_start(const task_wish& wish, const std::string& 
 
 int run(const task_wish& wish, task_door& door, workplace& at) {
   const auto key = wish.key.empty() ? new_key() : wish.key;
-  const auto got = request_start(wish, key, door);
+  const auto got = request_start(wish, key, read_optional_value(wish.parameters, at.err), door);
   if (!got.started) {
     at.err << "troupe: a run with this key exists, so no new run was started"
            << (wish.run_priority ? " and --priority has no effect" : "")
@@ -192,6 +192,11 @@ bool accepts_latest(task_job how) {
   return how == explain_run || how == show_result || how == show_log;
 }
 
+/// The error code does not say whether the job, the run or the task is missing.
+std::string hint_for_refusal(const std::string& message, const task_wish& wish, workplace& at) {
+  return message.find("there is no job ") == std::string::npos ? "" : job_name_hint(wish, at);
+}
+
 int with_door(task_job how, task_wish wish, workplace& at) {
   task_door door{at.with.native()};
   try {
@@ -204,10 +209,10 @@ int with_door(task_job how, task_wish wish, workplace& at) {
   } catch (const usage_error& error) {
     return wrong(at, error.what());
   } catch (const call_refused& why) {
-    at.err << "troupe: " << why.what() << '\n';
+    at.err << "troupe: " << why.what() << hint_for_refusal(why.what(), wish, at) << '\n';
     return exit_refused;
   } catch (const recipe_refusal& refusal) {
-    at.err << "troupe: " << harmless(refusal.what()) << '\n';
+    at.err << "troupe: " << harmless(refusal.what()) << hint_for_refusal(refusal.what(), wish, at) << '\n';
     return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
   }
 }
@@ -326,7 +331,7 @@ void add_apply(declarer& to) {
   auto& apply = to.add("apply", "Create and update jobs from job files or a crontab", apply_jobs,
                        "jobs/ --prune");
   apply.example("tasks apply --crontab /etc/crontab --dry-run");
-  apply.add_option("PATH", to.wish().paths, "Job files, or directories that contain them")
+  apply.add_option("-f,PATH", to.wish().paths, "Job files, or directories that contain them")
       ->check(not_empty_word);
   auto* const table =
       apply.add_option("--crontab", to.wish().crontab, "Read this crontab, or - for stdin")
@@ -375,7 +380,7 @@ void add_beginnings(declarer& to) {
           "The run's key; it starts no second run until that run is deleted or has been over for "
           "the scheduler's keep_runs, or with unique_keys for history_days (default: a new key)")
       ->check(not_empty_word);
-  run_command.add_option("--parameters", to.wish().parameters, "Input for all tasks of the run");
+  add_value(run_command, "--parameters", to.wish().parameters, "Input for all tasks of the run");
   run_command
       .add_option("--priority", to.wish().run_priority,
                   "The priority of all its tasks; 9 is the highest (default: each task's own)")

@@ -9,6 +9,7 @@
 #include <troupe/commands/command_spec.hpp>
 #include <troupe/commands/reconnector.hpp>
 #include <troupe/commands/workplace.hpp>
+#include <troupe/commands/values.hpp>
 
 #include "client/tasks.hpp"
 #include "core/znodes/records.hpp"
@@ -20,7 +21,8 @@ struct task_wish {
   std::string mount;
   task_target on;
   std::string file;
-  std::string key, parameters;
+  std::string key;
+  value_source parameters;
   std::string state;
   std::uint32_t limit = 100;
   std::string from, until;  ///< Valid times, or empty. `backfill` also takes dates.
@@ -77,5 +79,8 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at);
 int show_workers(const task_wish& wish, task_door& door, workplace& at);
 int show_pools(const task_wish& wish, task_door& door, workplace& at);
 int show_waiting(const task_wish& wish, task_door& door, workplace& at);
+
+/// Returns the `name_hint` for the command's job.
+std::string job_name_hint(const task_wish& wish, workplace& at);
 
 }  // namespace troupe::cli

@@ -11,6 +11,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -340,13 +341,18 @@ int show_jobs(const task_wish& wish, task_door& door, workplace& at) {
       [&](const std::vector<table_line>& lines) { print_jobs(columns, lines, wish, door, at); });
 }
 
+std::string job_name_hint(const task_wish& wish, workplace& at) {
+  recipe_client client{at, wish.mount};
+  return name_hint(wish.on.job, listed_names(client, "list_jobs", "jobs", "job"));
+}
+
 int show_definition(const task_wish& wish, task_door&, workplace& at) {
   const auto path = wish.mount + "/jobs/" + wish.on.job;
   const auto definition = stored_definition(wish.mount, wish.on.job, at);
   const auto shown = show_job(definition);
   if (shown.is_null()) {
     at.err << "troupe: there is no readable job definition at " << path
-           << "; `troupe tasks jobs` lists the jobs that you may read\n";
+           << "; `troupe tasks jobs` lists the jobs that you may read" << job_name_hint(wish, at) << '\n';
     return exit_refused;
   }
   at.show.document("job", shown.dump(), yaml_of(show_job(definition, key_style::standard)));

@@ -2,8 +2,11 @@
 #include <map>
 #include <ostream>
 
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
+#include <troupe/commands/waiting.hpp>
 
 namespace synchronization {
 namespace {
@@ -51,6 +54,31 @@ json_value wait_for_instance(recipe_client& client, const char* method, const ar
       method, named(given, {{"instance", first.at("instance")}, {"wait_ms", wait_ms(given)}}));
 }
 
+std::vector<std::string> known_barriers(recipe_client& client) {
+  auto names = cli::listed_names(client, "list_barriers", "barriers", "name");
+  const auto more = cli::listed_names(client, "list_double_barriers", "barriers", "name");
+  names.insert(names.end(), more.begin(), more.end());
+  return names;
+}
+
+std::vector<std::string> known_latches(recipe_client& client) {
+  return cli::listed_names(client, "list_latches", "latches", "name");
+}
+
+std::vector<std::string> known_counters(recipe_client& client) {
+  return cli::listed_names(client, "list_counters", "counters", "name");
+}
+
+std::vector<std::string> known_limits(recipe_client& client) {
+  return cli::listed_names(client, "list_rate_limits", "limits", "name");
+}
+
+/// The methods describe a missing object like a new one, so only its znode tells them apart.
+troupe::error_code look_up(recipe_client& client, const std::string& kind, const arguments& given) {
+  const auto path = cli::child_path(client.mount(), kind + "/" + given.name);
+  return client.at.with.read(troupe::exists_op{path}).error;
+}
+
 int print_all(recipe_client& client, const char* method, const char* list,
               const std::vector<std::string>& columns) {
   return client.print_table(list, client.call_for_all(method, {}, list, "name"), columns);
@@ -65,11 +93,18 @@ int barrier_set(recipe_client& client, const arguments& given) {
 int barrier_remove(recipe_client& client, const arguments& given) {
   const auto results = client.call("remove_barrier", named(given));
   if (results.at("removed") == false)
-    client.at.err << "troupe: the barrier " << cli::harmless(given.name) << " was already open\n";
+    client.at.err << "troupe: the barrier " << cli::harmless(given.name) << " was already open"
+                  << (look_up(client, "double-barriers", given) == troupe::error_code::ok
+                          ? "; `troupe barrier delete " + cli::harmless(given.name) +
+                                "` deletes the double barrier of that name"
+                          : cli::name_hint(given.name, known_barriers(client)))
+                  << '\n';
   return client.print(results, "");
 }
 
 int barrier_wait(recipe_client& client, const arguments& given) {
+  const cli::wait_notice notice{client.at.err,
+                                "`troupe barrier remove " + given.name + "` to open the barrier"};
   const auto results = wait_for_instance(client, "wait_barrier", given);
   return conclude(client, results, results.at("open") == true,
                   "the barrier is still closed after --wait; "
@@ -77,6 +112,8 @@ int barrier_wait(recipe_client& client, const arguments& given) {
 }
 
 int barrier_enter(recipe_client& client, const arguments& given) {
+  const cli::wait_notice notice{client.at.err, "all " + std::to_string(given.amount) +
+                                                   " parties of the barrier " + given.name};
   auto results =
       client.call("enter", named(given, {{"parties", given.amount}, {"wait_ms", wait_ms(given)}}));
   if (results.at("entered") == false) {
@@ -100,6 +137,11 @@ int barrier_enter(recipe_client& client, const arguments& given) {
 int barrier_status(recipe_client& client, const arguments& given) {
   auto results = client.call("get_double_barrier", named(given));
   results["closed"] = client.call("wait_barrier", named(given)).at("open") == false;
+  if (results.at("closed") == false &&
+      look_up(client, "double-barriers", given) == troupe::error_code::no_node)
+    client.at.err << "troupe: there is no barrier " << cli::harmless(given.name)
+                  << ", so it counts as open" << cli::name_hint(given.name, known_barriers(client))
+                  << '\n';
   return client.print_fields(results);
 }
 
@@ -123,7 +165,18 @@ int barrier_list(recipe_client& client, const arguments& /*given*/) {
 }
 
 int barrier_delete(recipe_client& client, const arguments& given) {
-  return client.print(client.call("delete_double_barrier", named(given)), "");
+  const auto advice = "the barrier " + cli::harmless(given.name) +
+                      " is closed; open it with `troupe barrier remove " +
+                      cli::harmless(given.name) + "`";
+  const bool is_closed = look_up(client, "barriers", given) == troupe::error_code::ok;
+  try {
+    const auto results = client.call("delete_double_barrier", named(given));
+    if (is_closed) client.at.err << "troupe: the double barrier is deleted, but " << advice << '\n';
+    return client.print(results, "");
+  } catch (const cli::recipe_refusal& refusal) {
+    if (refusal.error != troupe::error_code::no_node || !is_closed) throw;
+    throw cli::recipe_refusal{refusal.error, "`delete` is for double barriers, and " + advice};
+  }
 }
 
 int latch_create(recipe_client& client, const arguments& given) {
@@ -149,6 +202,8 @@ int latch_list(recipe_client& client, const arguments& /*given*/) {
 }
 
 int latch_wait(recipe_client& client, const arguments& given) {
+  const cli::wait_notice notice{client.at.err, "`troupe latch count-down " + given.name +
+                                                   "` to bring the count to zero"};
   const auto results = wait_for_instance(client, "wait_latch", given);
   return conclude(client, results, results.at("count") == 0,
                   "the latch's count is still " + results.at("count").dump() +
@@ -166,7 +221,12 @@ int counter_get(recipe_client& client, const arguments& given) {
 }
 
 int counter_show(recipe_client& client, const arguments& given) {
-  return client.print_fields(client.call("get_counter", named(given)));
+  const auto results = client.call("get_counter", named(given));
+  if (look_up(client, "counters", given) == troupe::error_code::no_node)
+    client.at.err << "troupe: there is no counter " << cli::harmless(given.name)
+                  << ", so it reads as 0" << cli::name_hint(given.name, known_counters(client))
+                  << '\n';
+  return client.print_fields(results);
 }
 
 int counter_list(recipe_client& client, const arguments& /*given*/) {
@@ -208,6 +268,7 @@ int limit_set(recipe_client& client, const arguments& given) {
 }
 
 int limit_acquire(recipe_client& client, const arguments& given) {
+  const cli::wait_notice notice{client.at.err, "tokens of the rate limit " + given.name};
   const auto results = client.call(
       "acquire",
       named(given, {{"tokens", given.amount}, {"wait_ms", given.wait_s < 0 ? 0 : wait_ms(given)}}));
@@ -233,9 +294,15 @@ int limit_delete(recipe_client& client, const arguments& given) {
 
 using subcommand = cli::declared_command<arguments>;
 
-subcommand declare(const cli::recipe_commands& commands, const char* name, const char* summary,
+/// The commands for one kind of object.
+struct object_commands : cli::recipe_commands {
+  cli::name_lister known;
+};
+
+subcommand declare(const object_commands& commands, const char* name, const char* summary,
                    int (*run)(recipe_client&, const arguments&)) {
-  const auto made = commands.add(name, summary, run);
+  const auto made =
+      cli::add_with_hint(commands, name, summary, run, &arguments::name, commands.known);
   made.command.add_option("NAME", made.given.name, "The name, without slashes")->required();
   return made;
 }
@@ -261,9 +328,9 @@ subcommand with_encoding(subcommand made) {
 }
 
 void add_barrier_commands(cli::command_host& host) {
-  const cli::recipe_commands barrier{host, "barrier", "recipe.sync",
-                                     "Hold processes back, or let them wait for each other",
-                                     "sync"};
+  const object_commands barrier{{host, "barrier", "recipe.sync",
+                                 "Hold processes back, or let them wait for each other", "sync"},
+                                known_barriers};
   declare(barrier, "set", "Close a barrier", barrier_set);
   declare(barrier, "remove", "Open a barrier", barrier_remove);
   with_wait(declare(barrier, "wait", "Wait until a barrier is open", barrier_wait));
@@ -279,8 +346,8 @@ void add_barrier_commands(cli::command_host& host) {
   barrier.add_examples({"set maintenance", "remove maintenance", "wait maintenance --wait 10m",
                         "enter step --parties 3", "list", "show maintenance", "delete step"});
 
-  const cli::recipe_commands latch{host, "latch", "recipe.sync", "Wait for a number of events",
-                                   "sync"};
+  const object_commands latch{{host, "latch", "recipe.sync", "Wait for a number of events", "sync"},
+                              known_latches};
   with_amount(declare(latch, "create", "Create a latch", latch_create), "COUNT",
               "The number of events");
   declare(latch, "count-down", "Lower a nonzero count by one, and print it", latch_count_down);
@@ -294,8 +361,9 @@ void add_barrier_commands(cli::command_host& host) {
 }
 
 void add_counter_commands(cli::command_host& host) {
-  const cli::recipe_commands counter{host, "counter", "recipe.sync",
-                                     "Count atomically, and reserve blocks of ids", "sync"};
+  const object_commands counter{
+      {host, "counter", "recipe.sync", "Count atomically, and reserve blocks of ids", "sync"},
+      known_counters};
   with_encoding(declare(counter, "get", "Print a counter's value", counter_get));
   const auto add = with_encoding(
       declare(counter, "add", "Add to a counter, and print its new value", counter_add));
@@ -323,8 +391,9 @@ void add_counter_commands(cli::command_host& host) {
 }
 
 void add_ratelimit_commands(cli::command_host& host) {
-  const cli::recipe_commands limit{host, "ratelimit", "recipe.sync",
-                                   "Share a rate limit among processes", "sync"};
+  const object_commands limit{
+      {host, "ratelimit", "recipe.sync", "Share a rate limit among processes", "sync"},
+      known_limits};
   const auto set = declare(limit, "set", "Create a rate limit, or change it", limit_set);
   with_amount(set, "RATE", "The number of tokens added per period");
   cli::add_duration(set.command, "--per", set.given.period_s, "The period of RATE (default: 1s)");
@@ -341,10 +410,36 @@ void add_ratelimit_commands(cli::command_host& host) {
       {"set mail 100 --per 1m", "acquire mail --wait 10s", "list", "show mail", "delete mail"});
 }
 
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& barrier = *root.find_subcommand("barrier");
+  cli::complete_names(
+      barrier, {"sync", "recipe.sync"},
+      {{"list_barriers", "barriers", "name"}, {"list_double_barriers", "barriers", "name"}});
+  barrier.suggest("set", {"close"});
+  barrier.suggest("remove", {"open", "release", "lift"});
+  barrier.suggest("enter", {"join", "arrive"});
+
+  auto& latch = *root.find_subcommand("latch");
+  cli::complete_names(latch, {"sync", "recipe.sync"}, {{"list_latches", "latches", "name"}});
+  latch.suggest("count-down", {"down", "done", "decrement"});
+
+  auto& counter = *root.find_subcommand("counter");
+  cli::complete_names(counter, {"sync", "recipe.sync"}, {{"list_counters", "counters", "name"}});
+  counter.suggest("add",
+                  {"inc", "incr", "incrby", "increment", "dec", "decr", "decrby", "decrement"});
+  counter.suggest("set", {"reset"});
+  counter.suggest("reserve", {"next"});
+
+  auto& ratelimit = *root.find_subcommand("ratelimit");
+  cli::complete_names(ratelimit, {"sync", "recipe.sync"}, {{"list_rate_limits", "limits", "name"}});
+  ratelimit.suggest("acquire", {"take", "wait", "throttle"});
+}
+
 void add_sync_commands(cli::command_host& host) {
   add_barrier_commands(host);
   add_counter_commands(host);
   add_ratelimit_commands(host);
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace

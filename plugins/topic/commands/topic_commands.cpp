@@ -3,7 +3,10 @@
 #include <ostream>
 
 #include <troupe/base/quantities.hpp>
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
+#include <troupe/commands/values.hpp>
 
 #include "commands/topic_consumer.hpp"
 
@@ -16,18 +19,26 @@ using cli::recipe_client;
 
 struct arguments {
   std::string topic, group, dedup_id, to;
-  std::optional<std::string> data;
+  cli::value_source data;
   std::optional<std::int64_t> max_messages, max_bytes, max_age_ms;
 };
 
-int publish_message(recipe_client& client, const arguments& given) {
-  auto params = cli::data_field(given.data, client.at);
-  params.update({{"topic", given.topic}, {"dedup_id", given.dedup_id}});
+void publish_message(recipe_client& client, const arguments& given, const std::string& data,
+                     std::size_t line) {
+  auto params = cli::data_field(data, client.at);
+  params.update({{"topic", given.topic}, {"dedup_id", cli::id_of_line(given.dedup_id, line)}});
   const auto results = client.call("publish", params);
   if (results.at("duplicates") != 0)
     client.at.err << "troupe: the message is a duplicate: its --dedup-id was already used, so "
                      "nothing was added\n";
-  return client.print(results, results.at("offsets").at(0).dump() + "\n");
+  client.print(results, results.at("offsets").at(0).dump() + "\n");
+}
+
+int publish_messages(recipe_client& client, const arguments& given) {
+  cli::send_messages(given.data, client.at.err, [&](const std::string& data, std::size_t line) {
+    publish_message(client, given, data, line);
+  });
+  return cli::exit_ok;
 }
 
 int seek_group(recipe_client& client, const arguments& given) {
@@ -55,19 +66,28 @@ int show_stats(recipe_client& client, const arguments& given) {
                                                                           "missed", "consumer"})));
 }
 
-/// A limit that the command line does not name stays as it is.
+json_value with_given_limits(json_value limits, const arguments& given) {
+  limits["topic"] = given.topic;
+  if (given.max_messages) limits["max_messages"] = *given.max_messages;
+  if (given.max_bytes) limits["max_bytes"] = *given.max_bytes;
+  if (given.max_age_ms) limits["max_age_ms"] = *given.max_age_ms;
+  return limits;
+}
+
+/// A limit that the command line does not name keeps its value, and becomes the topic's own. That
+/// ends the early deletion of consumed messages, for a new topic as for an existing one.
 int configure_topic(recipe_client& client, const arguments& given) {
-  auto params = json_value::object();
+  const json_value subject{{"topic", given.topic}};
+  json_value stats;
   try {
-    params = client.call("stats", {{"topic", given.topic}}).at("retention");
+    stats = client.call("stats", subject);
   } catch (const cli::recipe_refusal& refusal) {
     if (refusal.error != troupe::error_code::no_node) throw;
+    client.call("configure", with_given_limits(subject, given));
+    stats = client.call("stats", subject);
   }
-  params["topic"] = given.topic;
-  if (given.max_messages) params["max_messages"] = *given.max_messages;
-  if (given.max_bytes) params["max_bytes"] = *given.max_bytes;
-  if (given.max_age_ms) params["max_age_ms"] = *given.max_age_ms;
-  return client.print(client.call("configure", params), "");
+  return client.print(client.call("configure", with_given_limits(stats.at("retention"), given)),
+                      "");
 }
 
 int list_topics(recipe_client& client, const arguments& /*given*/) {
@@ -84,18 +104,31 @@ int delete_group(recipe_client& client, const arguments& given) {
                       "");
 }
 
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& topic = *root.find_subcommand("topic");
+  cli::complete_names(topic, {"topics", "recipe.topic"}, {{"list", "topics", "topic"}});
+  topic.suggest("publish", {"put", "push", "send", "produce", "pub", "event", "xadd"});
+  topic.suggest("consume",
+                {"tail", "subscribe", "sub", "read", "follow", "watch", "listen", "xread"});
+  topic.suggest("consume --from earliest", {"--from-beginning"});
+  topic.suggest("configure", {"create", "alter", "xtrim"});
+  topic.suggest("seek", {"rewind", "reset", "reset-offsets"});
+  topic.suggest("show", {"lag", "groups", "xlen", "xinfo"});
+}
+
 void add_topic_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "topic", "recipe.topic",
                                       "Publish to topics, and consume them in groups", "topics"};
   const auto add = [&](const char* name, const char* summary, auto run) {
-    auto [command, given] = commands.add(name, summary, run);
+    auto [command, given] =
+        cli::add_with_hint(commands, name, summary, run, &arguments::topic, known_topics);
     command.add_option("TOPIC", given.topic, "The topic's name")->required();
     return cli::declared_command<arguments>{command, given};
   };
   {
     auto [command, given] =
-        add("publish", "Append a message, and print its offset", publish_message);
-    command.add_option("DATA", given.data, "The message (default: read from stdin)");
+        add("publish", "Append a message, and print its offset", publish_messages);
+    cli::add_messages(command, "DATA", given.data, "The message (default: read from stdin)");
     command.add_option(
         "--dedup-id", given.dedup_id,
         "Add nothing if the topic stored a message with this id within the mount's dedup_window");
@@ -132,6 +165,7 @@ void add_topic_commands(cli::command_host& host) {
   commands.add_examples({"publish orders 'order 17'", "seek orders earliest --group billing",
                          "configure orders --max-age 7d", "show orders", "delete orders",
                          "delete-group orders billing", "list"});
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace

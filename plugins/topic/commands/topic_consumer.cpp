@@ -7,7 +7,10 @@
 
 #include <troupe/base/restore_info.hpp>
 #include <troupe/commands/lifecycle.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/stdout_pipe.hpp>
+#include <troupe/commands/time_limit.hpp>
+#include <troupe/commands/waiting.hpp>
 
 namespace topics {
 namespace {
@@ -18,12 +21,13 @@ using cli::recipe_client;
 using troupe::error_code;
 
 constexpr troupe::milliseconds session_check_interval{250};
+constexpr int exit_time_limit = 124;  ///< As timeout(1).
 
 struct consumer_options {
   std::string topic, group, from = "earliest";
   std::vector<std::string> command;
   std::uint64_t count = 0;
-  double wait_s = -1, max_outage_s = cli::unlimited_outage;
+  double wait_s = -1, time_limit_s = 0, max_outage_s = cli::unlimited_outage;
   bool takeover = false;
 
   [[nodiscard]] bool starts_at_offset() const { return from != "earliest" && from != "latest"; }
@@ -89,7 +93,10 @@ private:
       // The next call reports the other refusals, if they concern it too.
       if (refusal.error == error_code::no_node)
         client_.at.err << "troupe: the topic " << cli::harmless(options_.topic)
-                       << " does not exist yet; `troupe topic list` shows the topics\n";
+                       << " does not exist yet"
+                       << (has_group() ? ", so joining the group creates it" : "")
+                       << "; `troupe topic list` shows the topics"
+                       << cli::name_hint(options_.topic, known_topics(client_)) << '\n';
     }
   }
 
@@ -116,6 +123,8 @@ private:
     if (joined && joined->at("active") == false) {
       client_.at.err << "troupe: the group has an active consumer; waiting for it to end\n";
       params["wait_ms"] = options_.wait_s < 0 ? -1 : options_.wait_ms();
+      const cli::wait_notice notice{client_.at.err, "the consumer of the group " + options_.group +
+                                                        ", which --takeover replaces"};
       joined = life_.wait("join", params);
     }
     if (!joined) return std::nullopt;
@@ -132,7 +141,10 @@ private:
     params["max"] =
         options_.count == 0 ? page_size : std::min(page_size, options_.count - handled_);
     params["wait_ms"] = options_.wait_ms();
+    std::optional<cli::wait_notice> notice;
+    if (handled_ == 0) notice.emplace(client_.at.err, "a message in the topic " + options_.topic);
     const auto page = life_.wait(has_group() ? "fetch" : "read", params);
+    notice.reset();
     if (!page) return std::nullopt;
     report_changed_history(*page);
     if (page->at("missed") != 0)
@@ -213,16 +225,23 @@ private:
                                                    {"TROUPE_CONSUMER_GROUP", options_.group},
                                                    {"TROUPE_OFFSET", offset}},
                                      .input = cli::data_in(message)}};
-    while (!command.ends_within(session_check_interval))
-      life_.sessions().ensure_session([&] { return command.has_ended(); });
+    cli::time_limit limit{options_.time_limit_s};
+    const auto is_over = [&] {
+      limit.enforce(command);
+      return command.has_ended();
+    };
+    while (!command.ends_within(session_check_interval) && !is_over())
+      life_.sessions().ensure_session(is_over);
     const auto code = command.wait();
-    if (!code) return cli::exit_ok;
-    if (*code == 0) return std::nullopt;
-    client_.at.err << "troupe: the command exited with " << *code << " for the offset " << offset
+    if (!code && !limit.is_exceeded()) return cli::exit_ok;
+    if (code == 0) return std::nullopt;
+    client_.at.err << "troupe: the command "
+                   << (code ? "exited with " + std::to_string(*code) : "exceeded --time-limit")
+                   << " for the offset " << offset
                    << "; that message is not committed, and the consumer stops; fix the cause, and "
                       "resume with the same --group or, without a group, with --from "
                    << offset << '\n';
-    return code;
+    return code.value_or(exit_time_limit);
   }
 
   /// The token stays valid in a later session, until the servers expire the earlier one.
@@ -265,6 +284,8 @@ int consume_messages(recipe_client& client, const consumer_options& given) {
   if (given.starts_at_offset() &&
       (given.from.empty() || given.from.find_first_not_of("0123456789") != std::string::npos))
     throw cli::usage_error{"--from takes earliest, latest or an offset"};
+  if (given.time_limit_s > 0 && given.command.empty())
+    throw cli::usage_error{"--time-limit needs a command after --; --wait limits the idle time"};
   if (given.group.empty() && given.takeover) throw cli::usage_error{"--takeover needs --group"};
   if (!given.group.empty() && given.starts_at_offset())
     throw cli::usage_error{
@@ -273,6 +294,10 @@ int consume_messages(recipe_client& client, const consumer_options& given) {
 }
 
 }  // namespace
+
+std::vector<std::string> known_topics(recipe_client& client) {
+  return cli::listed_names(client, "list", "topics", "topic");
+}
 
 void add_consume_command(const cli::recipe_commands& commands) {
   auto [command, given] = commands.add(
@@ -294,6 +319,8 @@ void add_consume_command(const cli::recipe_commands& commands) {
   cli::add_duration(command, "--wait", given.wait_s,
                     "Exit when no message arrives for this long (default: never; with -n, 3s once "
                     "the consumer is active)");
+  cli::add_duration(command, "--time-limit", given.time_limit_s,
+                    "Stop a command that runs longer, and exit with 124 (default: no limit)");
   command.add_flag("--takeover", given.takeover,
                    "Replace the group's active consumer instead of waiting for it to end");
   cli::add_duration(command, "--max-outage", given.max_outage_s,

@@ -1,6 +1,8 @@
 /// `troupe trigger` (docs/recipes/triggers.md).
 #include <sstream>
 
+#include <troupe/commands/name_completion.hpp>
+#include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 
 namespace triggers {
@@ -15,6 +17,10 @@ struct arguments {
   std::optional<std::int64_t> max_attempts, max_per_minute;
   bool dead = false;
 };
+
+std::vector<std::string> known_rules(recipe_client& client) {
+  return cli::listed_names(client, "list", "rules", "name");
+}
 
 int define_rule(recipe_client& client, const arguments& given) {
   json_value params{{"name", given.name},   {"path", given.path}, {"queue", given.queue},
@@ -99,12 +105,25 @@ int call_with_name(recipe_client& client, const arguments& given) {
   return client.print(client.call(given.method, {{"name", given.name}}), "");
 }
 
+void add_suggestions_and_completion(cli::command_spec& root) {
+  auto& trigger = *root.find_subcommand("trigger");
+  cli::complete_names(trigger, {"triggers", "recipe.trigger"}, {{"list", "rules", "name"}});
+  trigger.suggest("define", {"apply", "webhook"});
+  trigger.suggest("dead-letters", {"dlq", "dead"});
+  trigger.suggest("redrive", {"retry", "requeue"});
+  trigger.suggest("test-receiver", {"test"});
+  trigger.find_subcommand("test-receiver")->complete_with({});
+}
+
 void add_trigger_commands(cli::command_host& host) {
   const cli::recipe_commands commands{host, "trigger", "recipe.trigger",
                                       "Turn changes of znodes into messages, runs or webhooks",
                                       "triggers"};
   const auto add = [&](const char* name, const char* summary, auto run) {
-    const auto declared = commands.add(name, summary, run);
+    // For `define`, the missing object is the rule's target.
+    const auto declared = run == define_rule ? commands.add(name, summary, run)
+                                             : cli::add_with_hint(commands, name, summary, run,
+                                                                  &arguments::name, known_rules);
     declared.given.method = name;
     declared.command.add_option("NAME", declared.given.name, "The rule's name")->required();
     return declared;
@@ -145,6 +164,7 @@ void add_trigger_commands(cli::command_host& host) {
   commands.add_examples({"define reload '/config/**' --queue reloads", "list", "show reload",
                          "pause reload", "resume reload", "dead-letters reload", "redrive reload",
                          "purge reload --dead", "delete reload", "test-receiver ops"});
+  add_suggestions_and_completion(host.root);
 }
 
 }  // namespace
