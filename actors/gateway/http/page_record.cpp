@@ -118,8 +118,13 @@ void page_record::serve_own_page() {
                                 "restore is not supported over HTTP; stop the server and use "
                                 "'troupe backup restore', as docs/operate/backup.md describes"));
   }
-  std::erase_if(request_.target.arguments,
-                [](const auto& argument) { return argument.first == for_metrics; });
+  // Only the gateway may pass the arguments that enable a command.
+  constexpr const char* all_commands = "all_commands";
+  auto& arguments = request_.target.arguments;
+  std::erase_if(arguments, [&](const auto& argument) {
+    return argument.first == for_metrics || argument.first == all_commands;
+  });
+  if (gateway_.access.serves_all_commands()) arguments.emplace_back(all_commands, "");
   ask_command(request_.target);
 }
 

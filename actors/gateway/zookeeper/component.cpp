@@ -109,7 +109,7 @@ std::vector<option_spec> options() {
                     "Four-letter words that are enabled, or \"*\" for all. The default leaves out "
                     "those that name znodes, are expensive or change state: crst, dump, srst, "
                     "stmk, wchc, wchp. The same list applies to their equivalents under "
-                    "/commands.")
+                    "/commands, unless gateway.http has `all_commands`.")
                     .by_default(default_four_letter_words));
   all.push_back(option_spec::text("super_digest", "Digest of the super user, who bypasses all "
                                                   "ACLs: super:BASE64(SHA1(\"super:password\")).")

@@ -35,6 +35,11 @@ bool is_for_metrics(const role::admin::command& command) {
   return !command.arguments.empty() && command.arguments.front().first == "for_metrics";
 }
 
+/// An HTTP gateway with the option `all_commands` appends an argument of that name.
+bool is_always_enabled(const role::admin::command& command) {
+  return is_for_metrics(command) || (!command.arguments.empty() && command.arguments.back().first == "all_commands");
+}
+
 document watch_counts(const role::tree::inspection& tree) {
   std::set<std::string_view> paths;
   std::uint64_t total = 0;
@@ -63,7 +68,7 @@ void switchboard::on(role::admin::command& message) {
   if (!kind) {
     return reply(message, json, admin_text({}, message.name, "Unknown command: " + message.name));
   }
-  if (const auto word = word_of(*kind); word && !words_.allows(*word) && !is_for_metrics(message)) {
+  if (const auto word = word_of(*kind); word && !words_.allows(*word) && !is_always_enabled(message)) {
     const auto error = "this command is disabled: add " + std::string{*word} +
                        " to the option four_letter_words of gateway.zookeeper";
     return reply(message, json, admin_text({}, kind->name, error));

@@ -138,8 +138,7 @@ private:
                 " is not a known four-letter word, and is ignored; check its spelling");
       }
     }
-    allows_all_words_ = words.contains("*");
-    if (allows_all_words_) words = {"*"};
+    if (words.contains("*")) words = {"*"};
     return list_of({words.begin(), words.end()}, setting->where);
   }
 
@@ -237,11 +236,8 @@ private:
       put(gateway, "tls", scalar(forced != nullptr ? "required" : "optional", tls->where));
       put_all(gateway, admin_tls(tls->where, client_auth != nullptr));
     }
-    if (!allows_all_words_) {
-      from_.report().warning(
-          where, "most four-letter words, such as ruok and mntr, answer under /commands only if "
-                 "4lw.commands.whitelist has them; add the words that you need there");
-    }
+    // ZooKeeper applies 4lw.commands.whitelist only to its client port.
+    put(gateway, "all_commands", scalar("true", where));
     put(components_, "admin", std::move(gateway));
   }
 
@@ -340,7 +336,6 @@ private:
   std::optional<located_value> client_tls_;  ///< Set if a client port has TLS.
   std::set<int> used_ports_;                 ///< The ports of the gateways added so far.
   bool has_two_client_ports_ = false;
-  bool allows_all_words_ = false;
 };
 
 }  // namespace

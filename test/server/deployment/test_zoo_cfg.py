@@ -53,7 +53,8 @@ class Running(ZooCfgCase):
             self.assertIn("whitelist", servers.four_letter(server.address, "mntr"))
             for line in ("maxClientCnxns=7", "minSessionTimeout=1000", "maxSessionTimeout=10000"):
                 self.assertIn(line, servers.four_letter(server.address, "conf"))
-            self.assertIsNone(json.loads(get(admin, "/commands/ruok"))["error"])
+            for name in ("ruok", "monitor", "dump", "set_trace_mask?traceMask=16"):
+                self.assertIsNone(json.loads(get(admin, f"/commands/{name}"))["error"])
             self.assertIn("znode_count", get(metrics, "/metrics/zookeeper"))
             for closed in ((admin, "/v1/tree/kept"), (metrics, "/commands/ruok"),
                            (metrics, "/status")):

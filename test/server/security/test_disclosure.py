@@ -71,7 +71,7 @@ class DisabledCommands(HttpCase):
 
     def test_every_name_of_a_disabled_command(self):
         for name in ("stmk", "stat_reset", "connection_stat_reset", "dump", "watches", "wchp",
-                     "config", "env", "monitor", "monitor?for_metrics"):
+                     "config", "env", "monitor", "monitor?for_metrics", "monitor?all_commands"):
             with self.subTest(name):
                 answer = self.http.command(name)
                 self.assertEqual(set(answer), {"command", "error"})

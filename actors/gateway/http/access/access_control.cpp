@@ -108,6 +108,10 @@ std::vector<sdk::option_spec> access_options() {
                             "server's user always may. Do not list the user of a proxy.")
               .by_default(std::vector<std::string>{})
               .reloadable(),
+          option_spec::boolean("all_commands",
+                               "Serve all of /commands, as ZooKeeper's AdminServer does, even "
+                               "those that `four_letter_words` leaves out.")
+              .by_default(false),
           option_spec::boolean("admin_routes",
                                "Serve /status, /commands, the pages of recipes and the API's "
                                "administrative routes. This option does not affect /health, "
@@ -146,7 +150,8 @@ void resolve_local_users(local_user_ids& users) {
 access_control::access_control(const sdk::option_values& options,
                                std::shared_ptr<sdk::auditor> audit)
     : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
-      serves_admin_routes_(options.boolean("admin_routes")), audit_(std::move(audit)) {
+      serves_admin_routes_(options.boolean("admin_routes")),
+      serves_all_commands_(options.boolean("all_commands")), audit_(std::move(audit)) {
   for (const auto& name : options.list("local_admins"))
     local_admins_.try_emplace(name);
   std::vector<identity> listed;

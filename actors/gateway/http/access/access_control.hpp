@@ -37,7 +37,7 @@ struct client_identity {
   std::string lost_privilege = {};
 };
 
-/// The options `tokens_file`, `admins`, `local_admins` and `admin_routes`, and their check.
+/// The options that `access_control` reads, and their check.
 std::vector<sdk::option_spec> access_options();
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
 
@@ -108,6 +108,7 @@ public:
   }
   [[nodiscard]] const std::vector<identity>& admins() const noexcept { return policy_.admins(); }
   [[nodiscard]] bool requires_admin() const noexcept { return policy_.requires_admin(); }
+  [[nodiscard]] bool serves_all_commands() const noexcept { return serves_all_commands_; }
 
 private:
   void add_authorization(api_caller& caller, client_identity& client,
@@ -122,6 +123,7 @@ private:
 
   std::string tokens_file_;  ///< Empty if the option is not set.
   bool serves_admin_routes_;
+  bool serves_all_commands_;
   std::shared_ptr<sdk::auditor> audit_;
   role::access::changed state_;
   gateways::admin_policy policy_;
