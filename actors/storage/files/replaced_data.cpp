@@ -36,7 +36,9 @@ replaced_data find_replaced_data(sdk::disk& disk) {
     }
   };
   search("", before_restore_prefix);
-  search("../", std::filesystem::path{disk.full_path("")}.filename().string() + "-before-");
+  const auto own_name = std::filesystem::path{disk.full_path("")}.filename().string();
+  search("../", own_name + "-before-");
+  search("../", own_name + ".old.");  // The install.sh of a site moves a follower's data there.
   return found;
 }
 

@@ -12,6 +12,8 @@ etc=/etc/troupe
 data=/var/lib/troupe
 # `troupe init --restore` and `--survivor` fill in this line. Only one member has a source.
 restore_id='' source='' ensemble='' options=''
+# `troupe init` lists the further files that troupe.yaml names, such as a receiver's url_file.
+extra_files=''
 
 fail() {
   printf 'install.sh: %s\n' "$*" >&2
@@ -34,7 +36,10 @@ move_data_aside() {
     [ -n "$old" ] || old=$(mktemp -d $data.old.XXXXXX)
     mv "$entry" "$old"
   done
-  [ -z "$old" ] || echo "The data of the earlier server is now in $old."
+  [ -n "$old" ] || return 0
+  # A member reports its replaced data, and must be able to read it for that.
+  if $is_update; then chown troupe:troupe "$old"; fi
+  echo "The data of the earlier server is now in $old."
 }
 
 as_service_user() (
@@ -46,7 +51,7 @@ restore_data() {
   [ ! -e $data/ensemble ] || ensemble=$(sed -n 's/^id //p' $data/ensemble)
   [ -d $data ] || install -d -o troupe -g troupe -m 750 $data
   # shellcheck disable=SC2086
-  as_service_user backup restore "$@" --config "$new/troupe.yaml" $options \
+  as_service_user backup restore "$@" --config "$staged" $options \
     ${ensemble:+--supersede "$ensemble"} ||
     fail "the restore failed; correct the cause, and run this script again"
 }
@@ -120,7 +125,15 @@ if grep -q '/peer-next\.secret' "$here/troupe.yaml"; then
 fi
 sed -e "s|\${file.dir}/data\"|$data\"|" -e "s|\${file.dir}/audit|/var/log/troupe/audit|" \
   "$here/troupe.yaml" | install -g troupe -m 640 /dev/stdin "$new/troupe.yaml"
-as_service_user check "$new/troupe.yaml" >/dev/null ||
+# This copy names the extra files where they are until the check has passed.
+staged=$new/.troupe.yaml
+cp -p "$new/troupe.yaml" "$staged"
+for name in $extra_files; do
+  install -o troupe -g troupe -m 600 "$here/$name" "$new"
+  pattern=$(echo "$etc/$name" | sed 's/\./[.]/g')
+  sed -E -i "s#$pattern([^A-Za-z0-9/._-]|\$)#$new/$name\\1#g" "$staged"
+done
+as_service_user check "$staged" >/dev/null ||
   fail "nothing was changed; correct the errors in $here"
 sync "$new"/*
 
@@ -152,7 +165,8 @@ fi
 
 # The deployment file comes last, because it marks the host as a member.
 is_edited=false
-for name in ca.pem disk.key peer.secret $next_secret server-key.pem server.pem troupe.yaml; do
+for name in ca.pem disk.key peer.secret $next_secret server-key.pem server.pem $extra_files \
+  troupe.yaml; do
   if cmp -s "$new/$name" "$etc/$name"; then continue; fi
   if [ -e "$etc/$name" ]; then
     # `mv --backup` would leave a moment without the file.

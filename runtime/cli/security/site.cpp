@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -49,6 +51,37 @@ std::string member_problem(const std::string& host) {
     return config::quoted(host) + " is reserved for the site's own files; write the host's full "
                                   "name or its address";
   return {};
+}
+
+/// Collects the values of the options whose names end in `_file`.
+void collect_named_files(const config::located_value& options, std::set<std::string>& paths) {
+  for (const auto& entry : options.entries) {
+    if (entry.key.text.ends_with("_file") && entry.value.is_scalar())
+      paths.insert(entry.value.text);
+    collect_named_files(entry.value, paths);
+  }
+}
+
+/// Returns the name of a file that lies beside an installed deployment file, or an empty text. The
+/// name becomes a word of install.sh.
+std::string name_beside_deployment(const std::filesystem::path& file) {
+  if (file.parent_path() != "${file.dir}" && file.parent_path() != "/etc/troupe") return {};
+  const auto name = file.filename().string();
+  const auto is_plain = [](char c) {
+    return ascii::is_alnum(c) || c == '.' || c == '_' || c == '-';
+  };
+  return !name.empty() && ascii::is_alnum(name.front()) && std::ranges::all_of(name, is_plain)
+             ? name
+             : "";
+}
+
+/// Whether `troupe init` or install.sh writes a file of this name.
+bool is_generated_file(const std::string& name) {
+  const std::set<std::string> names{"ca-key.pem",     "ca.pem",     "disk.key",       "install.sh",
+                                    "peer.secret",    "restores",   "server-key.pem", "server.pem",
+                                    "troupe.service", "troupe.yaml"};
+  return names.contains(name) || name == next_secret_name || name == site_record ||
+         name == site_backup;
 }
 
 class site_planner {
@@ -299,7 +332,9 @@ private:
       const auto name = host + "/troupe.yaml";
       const bool inherits = all_edited && !plan_.earlier.members.contains(id);
       const auto file = read_template(name).value_or(inherits ? earlier.front() : shared);
-      add(name, (follows(file) ? shared : file).for_member(plan_.layout, id));
+      const auto text = (follows(file) ? shared : file).for_member(plan_.layout, id);
+      add(name, text);
+      add_extra_files(host, text);
       if (follows(file)) continue;
       plan_.warnings.push_back(path_of(name) + " has its own edits, so it does not follow " +
                                path_of("troupe.yaml") + "; to share the options, move the edits " +
@@ -307,12 +342,44 @@ private:
     }
   }
 
+  /// Copies the files that a member's options name, so that a new host needs only its directory.
+  void add_extra_files(const std::string& host, const std::string& deployment) {
+    config::report errors;
+    std::set<std::string> paths, names;
+    if (const auto options = config::read_yaml(errors.add_source({host, deployment}), errors))
+      collect_named_files(*options, paths);
+    for (const auto& path : paths) {
+      const auto name = name_beside_deployment(path);
+      if (is_generated_file(name)) continue;
+      if (std::filesystem::is_regular_file(directory_ / name))
+        names.insert(name);
+      else
+        warn_of_absent_file(path, name);
+    }
+    auto& listed = extra_files_[host];
+    for (const auto& name : names) {
+      add(host + '/' + name, read(name).value_or(""), true);
+      listed += (listed.empty() ? "" : " ") + name;
+    }
+  }
+
+  void warn_of_absent_file(const std::string& path, const std::string& name) {
+    const auto warning =
+        "the options name " + path + ", which the site lacks, so a new host will not get it; " +
+        (name.empty() ? "save it as " + path_of("NAME") + ", name it as /etc/troupe/NAME"
+                      : "save it as " + path_of(name)) +
+        ", and run this command again";
+    if (std::ranges::count(plan_.warnings, warning) == 0) plan_.warnings.push_back(warning);
+  }
+
   /// A restore lasts for one call, so that no later renewal of certificates can replace data.
   void add_installers() {
     constexpr std::string_view no_restore = "restore_id='' source='' ensemble='' options=''";
+    constexpr std::string_view extra_files = "extra_files='";
     const auto restore_id = random_hex_key().substr(0, 16);
     for (const auto& [id, host] : plan_.layout.members) {
       std::string script = member_installer, source;
+      script.insert(script.find(extra_files) + extra_files.size(), extra_files_.at(host));
       if (const auto& restore = change_.restore) {
         if (host == plan_.founder) source = restore->survivor.empty() ? "backup" : "survivor";
         script.replace(script.find(no_restore), no_restore.size(),
@@ -338,6 +405,7 @@ private:
   /// Exceeds the epochs of all restores that this site has prepared; 0 before the first.
   std::uint32_t next_min_epoch_ = 0;
   key_pair authority_;
+  std::map<std::string, std::string> extra_files_;  ///< By host, separated by spaces.
 };
 
 }  // namespace

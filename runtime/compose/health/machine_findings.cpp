@@ -39,12 +39,13 @@ double disk_margin_of(const member_report& report) {
 void check_replaced_data(judgement& judged) {
   const auto count = amount_in(judged.storage, "replaced_directories");
   if (count == 0) return;
-  judged.add("replaced_data", severity::info,
-             "keeps " +
-                 size_text(static_cast<double>(amount_in(judged.storage, "replaced_bytes"))) +
-                 " of data from before a restore, in " + text_in(judged.storage, "replaced_path") +
-                 (count > 1 ? " and " + std::to_string(count - 1) + " more" : ""),
-             "delete that directory when you have checked the restored data and saved a backup");
+  judged
+      .add("replaced_data", severity::info,
+           "keeps " + size_text(static_cast<double>(amount_in(judged.storage, "replaced_bytes"))) +
+               " of data from before a restore",
+           "delete that data when you have checked the restored data and saved a backup")
+      .detail = "it is in " + text_in(judged.storage, "replaced_path") +
+                (count > 1 ? " and " + std::to_string(count - 1) + " more" : "");
 }
 
 void check_disk(judgement& judged) {
