@@ -37,7 +37,8 @@ bool is_for_metrics(const role::admin::command& command) {
 
 /// An HTTP gateway with the option `all_commands` appends an argument of that name.
 bool is_always_enabled(const role::admin::command& command) {
-  return is_for_metrics(command) || (!command.arguments.empty() && command.arguments.back().first == "all_commands");
+  return is_for_metrics(command) ||
+         (!command.arguments.empty() && command.arguments.back().first == "all_commands");
 }
 
 document watch_counts(const role::tree::inspection& tree) {
@@ -68,7 +69,8 @@ void switchboard::on(role::admin::command& message) {
   if (!kind) {
     return reply(message, json, admin_text({}, message.name, "Unknown command: " + message.name));
   }
-  if (const auto word = word_of(*kind); word && !words_.allows(*word) && !is_always_enabled(message)) {
+  if (const auto word = word_of(*kind);
+      word && !words_.allows(*word) && !is_always_enabled(message)) {
     const auto error = "this command is disabled: add " + std::string{*word} +
                        " to the option four_letter_words of gateway.zookeeper";
     return reply(message, json, admin_text({}, kind->name, error));

@@ -212,7 +212,8 @@ int with_door(task_job how, task_wish wish, workplace& at) {
     at.err << "troupe: " << why.what() << hint_for_refusal(why.what(), wish, at) << '\n';
     return exit_refused;
   } catch (const recipe_refusal& refusal) {
-    at.err << "troupe: " << harmless(refusal.what()) << hint_for_refusal(refusal.what(), wish, at) << '\n';
+    at.err << "troupe: " << harmless(refusal.what()) << hint_for_refusal(refusal.what(), wish, at)
+           << '\n';
     return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
   }
 }

@@ -352,7 +352,8 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
   const auto shown = show_job(definition);
   if (shown.is_null()) {
     at.err << "troupe: there is no readable job definition at " << path
-           << "; `troupe tasks jobs` lists the jobs that you may read" << job_name_hint(wish, at) << '\n';
+           << "; `troupe tasks jobs` lists the jobs that you may read" << job_name_hint(wish, at)
+           << '\n';
     return exit_refused;
   }
   at.show.document("job", shown.dump(), yaml_of(show_job(definition, key_style::standard)));
