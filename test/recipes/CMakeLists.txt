@@ -82,6 +82,8 @@ troupe_process_test(recipes:quarantine test_quarantine.py 120 SERIAL TIER long
 troupe_process_test(recipes:queues test_queues.py 180 SPLIT integration Curator)
 troupe_process_test(recipes:queue_batches test_queue_batches.py 120)
 troupe_process_test(recipes:queue_consume test_queue_consume.py 120)
+troupe_process_test(recipes:config_watch test_config_watch.py 120)
+troupe_process_test(recipes:mistyped_names test_mistyped_names.py 120)
 troupe_process_test(recipes:recipe_costs test_recipe_costs.py 120 TIER long)
 troupe_process_test(recipes:recipe_removal test_recipe_removal.py 120)
 troupe_process_test(recipes:stray_znodes test_stray_znodes.py 120 TIER long)

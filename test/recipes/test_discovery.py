@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import signal
+import ssl
 import subprocess
 import threading
 import unittest
@@ -17,6 +18,7 @@ from support import servers
 from support.case import Worker, main
 from support.curator import CURATOR, compile_java, curator_installed
 from support.messaging import OWNER, OWNER_ONLY, MessagingCase, anyone_may
+from support.pki import Authority
 from support.python_package import DEADLINE_S
 from support.servers import wait_until
 
@@ -131,6 +133,23 @@ class Discovery(MessagingCase):
         self.troupe("service", "deregister", self.name, "a")
         self.troupe("service", "deregister", self.name, "a", code=3)
         self.troupe("service", "delete", self.name)
+
+    def test_an_https_check_accepts_any_certificate(self) -> None:
+        own = Authority(self.home, "ca").issue("backend", host="127.0.0.9")
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(own.pem, own.key_file)
+        backend = self.enterContext(http.server.HTTPServer((HOST, 0), Backend))
+        backend.socket, backend.status = context.wrap_socket(backend.socket, server_side=True), 200
+        threading.Thread(target=backend.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(backend.shutdown)
+        for name in ("https", "http"):
+            self.service.register(HOST, backend.server_port, instance_id=name,
+                                  check=f"{name}:/health", interval=0.1)
+        self.expect_states(https="available", http="failing")
+        backend.status = 503
+        self.expect_states(https="failing", http="failing")
+        with self.refused("bad_arguments", "https:/PATH"):
+            self.service.register(HOST, backend.server_port, check=f"https://{HOST}/health")
 
     def test_checks_of_a_real_server(self):
         backend = self.enterContext(http.server.HTTPServer((HOST, 0), Backend))

@@ -74,6 +74,7 @@ ROWS = [
     Row("member-once", Member, "group join NAME m --wait 1m -- SERVICE",
         ends_in_outage=(4, "troupe: ")),
     Row("lock", Holder, "lock NAME -- SERVICE", on_sigterm="", ends_in_outage=(4, "troupe: ")),
+    Row("config", Key, "config watch NAME --subscriber s -- JOB"),
     Row("service-watch", Service, "service watch NAME", **FOLLOWER),
     Row("views", Views, "group views NAME --after 0 --follow", **FOLLOWER),
     Row("observe", Election, "observe NAME", **FOLLOWER),

@@ -46,6 +46,14 @@ class Consume(MessagingCase):
         self.assertEqual(consumer.wait(DEADLINE_S), 0)
         self.assertEqual((self.ready(), self.queue.stats().in_flight), ([], 0))
 
+    def test_a_command_over_its_time_limit_fails_and_the_next_one_runs(self) -> None:
+        self.queue.put_many(["800", "0"])
+        done = self.troupe("queue", "consume", self.name, "--time-limit", "2s", "--retry-delay",
+                           "1h", "-n", "2", "--", "sh", "-c", 'trap "exit 0" TERM; sleep $(cat)')
+        self.assertIn("exceeded --time-limit", done.stderr)
+        stats = self.queue.stats()
+        self.assertEqual((stats.delayed, stats.ready, stats.in_flight), (1, 0, 0))
+
     def test_prefetched_messages_stay_hidden_and_return_uncharged(self):
         self.queue.put_many(["a", "b", "c"])
         consumer = self.consume("--prefetch", "2", "--visibility", "1s")

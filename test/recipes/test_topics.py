@@ -31,6 +31,14 @@ class Commands(TopicCase):
     def run_topic(self, command, *words, **options):
         return self.troupe("topic", command, self.name, *words, **options)
 
+    def test_a_command_over_its_time_limit_commits_nothing(self) -> None:
+        self.run_topic("publish", "hangs")
+        done = self.troupe("topic", "consume", self.name, "--group", "g", "--time-limit", "100ms",
+                           "--", "sleep", "800", code=124)
+        self.assertIn("exceeded --time-limit for the offset 0", done.stderr)
+        self.assertEqual(self.run_topic("consume", "--group", "g", "--time-limit", "1h", "-n", "1",
+                                        "--", "cat").stdout, "hangs")
+
     def test_the_commands_of_the_manual(self):
         self.assertEqual(self.troupe("topic", "publish", "orders", "hello").stdout, "0\n")
         consumer = self.background("topic", "consume", "orders", "--group", "billing", "--from",

@@ -48,6 +48,9 @@ class Story:
     def found(self):
         self.hosts.provide("db-1", "db-2", "db-3")
         self.follow("production.md", "1. Create the site")
+        receiver = "receivers: { ops: { url_file: /etc/troupe/ops.url } }"
+        self.hosts.run("echo http://127.0.0.1:1/ > site/ops.url; "
+                       f"sed -i 's|webhook_hosts: ..|{receiver}|' site/troupe.yaml")
         self.hosts.run("echo '  mail: { type: recipe.queue, mount: /troupe/mail }' "
                        ">> site/troupe.yaml; troupe init site")
         self.follow("production.md", "2. Start the members")
@@ -105,6 +108,7 @@ class Story:
         # A run that is unfinished in the backup executes at least once, and so may repeat.
         paid = sorted(due for due, _ in self.payouts() if due > backup_time)
         self.assertEqual(paid, sorted(set(paid)))
+        self.hosts.ssh("new-3", "test -s /etc/troupe/ops.url")
         self.assertIn("is updated", self.hosts.ssh("new-1", "sh new-1/install.sh"))
         self.assertEqual(re.findall(r"\w+", self.hosts.run("troupe ls /flags")), ["first", "last"])
         self.assertEqual(set(self.mirror.snapshot()), {"/flags", "/flags/first", "/flags/last"})
@@ -136,6 +140,18 @@ class Disaster(Story, unittest.TestCase):
         self.lose_all()
         self.work("last")
         self.check_outcome(backup_time)
+        self.restore_on_the_same_hosts()
+
+    def restore_on_the_same_hosts(self) -> None:
+        """Only a follower's replaced data is reported, not that of the package's single server."""
+        def doctor() -> str:
+            return self.hosts.run("troupe doctor || true")
+
+        self.assertNotIn("troupe.old.", doctor())
+        for name in MEMBERS[-3:]:
+            self.hosts.ssh(name, "systemctl stop troupe")
+        self.follow("disaster.md", "Restore a backup")
+        wait_until(lambda: "/var/lib/troupe.old." in doctor(), "the finding", poll_s=0.5)
 
 
 class Effort(unittest.TestCase):

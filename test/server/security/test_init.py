@@ -70,6 +70,19 @@ class Init(unittest.TestCase):
         self.assertFalse(self.verifies("10.0.0.2/server.pem", "-verify_hostname", "db-1"))
         run_troupe("init-security", self.site, "--issue-client", "ann")
 
+    def test_members_get_the_files_that_their_options_name(self) -> None:
+        self.init("a")
+        shared = self.site / "troupe.yaml"
+        shared.write_text(shared.read_text().replace("webhook_hosts: []", (
+            'receivers: { ops: { url_file: "${file.dir}/ops.url" } }, '
+            "webhook_secret_file: /etc/troupe/ca-key.pem")))
+        self.assertIn(f"save it as {self.site}/ops.url", self.init().stderr)
+        (self.site / "ops.url").write_text("http://127.0.0.1:1/")
+        self.assertNotIn("ops.url", self.init("a,b").stderr)
+        self.assertEqual(self.files()["b/ops.url"], b"http://127.0.0.1:1/")
+        self.assertEqual((self.site / "b/ops.url").stat().st_mode & 0o777, 0o600)
+        self.assertNotIn("b/ca-key.pem", self.files())
+
     def test_each_private_key_exists_once_and_is_closed(self):
         self.addCleanup(os.umask, os.umask(0))
         self.init("a,b,c")

@@ -9,6 +9,8 @@ from support.api import Api
 from support.backups import BackupCase, contents, flip
 from support.case import main
 from support.python_package import troupe
+from support.http import Http
+from support.ports import free_port
 from support.servers import wait_until
 
 BACKUP = servers.ROOT / "test/frozen/backup/with-source.backup"
@@ -161,20 +163,24 @@ class Sources(BackupCase):
 
     def test_replaced_data_is_reported_until_it_is_deleted(self):
         restore = ("backup", "restore", BACKUP, "--replace", "--data-dir")
+        http = Http(free_port())
         of_the_chart = self.home / "data-before-20270101T000000Z"
         self.troupe(*restore, of_the_chart)
         self.troupe(*restore, "data")
         kept = self.home / self.json(*restore, "data")["kept"]
         (self.home / "key").write_text("5a" * 32)
         (self.home / "key").chmod(0o600)
-        server = self.serve({"log.encryption_key_file": str(self.home / "key")},
-                            data_dir=self.home / "data")
+        server = self.serve({"log.encryption_key_file": str(self.home / "key"),
+                             "http.listen": f"127.0.0.1:{http.port}"}, data_dir=self.home / "data")
         self.assertIn(f"encryption_incomplete path={kept} ", server.log_tail(1000))
 
         def doctor():
             return self.troupe("doctor", code=None).stdout
         for directory, text in ((of_the_chart, f"{of_the_chart} and 1 more"), (kept, str(kept))):
             wait_until(lambda: text in doctor(), f"a finding with {text}", poll_s=0.2)
+            health = http.get("/health")[2]
+            self.assertIn("before a restore", health)
+            self.assertNotIn(str(directory), health)
             shutil.rmtree(directory)
         wait_until(lambda: "before a restore" not in doctor(), "the finding's end", poll_s=0.2)
 

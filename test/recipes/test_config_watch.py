@@ -1,0 +1,58 @@
+#!/usr/bin/python3
+"""`troupe config watch`. test_lifecycle.py covers its outages and signals."""
+
+import subprocess
+
+from support.case import main
+from support.messaging import MessagingCase
+from support.python_package import DEADLINE_S
+from support.servers import wait_until
+
+ECHO = ("--", "sh", "-c", 'echo "$TROUPE_CONFIG_REVISION $(cat)"')
+
+
+class ConfigWatch(MessagingCase):
+
+    def config(self, verb: str, *words: str) -> None:
+        self.troupe("config", verb, self.name, *words)
+
+    def applied(self) -> list[int]:
+        return [row["applied"] for row in self.json("config", "show", self.name)["subscribers"]]
+
+    def test_it_waits_for_the_key_and_prints_each_value(self) -> None:
+        watcher = self.background("config", "watch", self.name, "-n", "2", stderr=subprocess.STDOUT)
+        self.assertIn("has no value", self.line_of(watcher))
+        for value in ("a", "b"):
+            self.config("set", value)
+            self.assertEqual(self.line_of(watcher), f"{value}\n")
+        self.assertEqual(watcher.wait(DEADLINE_S), 0)
+
+    def test_a_subscriber_follows_a_rollout_and_outlasts_a_purge(self) -> None:
+        self.config("set", "old")
+        watcher = self.background("config", "watch", self.name, "--subscriber", "web-1", "--label",
+                                  "canary", *ECHO)
+        self.assertEqual(self.line_of(watcher), "1 old\n")
+        self.config("stage", "new", "--label", "canary")
+        self.assertEqual(self.line_of(watcher), "2 new\n")
+        wait_until(lambda: self.applied() == [2], "the acknowledgement")
+        self.config("abort")
+        self.assertEqual(self.line_of(watcher), "1 old\n")
+        self.config("set", "last")
+        self.assertIn("last", self.line_of(watcher))
+        self.config("delete", "--purge")
+        self.config("set", "again")
+        self.assertEqual(self.line_of(watcher), "1 again\n")
+        wait_until(lambda: self.applied() == [1], "the acknowledgement after the purge")
+        watcher.terminate()
+        self.assertEqual(watcher.wait(DEADLINE_S), 0)
+
+    def test_a_failed_command_ends_it(self) -> None:
+        self.config("set", "a")
+        done = self.troupe("config", "watch", self.name, "--", "sh", "-c",
+                           "printenv TROUPE_CONFIG_KEY; exit 7", code=7)
+        self.assertEqual(done.stdout, f"{self.name}\n")
+        self.assertIn("revision 1", done.stderr)
+
+
+if __name__ == "__main__":
+    main()
