@@ -5,18 +5,17 @@
 #include <chrono>
 #include <cstdlib>
 #include <list>
-#include <sstream>
 #include <type_traits>
 #include <utility>
 
 #include <CLI/CLI.hpp>
 
 #include <troupe/config/diagnostic.hpp>
-#include <troupe/sdk/component_type.hpp>
 
 #include "runtime/cli/help/help_text.hpp"
 #include "runtime/cli/help/outline.hpp"
-#include "runtime/config/secret_values.hpp"
+#include "runtime/cli/help/usage.hpp"
+#include "runtime/cli/max_wait_synonym.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -35,20 +34,6 @@ std::string check_number(const std::string& word) {
   errno = 0;
   static_cast<void>(std::strtoll(word.c_str(), nullptr, 10));
   return errno == ERANGE ? word + " is out of range; write a number with fewer digits" : "";
-}
-
-/// A stray word may belong to a secret, as in `--set peers.secret=two words`. If the command line
-/// has a secret, the message therefore names only the unexpected options.
-std::string describe_extras(const CLI::App& app, const std::vector<std::string>& words,
-                            std::string message) {
-  const auto has_secret = [](const std::string& word, const std::string& next) {
-    return !config::find_secret_values({}, word + ' ' + next).empty();
-  };
-  if (std::adjacent_find(words.begin(), words.end(), has_secret) == words.end()) return message;
-  message = "The following arguments were not expected:";
-  for (const auto& word : app.remaining(true))
-    message += ' ' + (word.starts_with("--") ? word.substr(0, word.find('=')) : "...");
-  return message + " (values are not shown, because the command line may have a secret)";
 }
 
 class argument_node final : public argument_spec {
@@ -114,8 +99,7 @@ public:
     return this;
   }
 
-  [[nodiscard]] argument_info describe() const {
-    const bool is_positional = option->get_positional();
+  [[nodiscard]] argument_info describe(bool is_positional) const {
     return {.name = is_positional ? option->get_name(true) : option->get_name(false, true),
             .placeholder = is_positional ? "" : placeholder,
             .help = option->get_description(),
@@ -123,7 +107,8 @@ public:
             .choices = choices,
             .is_required = option->get_required(),
             .is_repeated = is_repeated,
-            .precedes_program = precedes_program_};
+            .precedes_program = precedes_program_,
+            .takes_value = option->get_items_expected_min() > 0};
   }
 
   CLI::Option* const option;
@@ -172,14 +157,6 @@ void keep_trailing_slash(argument_spec* path) {
 
 class parser::command_node final : public command_spec {
 public:
-  /// The result of following the leading words of a command line through the subcommands.
-  struct selection {
-    std::vector<const command_node*> path;  ///< From the root to the selected command.
-    std::vector<std::string> positionals;   ///< The arguments of the selected command.
-    const argument_node* incomplete =
-        nullptr;  ///< The last word, if it is an option without value.
-  };
-
   command_node(const std::string& description, const std::string& name)
       : owned_(std::make_unique<CLI::App>(description, name)), app_(*owned_) {}
   explicit command_node(CLI::App& app) : app_(app) {}
@@ -204,11 +181,13 @@ public:
   }
 
   argument_spec* add_flag(const std::string& names, bool& into, const std::string& help) override {
-    return &arguments_.emplace_back(app_.add_flag(names, into, help));
+    return &arguments_.emplace_back(
+        app_.add_flag(max_wait_.names_for(app_, names, false), into, help));
   }
   argument_spec* add_flag_callback(const std::string& names, std::function<void()> on_flag,
                                    const std::string& help) override {
-    return &arguments_.emplace_back(app_.add_flag_callback(names, std::move(on_flag), help));
+    return &arguments_.emplace_back(
+        app_.add_flag_callback(max_wait_.names_for(app_, names, false), std::move(on_flag), help));
   }
   argument_spec* add_program(const std::string& name, std::vector<std::string>& into,
                              const std::string& help) override {
@@ -280,12 +259,20 @@ public:
     info.group = group_;
     info.examples = examples_;
     info.suggestions = suggestions_;
+    info.completer = completer_;
     info.requires_subcommand = app_.get_require_subcommand_min() > 0;
     info.keeps_remaining = app_.get_prefix_command();
     for (const auto& each : arguments_) {
-      auto argument = each.describe();
+      if (each.option->nonpositional()) info.options.push_back(each.describe(false));
+      if (!each.option->get_positional()) continue;
+      auto& argument = info.positionals.emplace_back(each.describe(true));
       if (each.option == program_) argument.is_program = argument.is_repeated = true;
-      (each.option->get_positional() ? info.positionals : info.options).push_back(argument);
+      if (!each.option->nonpositional()) continue;
+      auto& option = info.options.back();
+      option.placeholder = argument.name;
+      option.help = "The same as the argument " + argument.name;
+      option.is_required = false;
+      option.is_also_positional = true;
     }
     for (const auto& each : children_)
       info.subcommands.push_back(each.describe());
@@ -295,10 +282,13 @@ public:
   [[nodiscard]] CLI::App& app() const { return app_; }
 
   /// CLI11 would split a word in brackets as a list, so the words after `--` bypass it.
-  void take_program(std::vector<std::string>& words) const {
+  void take_program(const command_path& path, std::vector<std::string>& words) const {
     const auto mark = std::find(words.begin(), words.end(), "--");
     if (mark == words.end()) return;
-    const auto& selected = *select({words.begin(), mark}).path.back();
+    const auto* node = this;
+    for (std::size_t level = 1; level < path.size(); ++level)
+      node = node->child(path[level]->name);
+    const auto& selected = *node;
     if (selected.program_ == nullptr) return;
     if (mark + 1 == words.end())
       throw usage_error("troupe: " + selected.app_.get_name(),
@@ -308,55 +298,26 @@ public:
     words.erase(mark, words.end());
   }
 
-  /// Returns CLI11's message, or a better one where that does not name the cause.
-  [[nodiscard]] std::string explain(const std::vector<std::string>& words,
-                                    const CLI::ParseError& error) const {
-    const auto found = select(words);
-    const auto& selected = *found.path.back();
-    if (selected.app_.get_require_subcommand_min() > 0 && !found.positionals.empty()) {
-      const auto meant = sdk::nearest(found.positionals.front(), selected.subcommand_names());
-      return "troupe: " + selected.app_.get_name() + " has no subcommand " +
-             config::quoted(found.positionals.front()) +
-             (meant.empty() ? "" : "; did you mean " + config::quoted(meant) + "?");
+  /// Adds the weak aliases whose names are still free, and `ls` for each `list`.
+  void resolve_weak_aliases() {
+    // An alias must not take a word that is a valid argument.
+    const bool has_positionals = std::ranges::any_of(
+        arguments_, [](const argument_node& each) { return each.option->get_positional(); });
+    if (auto* const list = find_subcommand("list"); list != nullptr && !has_positionals)
+      list->weak_alias("ls");
+    for (auto& each : children_) {
+      for (const auto& name : std::exchange(each.weak_aliases_, {}))
+        if (child(name) == nullptr) each.alias(name);
+      each.resolve_weak_aliases();
     }
-    if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return error.what();
-    auto message = describe_extras(app_, words, error.what());
-    if (selected.program_ == nullptr) return message;
-    return message + "\nCheck the spelling, and write the " + selected.program_->get_name() +
-           " and its arguments after `--`.";
-  }
-
-  [[nodiscard]] std::vector<std::string> candidates(const std::vector<std::string>& before,
-                                                    bool is_option, session* with) const {
-    const auto found = select(before);
-    if (found.incomplete != nullptr) return found.incomplete->choices;
-    std::vector<std::string> all;
-    if (is_option) {
-      for (const auto* command : found.path)
-        for (const auto& each : command->arguments_)
-          for (const auto& name : each.option->get_lnames())
-            all.push_back("--" + name);
-      return all;
-    }
-    const auto& selected = *found.path.back();
-    if (found.path.size() == 2 && selected.app_.get_name() == "help")
-      return select(found.positionals).path.back()->subcommand_names();
-    if (found.positionals.empty()) all = selected.subcommand_names();
-    std::size_t position = 0;
-    for (const auto& each : selected.arguments_)
-      if (each.option->get_positional() && position++ == found.positionals.size())
-        all.insert(all.end(), each.choices.begin(), each.choices.end());
-    if (selected.completer_ && with != nullptr)
-      for (auto& word : selected.completer_(*with, found.positionals))
-        all.push_back(std::move(word));
-    return all;
   }
 
 private:
   argument_spec* add_variable(const std::string& names, variable into,
                               const std::string& help) override {
+    const auto all_names = max_wait_.names_for(app_, names, true);
     auto* const option =
-        std::visit([&](auto* target) { return app_.add_option(names, *target, help); }, into);
+        std::visit([&](auto* target) { return app_.add_option(all_names, *target, help); }, into);
     const bool is_list = std::holds_alternative<std::vector<std::string>*>(into);
     const bool is_number = !is_list && !std::holds_alternative<std::string*>(into) &&
                            !std::holds_alternative<std::optional<std::string>*>(into);
@@ -369,7 +330,7 @@ private:
     auto* const added = &arguments_.emplace_back(option);
     added->placeholder = is_number ? "N" : "TEXT";
     added->is_repeated = is_list;
-    if (names == "PATH")
+    if (option->get_name(true) == "PATH")
       option->transform([added](const std::string& path) {
         return added->keeps_trailing_slash ? path : without_trailing_slash(path);
       });
@@ -387,31 +348,13 @@ private:
     return nullptr;
   }
 
-  [[nodiscard]] selection select(const std::vector<std::string>& words) const {
-    selection found{{this}, {}};
-    for (const auto& word : words) {
-      if (std::exchange(found.incomplete, nullptr) != nullptr) continue;
-      if (word.starts_with('-')) {
-        for (const auto* command : found.path)
-          if (const auto* option = command->argument(word))
-            found.incomplete = option->option->get_items_expected_min() > 0 ? option : nullptr;
-        continue;
-      }
-      const auto* next = found.positionals.empty() ? found.path.back()->child(word) : nullptr;
-      if (next != nullptr)
-        found.path.push_back(next);
-      else
-        found.positionals.push_back(word);
-    }
-    return found;
-  }
-
   const std::unique_ptr<CLI::App> owned_;  ///< Set in the root only, which owns all other apps.
   CLI::App& app_;
   std::list<command_node> children_;
   std::list<argument_node> arguments_;
   CLI::Option* program_ = nullptr;  ///< The argument from `add_program`, if there is one.
   completer completer_;
+  max_wait_synonym max_wait_;
   bool runs_callback_ = true;
   std::string footer_;
   std::string group_;
@@ -438,7 +381,10 @@ void parser::set_version(const std::string& text, const std::string& help) {
   root_->app().set_version_flag("--version", text, help);
 }
 
-command_info parser::describe() const { return root_->describe(); }
+command_info parser::describe() const {
+  root_->resolve_weak_aliases();
+  return root_->describe();
+}
 
 std::vector<std::string> parser::selected() const {
   std::vector<std::string> names;
@@ -458,43 +404,35 @@ parse_result parser::validate(std::vector<std::string> words) {
 
 parse_result parser::parse(std::vector<std::string> words) {
   using kind = parse_result::kind;
-  auto& app = root_->app();
-  const auto result = [&app](kind what, const CLI::Error& error, std::string detail) {
-    std::ostringstream report;
-    app.exit(error, report, report);
-    return parse_result{what, std::move(detail), report.str()};
-  };
-  const auto help = [this] {
-    const auto root = describe();
+  const auto root = describe();
+  const auto line = read_typed_line(root, words);
+  const auto help = [&] {
     return parse_result{kind::help, {}, command_help(find_command(root, selected()))};
   };
-  const auto typed = words;
+  const auto rejected = [&line](const usage_report& report) {
+    if (line.path.size() == 1 && line.first_positional)
+      return parse_result{kind::unknown_command, line.positionals.front(), report.text()};
+    return parse_result{kind::invalid, report.message, report.text()};
+  };
+  if (line.has_misplaced_option) return rejected(explain_usage(line, {}));
   try {
-    root_->take_program(words);
+    root_->take_program(line.path, words);
     std::reverse(words.begin(), words.end());  // CLI11 reads from the back.
-    app.parse(std::move(words));
+    root_->app().parse(std::move(words));
     return {};
   } catch (const help_requested&) {
     return help();
   } catch (const CLI::CallForHelp&) {
     return help();
+  } catch (const CLI::CallForVersion& request) {
+    return {kind::help, {}, std::string{request.what()} + '\n'};
   } catch (const usage_error& error) {
-    return result(kind::invalid, CLI::ValidationError{error.what()}, error.what());
+    return rejected({error.what(), usage_guidance(line.path)});
+  } catch (const CLI::ExtrasError&) {
+    return rejected(explain_usage(line, {}));
   } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return result(kind::help, error, {});
-    const auto unknown = app.remaining();
-    if (app.get_subcommands().empty() && !unknown.empty())
-      return result(kind::unknown_command, error, unknown.front());
-    const auto message = root_->explain(typed, error);
-    return result(kind::invalid, CLI::ValidationError{message}, message);
+    return rejected(explain_usage(line, error.what()));
   }
-}
-
-std::vector<std::string> parser::complete(const std::vector<std::string>& before,
-                                          const std::string& prefix, session* with) const {
-  auto all = root_->candidates(before, prefix.starts_with('-'), with);
-  std::erase_if(all, [&](const std::string& word) { return !word.starts_with(prefix); });
-  return all;
 }
 
 }  // namespace troupe::cli

@@ -55,12 +55,6 @@ public:
   /// Returns the names of the command and the subcommands that the last line selected.
   [[nodiscard]] std::vector<std::string> selected() const;
 
-  /// Returns the subcommands, options or arguments that can follow `before` and start with
-  /// `prefix`.
-  /// @param with the session for commands that ask the server; may be null.
-  [[nodiscard]] std::vector<std::string> complete(const std::vector<std::string>& before,
-                                                  const std::string& prefix, session* with) const;
-
 private:
   friend void take_help_flag(command_spec& command, bool& into);
   class command_node;

@@ -2,7 +2,6 @@
 #include <exception>
 #include <ostream>
 
-#include <troupe/config/diagnostic.hpp>
 #include <troupe/version.hpp>
 
 #include "runtime/cli/access/commands.hpp"
@@ -10,8 +9,8 @@
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/doctor/doctor_command.hpp"
 #include "runtime/cli/doctor/recipe_command.hpp"
+#include "runtime/cli/help/completion.hpp"
 #include "runtime/cli/help/help_commands.hpp"
-#include "runtime/cli/help/outline.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/migrate/command.hpp"
 #include "runtime/cli/migrate/follow.hpp"
@@ -110,7 +109,7 @@ void refuse_tree_options(command_spec& app, const std::string& command, bool all
   options.insert(options.end(), security::tls_flag_names.begin(), security::tls_flag_names.end());
   for (const auto& option : options)
     if (app.get_option(option)->given() && !(allows_json && option == "--json"))
-      throw usage_error("The following argument was not expected: " + option + " (" + command +
+      throw usage_error("this option was not expected: " + option + " (" + command +
                         " does not use this option; leave it out)");
 }
 
@@ -170,18 +169,6 @@ void add_new_plugin(command_spec& app, new_plugin_request& request, const surrou
   command.callback([&] { code = new_plugin(request, around); });
 }
 
-/// The parser only says that a command is missing, also where there is one that it does not know.
-int explain(const command_spec& app, const std::string& word, std::ostream& err) {
-  const auto meant = intended_command(word, app.subcommand_names());
-  err << "troupe: there is no command " << config::quoted(word) << "; ";
-  if (meant.empty())
-    err << "`troupe --help` lists them. A recipe's commands need its plugin: if that is not "
-           "installed with this program, name its directory in TROUPE_PLUGIN_PATH\n";
-  else
-    err << "did you mean " << config::quoted(meant) << "?\n";
-  return exit_usage;
-}
-
 /// A server process loads no command modules.
 std::vector<command_module> modules_for(const std::vector<std::string>& words,
                                         const command_spec& program, const surroundings& around) {
@@ -195,15 +182,10 @@ std::vector<command_module> modules_for(const std::vector<std::string>& words,
                               around.err);
 }
 
-int report(const parse_result& result, parser& commands, const surroundings& around) {
-  if (result.what == parse_result::kind::invalid) {
-    around.err << result.report;
-    return exit_usage;
-  }
-  if (result.what == parse_result::kind::unknown_command)
-    return explain(commands.root(), result.detail, around.err);
-  around.out << result.report;
-  return exit_ok;
+int report(const parse_result& result, const surroundings& around) {
+  const bool is_help = result.what == parse_result::kind::help;
+  (is_help ? around.out : around.err) << result.report;
+  return is_help ? exit_ok : exit_usage;
 }
 
 int parse_and_do(int argc, const char* const* argv, const surroundings& around) {
@@ -316,11 +298,11 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
         around.err);
     declare_completion(app, around.out);
     if (!words.empty() && words.front() == completion_request) {
-      print_completions(commands, {words.begin() + 1, words.end()}, around.out);
+      print_completions(commands, {words.begin() + 1, words.end()}, host.take, around.out);
       return exit_ok;
     }
     const auto result = commands.parse(words);
-    if (result.what != parse_result::kind::parsed) return report(result, commands, around);
+    if (result.what != parse_result::kind::parsed) return report(result, around);
     return deferred ? deferred() : code;
   } catch (const std::exception& problem) {
     around.err << "troupe: " << problem.what() << '\n';

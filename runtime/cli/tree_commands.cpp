@@ -8,9 +8,12 @@
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/default_servers.hpp"
+#include "runtime/commands/invocation.hpp"
 
 namespace troupe::cli {
 namespace {
+
+constexpr double default_timeout_s = 10;
 
 connect_request connection_of(const tree_request& request, const surroundings& around) {
   connect_request wish;
@@ -21,7 +24,9 @@ connect_request connection_of(const tree_request& request, const surroundings& a
   if (servers.empty()) servers = default_server;
   for (const auto server : split(servers, ","))
     if (!server.empty()) wish.servers.emplace_back(server);
-  wish.timeout = milliseconds{static_cast<std::int64_t>(request.timeout_s * 1000)};
+  this_invocation().has_timeout_option = request.timeout_s > 0;
+  const auto timeout_s = request.timeout_s > 0 ? request.timeout_s : default_timeout_s;
+  wish.timeout = milliseconds{static_cast<std::int64_t>(timeout_s * 1000)};
   auto logins = request.identities;
   // Unlike a command line, the environment is hidden from other users.
   if (auto login = around.variables("TROUPE_AUTH").value_or(""); logins.empty() && !login.empty()) {
@@ -51,7 +56,10 @@ connect_request connection_to(const std::string& servers, tree_request request,
 /// Runs `work` with the printer that the request selects, and reports connection errors.
 int with_printer(const tree_request& request, const surroundings& around,
                  const std::function<int(printer&)>& work) {
-  text_printer text{around.out, ::isatty(STDOUT_FILENO) != 0};
+  const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
+  const bool allows_colour = around.variables("NO_COLOR").value_or("").empty() &&
+                             around.variables("TERM").value_or("dumb") != "dumb";
+  text_printer text{around.out, is_terminal, is_terminal && allows_colour};
   json_printer json{around.out};
   printer& show = request.json ? static_cast<printer&>(json) : text;
   try {
@@ -109,6 +117,7 @@ int work_standalone(const tree_request& request, const standalone_job& wanted,
 int be_shell(const tree_request& request, const std::vector<command_module>& modules,
              const surroundings& around) {
   if (!around.lines) return exit_ok;
+  this_invocation().is_shell = true;
   return with_printer(request, around, [&](printer& show) {
     const auto begin = [&](const std::string& servers) {
       return around.connect(connection_to(servers, request, around));

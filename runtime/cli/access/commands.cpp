@@ -352,7 +352,7 @@ public:
   }
 
   access_command& policy_file_and_flags() {
-    backup::add_file_name(command_, "FILE", given_->file,
+    backup::add_file_name(command_, "-f,FILE", given_->file,
                           "A YAML file with teams, users, roles and quotas; - reads standard input")
         ->required();
     command_.add_flag("--dry-run", given_->dry_run, "Print the changes, and make none");

@@ -1,8 +1,10 @@
-/// A declared command as plain data, from which every form of help is generated.
+/// A declared command as data, from which help, usage errors and completion are generated.
 #pragma once
 
 #include <string>
 #include <vector>
+
+#include <troupe/commands/command_spec.hpp>
 
 namespace troupe::cli {
 
@@ -16,6 +18,8 @@ struct argument_info {
   bool is_repeated = false;
   bool is_program = false;        ///< It takes the words after `--`.
   bool precedes_program = false;  ///< See `argument_spec::only_before_program`.
+  bool takes_value = false;
+  bool is_also_positional = false;  ///< The placeholder is then the positional argument's name.
 };
 
 /// The arguments of `command_spec::suggest`.
@@ -35,6 +39,7 @@ struct command_info {
   std::vector<argument_info> positionals;
   std::vector<argument_info> options;
   std::vector<command_info> subcommands;
+  command_spec::completer completer;  ///< May be empty.
   bool requires_subcommand = false;
   bool keeps_remaining = false;  ///< The command parses its words itself.
 };

@@ -4,7 +4,11 @@
 _troupe() {
   local -a candidates
   candidates=(${(f)"$(${~words[1]} __complete "${(@)words[2,CURRENT]}" 2>/dev/null)"})
-  compadd -a candidates || _files
+  if [[ $candidates[1] == /* ]]; then
+    compadd -S '' -a candidates  # A path can continue with a child.
+  else
+    compadd -a candidates || _files
+  fi
 }
 if [[ $funcstack[1] == _troupe ]]; then
   _troupe "$@"

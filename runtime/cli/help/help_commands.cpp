@@ -12,6 +12,8 @@
 #include "runtime/cli/help/help_text.hpp"
 #include "runtime/cli/help/outline.hpp"
 #include "runtime/cli/help/reference.hpp"
+#include "runtime/cli/help/suggestions.hpp"
+#include "runtime/cli/help/usage.hpp"
 #include "runtime/cli/shell/words.hpp"
 
 namespace troupe::cli {
@@ -56,15 +58,15 @@ int show_help(parser& commands, const help_options& options, std::ostream& out, 
     return problems.empty() ? exit_ok : exit_failure;
   }
   const auto root = commands.describe();
-  try {
-    out << (options.format == "man"        ? manual_page(root)
-            : options.format == "markdown" ? markdown_reference(root)
-            : options.all                  ? command_summaries(root)
-                                           : command_help(find_command(root, options.names)));
-  } catch (const usage_error& error) {
-    err << "troupe: " << harmless(error.what()) << '\n';
+  const auto line = read_typed_line(root, options.names);
+  if (line.path.size() <= options.names.size()) {
+    err << (line.first_positional ? explain_unknown_command(line) : explain_usage(line, {})).text();
     return exit_usage;
   }
+  out << (options.format == "man"        ? manual_page(root)
+          : options.format == "markdown" ? markdown_reference(root)
+          : options.all                  ? command_summaries(root)
+                                         : command_help(line.path));
   return exit_ok;
 }
 
@@ -81,6 +83,9 @@ std::vector<std::string> example_problems(parser& commands) {
     for (const auto& example : command.examples)
       if (const auto problem = example_problem(commands, path, example); !problem.empty())
         problems.push_back(subject + "the invalid example `" + example + "`: " + problem);
+    for (const auto& suggestion : command.suggestions)
+      if (!resolve_form(path, suggestion.form))
+        problems.push_back(subject + "no form `" + suggestion.form + "`; correct the suggestion");
   }
   return problems;
 }
@@ -116,21 +121,12 @@ void declare_completion(command_spec& program, std::ostream& out) {
   command.add_option("SHELL", *shell_name, "bash or zsh")->required()->one_of({"bash", "zsh"});
   command.footer("The Debian package installs both scripts. Without it, add "
                  "`source <(troupe completion bash)` to ~/.bashrc, or the same with zsh to "
-                 "~/.zshrc, after compinit.");
+                 "~/.zshrc, after compinit. Names and paths come from the server, if it answers "
+                 "within 300 ms.");
   command.example("completion bash > troupe.bash");
   command.callback([&out, shell_name] {
     out << (*shell_name == "bash" ? bash_completion_script : zsh_completion_script);
   });
-}
-
-void print_completions(const parser& commands, std::vector<std::string> typed, std::ostream& out) {
-  if (typed.empty()) return;
-  const auto prefix = std::move(typed.back());
-  typed.pop_back();
-  // The words after `--` belong to another program.
-  if (std::ranges::count(typed, "--") > 0) return;
-  for (const auto& candidate : commands.complete(typed, prefix, nullptr))
-    out << candidate << '\n';
 }
 
 }  // namespace troupe::cli

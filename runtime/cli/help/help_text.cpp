@@ -63,7 +63,7 @@ std::string summary_row(const command_info& command) {
   return help_row(comma_separated(names), command.summary);
 }
 
-std::string root_help(const command_info& root) {
+std::string group_rows(const command_info& root) {
   std::string rows;
   for (const auto& group : command_groups(root)) {
     std::vector<std::string> names;
@@ -71,10 +71,13 @@ std::string root_help(const command_info& root) {
       names.push_back(command->name);
     rows += help_row(group.heading, comma_separated(names), group_column);
   }
+  return rows;
+}
+
+std::string root_help(const command_info& root) {
   const auto program = root.name.empty() ? "" : root.name + ' ';
-  return wrap_help(root.summary, 0) + "\nUsage: " + program +
-         (root.options.empty() ? "" : "[OPTION]... ") + "COMMAND [ARGUMENT]...\n" +
-         help_section("Commands", rows) +
+  return wrap_help(root.summary, 0) + "\nUsage: " + command_synopsis({&root}) + '\n' +
+         subcommand_list({&root}) +
          help_section("Options for commands that use a server", argument_rows(root.options)) +
          "\n`" + program + "help COMMAND` explains a command, and `" + program +
          "help --all` summarizes them all.\n";
@@ -82,16 +85,20 @@ std::string root_help(const command_info& root) {
 
 }  // namespace
 
+std::string subcommand_list(const command_path& path) {
+  if (path.size() == 1) return help_section("Commands", group_rows(*path.front()));
+  std::string rows;
+  for (const auto& subcommand : path.back()->subcommands)
+    rows += summary_row(subcommand);
+  return help_section("Subcommands", rows);
+}
+
 std::string command_help(const command_path& path) {
   const auto& command = *path.back();
   if (path.size() == 1) return root_help(command);
   auto text = wrap_help(command.summary, 0) + "\nUsage: " + command_synopsis(path) + '\n';
   if (!command.aliases.empty()) text += "Alias: " + comma_separated(command.aliases) + '\n';
-  std::string subcommands;
-  for (const auto& subcommand : command.subcommands)
-    subcommands += summary_row(subcommand);
-  text += help_section("Subcommands", subcommands) +
-          help_section("Arguments", argument_rows(command.positionals)) +
+  text += subcommand_list(path) + help_section("Arguments", argument_rows(command.positionals)) +
           help_section("Options", argument_rows(command_options(path)));
   if (!command.footer.empty()) text += '\n' + wrap_help(command.footer, 0);
   const auto examples = command_examples(path);

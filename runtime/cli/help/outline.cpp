@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <troupe/commands/command_spec.hpp>
-#include <troupe/config/diagnostic.hpp>
-#include <troupe/sdk/component_type.hpp>
+#include <troupe/base/check.hpp>
 
 namespace troupe::cli {
 namespace {
@@ -30,12 +28,6 @@ std::vector<std::pair<std::string, std::vector<std::string>>> built_in_groups() 
       {"Migration", {"follow", "migrate", "convert", "import", "export"}},
       {"Shell", {"connect", "close", "history", "redo", "printwatches", "removewatches", "quit"}},
       {"Other", {"shell", "help", "completion", "version", "new-plugin"}}};
-}
-
-const command_info* subcommand_named(const command_info& parent, const std::string& name) {
-  for (const auto& command : parent.subcommands)
-    if (command.name == name || std::ranges::count(command.aliases, name) > 0) return &command;
-  return nullptr;
 }
 
 std::string positional_synopsis(const argument_info& argument) {
@@ -70,29 +62,24 @@ std::vector<command_group> command_groups(const command_info& root) {
   return groups;
 }
 
-std::string intended_command(const std::string& word, const std::vector<std::string>& known) {
-  const bool means_run = word == "start" || word == "serve" || word == "start-foreground";
-  if (means_run && std::ranges::count(known, "run") > 0) return "run";
-  return sdk::nearest(word, known);
+const command_info* subcommand_named(const command_info& parent, const std::string& name) {
+  for (const auto& command : parent.subcommands)
+    if (command.name == name || std::ranges::count(command.aliases, name) > 0) return &command;
+  return nullptr;
+}
+
+std::vector<std::string> names_of_subcommands(const command_info& parent) {
+  std::vector<std::string> names;
+  for (const auto& command : parent.subcommands)
+    names.push_back(command.name);
+  return names;
 }
 
 command_path find_command(const command_info& root, const std::vector<std::string>& names) {
   command_path path{&root};
   for (const auto& name : names) {
-    if (const auto* const next = subcommand_named(*path.back(), name)) {
-      path.push_back(next);
-      continue;
-    }
-    std::vector<std::string> known;
-    for (const auto& command : path.back()->subcommands)
-      known.push_back(command.name);
-    const auto nearest = intended_command(name, known);
-    const auto parent = command_name(path);
-    throw usage_error{
-        (path.size() == 1 ? "there is no command " : "`" + parent + "` has no subcommand ") +
-        config::quoted(name) + "; " +
-        (nearest.empty() ? "see `" + (parent.empty() ? "help" : parent + " --help") + "`"
-                         : "did you mean " + config::quoted(nearest) + "?")};
+    path.push_back(subcommand_named(*path.back(), name));
+    TROUPE_CHECK(path.back() != nullptr, "the parser selects only declared commands");
   }
   return path;
 }
@@ -118,6 +105,9 @@ std::string command_name(const command_path& path) {
 std::string command_synopsis(const command_path& path) {
   const auto& command = *path.back();
   auto text = command_name(path);
+  if (path.size() == 1)
+    return text + (text.empty() ? "" : " ") + (command.options.empty() ? "" : "[OPTION]... ") +
+           "COMMAND [ARGUMENT]...";
   if (!command_options(path).empty()) text += " [OPTION]...";
   for (const auto& argument : command.positionals)
     text += " " + positional_synopsis(argument);

@@ -16,11 +16,11 @@ struct command_group {
 /// Returns the root's commands, grouped by task. No group is empty.
 std::vector<command_group> command_groups(const command_info& root);
 
-/// Returns the command among `known` that an unknown `word` probably means, or an empty string.
-std::string intended_command(const std::string& word, const std::vector<std::string>& known);
+/// Returns the subcommand with this name or alias, or null.
+const command_info* subcommand_named(const command_info& parent, const std::string& name);
+std::vector<std::string> names_of_subcommands(const command_info& parent);
 
-/// Follows `names`, which may be aliases, from the root.
-/// @throws usage_error if a name is unknown.
+/// Follows `names`, which must exist, from the root.
 command_path find_command(const command_info& root, const std::vector<std::string>& names);
 
 /// Returns `path`, followed by the paths of all commands below it.

@@ -1,6 +1,7 @@
 /// How commands show what they got: for people, or one JSON object per line for programs.
 #pragma once
 
+#include <functional>
 #include <iosfwd>
 #include <string>
 #include <string_view>
@@ -16,8 +17,8 @@ namespace troupe::cli {
 class text_printer final : public printer {
 public:
   /// A terminal gets no control characters of users' data. A pipe or file gets the exact bytes.
-  explicit text_printer(std::ostream& out, bool is_terminal = false)
-      : out_(out), is_terminal_(is_terminal) {}
+  explicit text_printer(std::ostream& out, bool is_terminal = false, bool has_colour = false)
+      : out_(out), is_terminal_(is_terminal), has_colour_(has_colour) {}
   /// Moves a terminal's cursor to the top, and erases the screen.
   void clear_screen();
   void node(const std::string& path, const blob& data, const stat* facts) override;
@@ -42,9 +43,12 @@ public:
 private:
   void table(const std::vector<std::pair<std::string, std::string>>& rows);
   void write(std::string_view text);
+  /// Prints in colour what `print` writes to a terminal without colours.
+  void in_colour(const std::function<void(text_printer&)>& print);
 
   std::ostream& out_;
   const bool is_terminal_;
+  const bool has_colour_;
 };
 
 /// One JSON object per line. Data that is not UTF-8 is given as "data_base64" instead of "data".

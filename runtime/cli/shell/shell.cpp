@@ -7,6 +7,7 @@
 
 #include "runtime/cli/access/commands.hpp"
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/help/completion.hpp"
 #include "runtime/cli/help/help_commands.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/interrupt.hpp"
@@ -95,8 +96,6 @@ line_outcome shell::run_line(const std::string& line) {
     out_ << result.report;
     return {exit_ok};
   case parse_result::kind::unknown_command:
-    err_ << "troupe: there is no command " << words.front() << "; `help` lists them\n";
-    break;
   case parse_result::kind::invalid:
     err_ << result.report;
     break;
@@ -183,21 +182,14 @@ std::vector<std::string> shell::completions(const std::string& line) {
     step ignored;
     const auto first = line.substr(0, line.size() - word.size());
     std::istringstream before{first};  // not `words_of`: a quote may be open
-    found = new_parser(ignored)->complete({std::istream_iterator<std::string>{before}, {}}, word,
-                                          with_.get());
+    const auto commands = new_parser(ignored);
+    const auto root = commands->describe();
+    found = complete_word(read_typed_line(root, {std::istream_iterator<std::string>{before}, {}}),
+                          word, with_.get());
     add_multi_names(first, word, found);
     return found;
   }
-  if (!with_) return found;
-  const auto slash = word.rfind('/');
-  const auto parent = slash == 0 ? "/" : word.substr(0, slash);
-  const auto answer = with_->read(get_children_op{parent});
-  if (answer.error != error_code::ok) return found;
-  for (const auto& name : answer.names.to_vector())
-    if (auto path = child_path(parent, name); path.starts_with(word))
-      found.push_back(std::move(path));
-  std::sort(found.begin(), found.end());
-  return found;
+  return with_ ? complete_path(*with_, word) : found;
 }
 
 }  // namespace troupe::cli

@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <ctime>
 #include <ostream>
+#include <sstream>
 #include <string_view>
 
 #include "runtime/cli/shell/acl_words.hpp"
 #include "runtime/cli/shell/printer.hpp"
+#include "runtime/cli/shell/state_colours.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -70,6 +72,13 @@ void text_printer::write(std::string_view text) {
   out_ << text;
 }
 
+void text_printer::in_colour(const std::function<void(text_printer&)>& print) {
+  std::ostringstream text;
+  text_printer plain{text, true};
+  print(plain);
+  out_ << with_state_colours(text.str()) << std::flush;
+}
+
 void text_printer::clear_screen() { out_ << "\x1b[H\x1b[J"; }
 
 void text_printer::node(const std::string&, const blob& data, const stat* about) {
@@ -125,15 +134,21 @@ void text_printer::told(const change_told& change) {
   out_ << std::endl;
 }
 
-void text_printer::record(const std::string&, const std::string& text) {
+void text_printer::record(const std::string& json, const std::string& text) {
+  if (has_colour_ && reports_state(json))
+    return in_colour([&](text_printer& plain) { plain.write(text); });
   write(text);
   out_ << std::flush;
 }
 
-void text_printer::pairs(const rows& facts) { table(facts); }
+void text_printer::pairs(const rows& facts) {
+  if (has_colour_) return in_colour([&](text_printer& plain) { plain.pairs(facts); });
+  table(facts);
+}
 
 void text_printer::lines(const std::string&, const std::vector<std::string>& columns,
                          const std::vector<std::vector<std::string>>& all) {
+  if (has_colour_) return in_colour([&](text_printer& plain) { plain.lines({}, columns, all); });
   std::vector<std::size_t> widths(columns.size());
   const auto measure = [&](const std::vector<std::string>& line) {
     for (std::size_t i = 0; i < line.size(); ++i)

@@ -55,14 +55,13 @@ TEST_CASE("check says what it found", "[cli]") {
 TEST_CASE("a command that does not exist is named", "[cli]") {
   const auto near = troupe_program({"chek", good});
   CHECK(near.code == 2);
-  CHECK(near.err == "troupe: there is no command \"chek\"; did you mean \"check\"?\n");
-  CHECK(troupe_program({"start"}).err.ends_with("did you mean \"run\"?\n"));
+  CHECK(near.err.starts_with("troupe: there is no command \"chek\"; did you mean \"check\"?\n"));
+  CHECK_THAT(troupe_program({"start"}).err, Catch::Contains("did you mean \"run\"?\n"));
   const auto far = troupe_program({"telephone"});
   CHECK(far.code == 2);
-  CHECK(far.err == "troupe: there is no command \"telephone\"; `troupe --help` lists them. A "
-                   "recipe's commands need its plugin: if that is not installed with this "
-                   "program, name its directory in TROUPE_PLUGIN_PATH\n");
-  CHECK(troupe_program({}).err.find("A subcommand is required") != std::string::npos);
+  CHECK(far.err.starts_with("troupe: there is no command \"telephone\"\nUsage: troupe "));
+  CHECK(far.err.ends_with("name its directory in TROUPE_PLUGIN_PATH.\n"));
+  CHECK(troupe_program({}).err.starts_with("troupe: a command is required\n"));
   const auto version = troupe_program({"--version"});
   CHECK(version.code == 0);
   CHECK(version.out.starts_with("troupe "));

@@ -378,7 +378,7 @@ TEST_CASE("shell: what is not understood is said, and does no harm", "[cli][shel
   terminal run;
   CHECK(run.said("") == "0 ");
   CHECK(run.said("# a comment") == "0 ");
-  CHECK(run.said("gett /a") == "2 troupe: there is no command gett; `help` lists them\n");
+  CHECK(run.said("gett /a").starts_with(R"(2 troupe: there is no command "gett"; did you mean)"));
   CHECK(run.said("get '/a") == "2 troupe: the quote ' is not closed; add the closing quote\n");
   CHECK(run("get") == exit_usage);
   CHECK(run("help") == exit_ok);
