@@ -107,7 +107,8 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:recipe_acls test_recipe_acls.py 120)
   troupe_process_test(recipes:recipe_grants test_recipe_grants.py 120)
   troupe_process_test(recipes:recipe_lists test_recipe_lists.py 60)
-  troupe_process_test(recipes:run_order test_run_order.py 120 SPLIT long Eviction)
+  troupe_process_test(recipes:run_order test_run_order.py 120
+                      SPLIT long Eviction BackfillUnderEviction)
   troupe_process_test(recipes:after_restore test_after_restore.py 180
                       SPLIT long test_a_surviving_worker_that_makes_no_calls_gets_tasks_again)
   troupe_process_test(recipes:run_outcomes test_run_outcomes.py 120)

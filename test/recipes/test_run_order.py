@@ -162,5 +162,19 @@ class Eviction(RunCase):
         wait_until(lambda: self.order().count("20240201T000000Z.a") == 2, "the repeat")
 
 
+class BackfillUnderEviction(RunCase):
+    options = Eviction.options
+
+    def test_the_eviction_of_a_newer_run_does_not_end_a_backfill(self) -> None:
+        self.define("old", task("a"), schedule="@daily", history_days=3650)
+        self.work("old")
+        for dates in ("2024-12-01 2024-12-01", "2024-01-01 2024-05-29"):
+            self.tasks(f"backfill old {dates} --at-a-time 8")
+            wait_until(lambda: "active=0 queued=0\n" in self.tasks("explain old").stdout,
+                       "the backfill", DEADLINE_S)
+        self.assertIn("--force", self.tasks("explain old 2024-12-01").stdout)
+        self.assertEqual(sum(run.startswith("2024") for run in self.order()), 151)
+
+
 if __name__ == "__main__":
     main()
