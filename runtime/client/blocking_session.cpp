@@ -14,6 +14,7 @@
 #include <troupe/client/unfiltered_network.hpp>
 
 #include "runtime/client/signals.hpp"
+#include "runtime/client/wrong_address.hpp"
 
 namespace troupe::client {
 
@@ -86,6 +87,10 @@ session& blocking_session::inner() const { return thread_->session(); }
 
 bool blocking_session::wait_until_connected(milliseconds at_most, std::string* why) {
   return call([this, at_most, why](session& one) {
+    auto hopeless = when_addresses_are_wrong(one, thread_->timer()).then([why, &one] {
+      if (why) *why = one.last_failure();
+      return false;
+    });
     return thread_->timer()
         .timeoutAfter(at_most.count() * kj::MILLISECONDS, one.when_connected())
         .then([] { return true; },
@@ -95,7 +100,8 @@ bool blocking_session::wait_until_connected(milliseconds at_most, std::string* w
                 *why = by->last_failure();
                 if (why->empty()) *why = error.getDescription().cStr();
                 return false;
-              });
+              })
+        .exclusiveJoin(kj::mv(hopeless));
   });
 }
 

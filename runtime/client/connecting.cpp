@@ -12,6 +12,7 @@
 #include "runtime/client/core/watch_parts.hpp"
 #include "runtime/client/login.hpp"
 #include "runtime/client/state_machine.hpp"
+#include "runtime/client/wrong_address.hpp"
 
 namespace troupe::client {
 namespace {
@@ -85,9 +86,31 @@ kj::Promise<void> session::state_machine::keep_connected() {
               if (over()) return;
               why_lost_.text = reason_of(error, has_reached_server_);
               disconnect();
+              report_wrong_addresses();
             });
       })
       .then([this] { return keep_connected(); });
+}
+
+/// The probe runs beside the next attempts, so it delays no failover.
+void session::state_machine::probe_port(const std::string& server) {
+  if (wanted_.id || !probed_ports_.try_emplace(server).second) return;
+  tasks_.add(explain_port(around_, server, how_.tls).then([this, server](std::string&& text) {
+    probed_ports_[server] = std::move(text);
+    report_wrong_addresses();
+  }));
+}
+
+/// Replaces the last failure if all addresses are wrong. The attempts continue.
+void session::state_machine::report_wrong_addresses() {
+  if (over() || wanted_.id || how_.servers.empty()) return;
+  const auto explain = [this](const std::string& server) {
+    const auto probed = probed_ports_.find(server);
+    return probed == probed_ports_.end() ? explain_url(server) : probed->second;
+  };
+  for (const auto& server : how_.servers)
+    if (explain(server).empty()) return;
+  why_lost_.text = std::string{wrong_address_prefix} + explain(how_.servers.front());
 }
 
 kj::Promise<void> session::state_machine::attempt() {
@@ -113,6 +136,10 @@ session::state_machine::send_hello(const std::string& server, kj::Own<kj::AsyncI
   auto facts = connection->hello(
       {.servers = {}, .credentials = *credentials, .diagnose = how_.diagnose,
        .client_name = how_.client_name});
+  facts = facts.catch_([this, server](kj::Exception&& error) -> kj::Promise<codec::server_facts> {
+    if (!error.getDescription().startsWith("TLS: ")) probe_port(server);
+    return kj::mv(error);
+  });
   return facts.then([this, server, credentials = *credentials, connection = kj::mv(connection)](
                         codec::server_facts&& said) mutable -> kj::Promise<answering_server> {
     if (!waits_for_leader(said))

@@ -7,6 +7,7 @@
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/client/host_name.hpp"
+#include "runtime/client/wrong_address.hpp"
 
 namespace troupe::client {
 namespace {
@@ -36,6 +37,8 @@ with_tls(kj::Own<kj::AsyncIoStream> socket, const tls::settings& files, const st
 }  // namespace
 
 kj::Promise<address_list> resolve(kj::Network& network, const std::string& server) {
+  if (const auto text = explain_url(server); !text.empty())
+    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::str(text.c_str())};
   return kj::evalNow([&] { return network.parseAddress(server.c_str(), usual_port); })
       .then([&network](kj::Own<kj::NetworkAddress>&& found) -> kj::Promise<address_list> {
         // KJ shows the addresses of a name only as text: `10.0.0.1:2190,[::1]:2190`.

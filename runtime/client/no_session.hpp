@@ -6,10 +6,13 @@
 
 #include <troupe/client/settings.hpp>
 
+#include "runtime/client/wrong_address.hpp"
+
 namespace troupe::client {
 
 /// @param last_failure why the last attempt to connect has failed; may be empty.
 inline std::string no_session_text(const settings& options, std::string_view last_failure) {
+  if (last_failure.starts_with(wrong_address_prefix)) return std::string{last_failure};
   std::string servers;
   for (const auto& server : options.servers)
     servers += (servers.empty() ? " at " : ", ") + server;

@@ -117,6 +117,8 @@ private:
   // connecting.cpp
   kj::Promise<void> keep_connected();
   kj::Promise<void> attempt();
+  void probe_port(const std::string& server);
+  void report_wrong_addresses();
   kj::Promise<answering_server> send_hello(const std::string& server,
                                            kj::Own<kj::AsyncIoStream> stream);
   kj::Promise<void> open(answering_server winner);
@@ -180,6 +182,8 @@ private:
   codec::wanted_session wanted_;  ///< this session, as far as it is known
   server_rotation rotation_;
   bool has_reached_server_ = false;  ///< A server has accepted a connection of the last attempt.
+  /// The result of `explain_port` for each server that has failed `hello` before the first session.
+  std::map<std::string, std::string> probed_ports_;
   std::string server_;
   codec::server_facts facts_;
   std::size_t leader_tries_ = 0;  ///< so many servers are passed over that do not lead

@@ -115,7 +115,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 	}
 	open := t.newOverlap()
 	defer open.close()
-	start, inDoubt, tlsFailures := time.Now(), false, 0
+	start, inDoubt, tlsFailures, brokenAttempts := time.Now(), false, 0, 0
 	for next, backoff := r, 10*time.Millisecond; ctx.Err() == nil; next = r.waitingOnly(r.Wait - since(start)) {
 		member, begun := t.members.pick(), time.Now()
 		member.plan.timeout = shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
@@ -147,6 +147,13 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 					member.url, err)
 			}
 		}
+		if !t.hasConnected.Load() && copies > 0 && !errors.Is(err, errSilent) {
+			if brokenAttempts++; brokenAttempts == t.members.count() {
+				if wrong := checkPorts(ctx, t.members.urls); wrong != nil {
+					return nil, wrong
+				}
+			}
+		}
 		inDoubt = inDoubt || isWrite && copies > 0 && status != 408 && status != 429 && status != 503
 		if status != 429 && ctx.Err() == nil {
 			t.failOver(member, false)
@@ -167,8 +174,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 				failure.cause = err
 			}
 			if !t.hasConnected.Load() {
-				failure.Detail += "; check that the server runs, that this is its gateway.http port " +
-					"(not ZooKeeper's), and whether that needs https://"
+				failure.Detail += addressHint(member.url)
 			}
 			return nil, failure
 		}

@@ -25,10 +25,13 @@ public:
                   .on_event = [this](const client::event& fired) { on_event(fired); }}) {
     if (observer_) return;
     // The native session would try for ever, so a wrong address would cause no error.
-    open_deadline_ = ports.timers.after(settings.session_timeout, [this, settings] {
+    const auto fail = [this, settings] {
+      if (std::exchange(has_failed_to_open_, true)) return;
       listener_.on_lost(
           session_lost_error(client::no_session_text(settings, session_.last_failure())));
-    });
+    };
+    open_deadline_ = ports.timers.after(settings.session_timeout, fail);
+    tasks_.add(client::when_addresses_are_wrong(session_, ports.kj_timer).then([fail] { fail(); }));
   }
   ~remote_transport() noexcept override {}  // NOLINT: KJ's destructors may throw by default.
 
@@ -104,6 +107,7 @@ private:
   listener& listener_;
   const std::optional<client::listener> observer_;
   bool is_open_ = false;
+  bool has_failed_to_open_ = false;
   sdk::timer open_deadline_;
   client::session session_;
   kj::TaskSet tasks_{*this};

@@ -185,6 +185,12 @@ TEST_CASE("session actor: a remote session that cannot open is lost, and names i
              Catch::Contains("no session was opened at 127.0.0.1:0 within 200 ms"));
 }
 
+TEST_CASE("session actor: a wrong address does not wait for the session timeout") {
+  actor_application application;
+  test_actor actor{application.system, {"http://127.0.0.1:0"}, milliseconds{3'600'000}};
+  CHECK_THAT(actor.receive<session_lost>().reason, Catch::Contains("not a URL"));
+}
+
 TEST_CASE("session actor: a close is answered when the locks are free") {
   recipe_server server{each_route()};
   test_actor closer{server}, other{server};

@@ -157,7 +157,7 @@ class Calls(AioCase):
     async def test_the_zookeeper_port_gets_a_cause_and_a_hint(self):
         for scheme in ("http", "https"):
             with self.subTest(scheme), self.assertRaisesRegex(
-                    troupe.Unavailable, r"was: \w.*gateway\.http port"):
+                    troupe.Unavailable, r"(was:|wrong address:) \w.*gateway\.http port"):
                 await self.connect(f"{scheme}://{self.server.hosts}", timeout=1)
 
     async def test_a_call_without_a_key_is_not_repeated(self):

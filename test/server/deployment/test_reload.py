@@ -116,7 +116,7 @@ class OneServer(Commands):
     def test_the_http_port_is_named_as_the_wrong_one(self):
         done = self.troupe("--timeout", "1s", "get", "/", code=4,
                            server=f"127.0.0.1:{self.http.port}")
-        self.assertIn("answers in another protocol", done.stderr)
+        self.assertIn("is an HTTP port", done.stderr)
 
     def test_a_deleted_super_digest_is_no_longer_accepted(self):
         def read_as_super_user():

@@ -211,6 +211,9 @@ class ThreadPort:
                       tls: ssl.SSLContext | None) -> _Connection:
         return _Connection(member, address, timeout, tls)
 
+    async def run_blocking(self, function: Callable[[], Result]) -> Result:
+        return function()
+
     def event(self) -> Event:
         return _Event()
 

@@ -78,6 +78,10 @@ class Connections:
         """
         return member.turn <= (self._left_turn if is_waiting else self._silent_turn)
 
+    def address_count(self) -> int:
+        """Counts one address for a name that has not been looked up."""
+        return sum(len(addresses) or 1 for addresses in self._addresses.values())
+
     def spare(self, number: int) -> Member:
         """Returns the member for a session's spare keepalive with this number, counted from 1."""
         index = (self.current.turn + number) % len(self.members)

@@ -117,6 +117,9 @@ class Port(Protocol):
                       tls: ssl.SSLContext | None) -> Connection:
         """TLS and the Host header use the member's name, not the address. Raises OSError."""
 
+    async def run_blocking(self, function: Callable[[], Result]) -> Result:
+        """Calls a function that blocks briefly, without stalling an event loop."""
+
     def event(self) -> Event:
         """Returns an event that is not set."""
 

@@ -21,6 +21,7 @@ from .._values import Json, encode_json
 from .connections import Connections
 from .port import Connection, Event, Head, Member, Port
 from .seen_zxids import SeenZxids
+from .wrong_address import PROBE_TIMEOUT_S, address_hint, explain_wrong_ports
 
 #: The errors of an attempt, which `Attempts.failed` judges.
 FAILURES = (OSError, http.client.HTTPException, Error)
@@ -31,7 +32,6 @@ MAX_BACKOFF_S = 0.25
 MEMBERS_PER_TIMEOUT = 3  # A request has time to try this many silent members.
 MAX_SMALL_BODY_BYTES = 64 << 10
 RETRY_WINDOW_S = 120  # The server keeps the record of a write for this long, beside its wait.
-PROBE_TIMEOUT_S = 1.0
 MAX_WAIT_MS = 300_000  # The server's limit for a call, except for those of the lock recipe.
 MAX_SILENT_WAIT_S = 25  # Many proxies end a request after 30 s.
 MAX_RENEWAL_S = 24  # A longer wait is renewed after three timeouts, and at least this often.
@@ -41,8 +41,6 @@ RETRIED_STATUSES = (408, 429, 502, 503, 504)
 # A server can send these errors before it looks for the record of an earlier attempt.
 EARLY_STATUSES = (401, 403, 423, 500, 501)
 EARLY_CODES = ("no_auth", "failed", "unknown_recipe", "unknown_method", "unexpected_response")
-ADDRESS_HINT = ("; check that the server runs, that this is its gateway.http port (not "
-                "ZooKeeper's), and whether that needs https://")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -103,6 +101,7 @@ class Attempts:
         self._in_doubt = False  # An attempt may have changed something.
         self._attempt_start = time.monotonic()
         self._origin = Origin()
+        self._broken_attempts = 0  # They were sent, and got no HTTP response.
 
     def timeout(self) -> float:
         """Returns the seconds that a member gets for the next attempt, beside the wait."""
@@ -140,6 +139,16 @@ class Attempts:
             self._deadline = min(self._deadline,
                                  self._attempt_start + self._request.wait + RETRY_WINDOW_S)
 
+    async def _check_ports(self) -> None:
+        """Probes the ports once, when each address has had an attempt."""
+        connections = self._transport.connections
+        self._broken_attempts += 1
+        if connections.has_answered or self._broken_attempts != connections.address_count():
+            return
+        if text := await self._transport.port.run_blocking(
+                lambda: explain_wrong_ports(connections.members)):
+            raise Unavailable(text) from None
+
     async def failed(self, exchange: "Exchange", error: Exception) -> None:
         """Returns when the next attempt is due, or raises the request's final error."""
         if self._cancel.is_set():
@@ -160,6 +169,8 @@ class Attempts:
             raise error
         if isinstance(error, OutcomeUnknown) and error.problem.get("result_gone"):
             raise error
+        if was_sent and not isinstance(error, TimeoutError):
+            await self._check_ports()
         self._transport.disturbed_at = time.monotonic()
         if was_sent and status not in (408, 429, 503):
             self._unconfirmed()
@@ -173,7 +184,7 @@ class Attempts:
         self._backoff = min(2 * self._backoff, MAX_BACKOFF_S)
         if time.monotonic() + pause >= self._deadline:
             kind = OutcomeUnknown if self._in_doubt else Unavailable
-            hint = "" if self._transport.connections.has_answered else ADDRESS_HINT
+            hint = "" if self._transport.connections.has_answered else address_hint(member)
             raise kind(f"no member served {what} within {self._limit:.3g} s; "
                        f"the last error, from {member.url}, was: "
                        f"{rejection(error) or str(error) or type(error).__name__}{hint}") from error

@@ -91,6 +91,9 @@ class AsyncioPort:
         await connection.open(address, tls)
         return connection
 
+    async def run_blocking(self, function: Callable[[], Result]) -> Result:
+        return await asyncio.to_thread(function)
+
     def event(self) -> Event:
         return _Event()
 

@@ -56,6 +56,10 @@ final class Members {
     clientFor(null); // The first one is slow to build, which must not count as a member's silence.
   }
 
+  List<String> urls() {
+    return urls;
+  }
+
   int urlCount() {
     return urls.size();
   }

@@ -364,6 +364,7 @@ final class Transport {
     private final Signal cancel;
     private final Map<String, String> failedHandshakes = new HashMap<>(); // Errors by member.
     private int handshakeFailures;
+    private int brokenAttempts; // They were sent, and got no HTTP response.
     private Deadline deadline;
     private long backoffMs = 10;
     private boolean isInDoubt; // An attempt may have changed something.
@@ -400,6 +401,10 @@ final class Transport {
       boolean changedNothing = REFUSED_FOR_NOW.contains(status) || error instanceof ConnectException
           || error instanceof HttpConnectTimeoutException || error instanceof SSLHandshakeException
           || error instanceof UnknownHostException || Tunnel.isRefusal(error);
+      if (!hasConnected && !changedNothing && !(error instanceof HttpTimeoutException)
+          && ++brokenAttempts == members.addressCount()) {
+        WrongAddress.checkPorts(members.urls());
+      }
       noteDisturbance();
       if (!changedNothing) unconfirmed(exchange);
       if (status != 429) failOver(exchange.route, error instanceof HttpTimeoutException);
@@ -432,8 +437,7 @@ final class Transport {
             + "; check that the port speaks TLS, the host name, and the certificates in Options");
       }
       String detail = "no member served " + request + "; the last error, from " + exchange.member
-          + ", was: " + error + (hasConnected ? "" : "; check that the server runs, that this is "
-          + "its gateway.http port (not ZooKeeper's), and whether that needs https://");
+          + ", was: " + error + (hasConnected ? "" : WrongAddress.hint(exchange.member));
       TroupeException last = isInDoubt ? new TroupeException.OutcomeUnknown(detail)
           : new TroupeException.Unavailable(detail);
       last.initCause(error);
