@@ -65,7 +65,7 @@ struct describe_request {
 struct tree_request {
   std::string servers;                  ///< HOST:PORT, several by commas; empty: the default
   std::vector<std::string> identities;  ///< SCHEME:SECRET of `--auth`
-  double timeout_s = 10;
+  double timeout_s = 0;  ///< 0: `--timeout` was not given
   bool json = false;
   security::tls_flags tls = {};
   std::string token_file = {};

@@ -2,12 +2,17 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iostream>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/session.hpp>
+
+#include "runtime/client/wrong_address.hpp"
+#include "runtime/commands/invocation.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -65,6 +70,20 @@ bool answers_handshake(const std::vector<std::string>& servers) {
          reason.starts_with("TLS: the peer rejected");
 }
 
+std::string server_list(const client::settings& connection) {
+  std::string servers;
+  for (const auto& server : connection.servers)
+    servers += (servers.empty() ? "" : ", ") + server;
+  return servers;
+}
+
+void print_connection_notice(const client::settings& connection, const std::string& reason) {
+  if (this_invocation().has_connected || !this_invocation().explains_waits()) return;
+  std::cerr << "troupe: waiting for a server at " << harmless(server_list(connection)) << " ("
+            << harmless(reason.substr(0, reason.find("; ")))
+            << "); --timeout DURATION limits the wait\n";
+}
+
 }  // namespace
 
 std::string rejection_text(const client::settings& connection, const std::string& reason) {
@@ -82,10 +101,18 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
                          std::string& reason, const std::function<void()>& while_waiting) {
   using clock = std::chrono::steady_clock;
   std::optional<bool> requires_tls;  // Set by the only probe.
+  bool is_explained = false;
   const auto deadline = clock::now() + connection.session_timeout;
   for (auto left = connection.session_timeout; left > milliseconds{0};
        left = std::chrono::ceil<milliseconds>(deadline - clock::now())) {
-    if (session.wait_until_connected(std::min(left, check_interval), &reason)) return true;
+    if (connection.session_timeout - left >= wait_notice_delay &&
+        !std::exchange(is_explained, true))
+      print_connection_notice(connection, reason);
+    if (session.wait_until_connected(std::min(left, check_interval), &reason)) {
+      this_invocation().has_connected = true;
+      return true;
+    }
+    if (reason.starts_with(client::wrong_address_prefix)) throw not_connected(harmless(reason));
     if (session.state() == client::session_state::lost) {
       reason = last_failure(session);
       return false;
@@ -98,15 +125,12 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
     if (while_waiting) while_waiting();
   }
   if (!reason.starts_with("TLS: ")) return false;
-  std::string servers;
-  for (const auto& server : connection.servers)
-    servers += (servers.empty() ? "" : ", ") + server;
   const char* const remedy = tls_remedy(reason, connection);
   // The remedy names this program's options, and replaces the reason's general advice.
   if (remedy != nullptr) reason = reason.substr(0, reason.rfind("; "));
   if (remedy == nullptr && reason.find("; ") == std::string::npos)
     reason += "; check the port and the TLS settings of both sides";
-  throw not_connected("no session at " + servers + ": " + harmless(reason) +
+  throw not_connected("no session at " + server_list(connection) + ": " + harmless(reason) +
                       (remedy != nullptr ? std::string{". "} + remedy : ""));
 }
 

@@ -3,24 +3,29 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cmath>
-#include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <ostream>
 
 #include <kj/encoding.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/commands/values.hpp>
+#include <troupe/commands/waiting.hpp>
 
+#include "runtime/commands/invocation.hpp"
 #include "runtime/internal/c_locale.hpp"
 
 namespace troupe::cli {
 namespace {
 
-/// More than any recipe takes in one znode, so that the server names its own limit.
-constexpr std::size_t max_stdin_bytes = std::size_t{2} << 20U;
+bool has_max_wait(command_spec& command) {
+  try {
+    return command.get_option("--max-wait") != nullptr;
+  } catch (const std::invalid_argument&) {
+    return false;
+  }
+}
 
 std::string cell_of(const json_value& value) {
   return harmless(value.is_string() ? value.get<std::string>() : value.dump());
@@ -65,6 +70,10 @@ json_value recipe_client::call(const std::string& method, const json_value& para
   } catch (const json_value::type_error&) {
     throw usage_error{"an argument is not valid UTF-8; convert it to UTF-8"};
   }
+  std::optional<wait_notice> notice;
+  if (this_invocation().needs_wait_notice && params.contains("wait_ms") &&
+      params.at("wait_ms") != 0)
+    notice.emplace(at.err, "the result of `" + method + "` from " + mount_);
   return json_value::parse(at.with.call(mount_, method, text));
 }
 
@@ -150,7 +159,11 @@ command_spec& recipe_commands::declare(const std::string& name, const std::strin
       return exit_usage;
     }
   };
-  return *command_.add_subcommand(name, summary)->callback([take = take_, work] { take(work); });
+  auto& command = *command_.add_subcommand(name, summary);
+  return *command.callback([take = take_, work, &command] {
+    this_invocation().needs_wait_notice = has_max_wait(command);
+    take(work);
+  });
 }
 
 argument_spec* add_duration(command_spec& command, const std::string& names, double& seconds,
@@ -169,18 +182,7 @@ std::int64_t to_milliseconds(double seconds) {
 json_value data_field(const std::optional<std::string>& argument, const workplace& at) {
   if (!argument && at.in_shell)
     throw usage_error{"the shell reads its commands from stdin; give the data as an argument"};
-  auto bytes = argument.value_or("");
-  if (!argument) {
-    bytes.resize(max_stdin_bytes + 1);
-    // std::cin would report a read error as the end of the input.
-    bytes.resize(std::fread(bytes.data(), 1, bytes.size(), stdin));
-    if (std::ferror(stdin) != 0)
-      throw usage_error{"stdin cannot be read",
-                        std::string{std::strerror(errno)} + "; check what is redirected to it"};
-    if (bytes.size() > max_stdin_bytes)
-      throw usage_error{
-          "stdin has more than 2 MiB; store large data elsewhere, and send a reference to it"};
-  }
+  const auto bytes = argument ? *argument : read_value({}, at.err);
   // Base64 has a fixed size, whereas JSON's escapes can take six bytes for one.
   return {
       {"data_base64", kj::encodeBase64(kj::arrayPtr(bytes.data(), bytes.size()).asBytes()).cStr()}};

@@ -10,6 +10,7 @@ namespace troupe::cli {
 namespace {
 
 constexpr std::chrono::milliseconds reason_poll_interval{500};
+constexpr int polls_until_stalled = 2;
 
 /// Returns why the pool admits no task, or "". An empty name means the pool of all tasks.
 std::string pool_reason(const std::string& name, const blob& data) {
@@ -42,6 +43,7 @@ wait_reporter::~wait_reporter() {
 
 void wait_reporter::update(const std::string& task, const scheduler::task_record& record) {
   const std::lock_guard lock{mutex_};
+  polls_since_update_ = 0;
   if (record.state == scheduler::task_state::ready)
     ready_[task] = ready_class_of(record);
   else
@@ -50,15 +52,19 @@ void wait_reporter::update(const std::string& task, const scheduler::task_record
 
 void wait_reporter::poll() {
   std::set<std::string> reported;
+  std::string advice = "; --max-wait DURATION limits the wait";  // Only the first line has it.
   std::unique_lock lock{mutex_};
   while (!stop_requested_.wait_for(lock, reason_poll_interval, [this] { return stopping_; })) {
     std::set<std::string> queues;
     for (const auto& entry : ready_)
       queues.insert(entry.second);
+    const bool is_stalled = !ready_.empty() && ++polls_since_update_ > polls_until_stalled;
     lock.unlock();
     auto reasons = find_reasons(queues);
+    if (reasons.empty() && is_stalled && !advice.empty())
+      reasons.insert("no worker is free for the ready tasks; `troupe tasks waiting` says why");
     for (const auto& reason : reasons)
-      if (!reported.contains(reason)) report_(reason);
+      if (!reported.contains(reason)) report_(reason + std::exchange(advice, {}));
     reported = std::move(reasons);
     lock.lock();
   }

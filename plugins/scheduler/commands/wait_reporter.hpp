@@ -41,9 +41,10 @@ private:
   const std::string job_;
   const std::function<void(const std::string&)> report_;
 
-  std::mutex mutex_;  ///< Guards `ready_` and `stopping_`.
+  std::mutex mutex_;  ///< Guards `ready_`, `polls_since_update_` and `stopping_`.
   std::condition_variable stop_requested_;
   std::map<std::string, std::string> ready_;  ///< The path of each READY task's queue, or "".
+  int polls_since_update_ = 0;
   bool stopping_ = false;
   std::thread thread_;
 };

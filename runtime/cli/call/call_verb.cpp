@@ -1,10 +1,13 @@
 // `troupe call`: lists and calls the methods of any recipe, from the schema that the server has.
 #include <algorithm>
+#include <iostream>
 #include <memory>
 #include <optional>
 #include <ostream>
 
 #include <troupe/commands/ending_signals.hpp>
+#include <troupe/commands/values.hpp>
+#include <troupe/commands/waiting.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/cli/call/call_words.hpp"
@@ -19,6 +22,7 @@ namespace {
 struct call_request {
   std::string recipe, method;
   std::vector<std::string> arguments;
+  value_source object;  ///< Of `--file`.
   double wait_s = 0;
   bool help = false;
 };
@@ -60,7 +64,11 @@ int call_method(workplace& at, const call_request& request, const remote_recipe&
   // Otherwise an interrupted call would keep its place in a queue until the session times out.
   std::optional<before_ending> leave;
   if (params->wait_ms != 0) leave.emplace([&at] { at.with.native().close(); });
+  std::optional<wait_notice> notice;
+  if (params->wait_ms != 0)
+    notice.emplace(at.err, "the result of `" + request.method + "` from " + request.recipe);
   const auto answer = recipe.invoke(method, *params);
+  notice.reset();
   leave.reset();
   if (!answer) {
     const std::string code{to_string(client::to_error_code(answer.error().what))};
@@ -134,6 +142,11 @@ void add_call_verb(command_spec& app, const take_job& take) {
                      "The component's name or its mount (default: list the recipes)");
   command.add_option("METHOD", request->method, "The method (default: list the methods)");
   command.add_option("ARGUMENT", request->arguments, "KEY=VALUE pairs, or one JSON object");
+  command
+      .add_option("--file", request->object.file,
+                  "Read the JSON object from this file, or - for stdin")
+      ->type_name("FILE")
+      ->excludes(command.get_option("ARGUMENT"));
   command.add_option("--wait", request->wait_s, "How long the call may wait, such as 5s")
       ->seconds()
       ->check([](const std::string& seconds) {
@@ -145,6 +158,13 @@ void add_call_verb(command_spec& app, const take_job& take) {
   command.complete_with(call_candidates);
   command.callback([request, take] {
     if (request->help && request->recipe.empty()) throw help_requested{};
+    if (request->object.file) {
+      const auto text = read_value(request->object, std::cerr);
+      const auto start = text.find_first_not_of(" \t\r\n");
+      if (start == std::string::npos || text[start] != '{')
+        throw usage_error{"--file needs one JSON object, such as {\"queue\": \"mail\"}"};
+      request->arguments = {text.substr(start)};
+    }
     take([request](workplace& at) { return run_call(*request, at); });
   });
 }

@@ -11,6 +11,7 @@
 
 #include <troupe/base/membership.hpp>
 #include <troupe/client/blocking_session.hpp>
+#include <troupe/commands/waiting.hpp>
 
 #include "runtime/cli/doctor/documents.hpp"
 #include "runtime/cli/shell/printer.hpp"
@@ -164,7 +165,10 @@ void promote_member(workplace& at, const member_arguments& arguments) {
   if (row_of(at, arguments.id).at(role_column) != "observer")
     throw member_error{name + " is not an observer; only an observer can be promoted"};
   const auto is_synced = [](const member_row& row) { return row.at(state_column) == "synced"; };
-  const auto row = await_member(at, arguments.id, arguments.wait_s, is_synced);
+  const auto row = [&] {
+    const wait_notice notice{at.err, name + " to catch up with the leader"};
+    return await_member(at, arguments.id, arguments.wait_s, is_synced);
+  }();
   if (!is_synced(row)) {
     throw member_error{name + " has not caught up (its state is " + row.at(state_column) +
                        "), so it stays an observer. Check its log, or allow more time with --wait"};

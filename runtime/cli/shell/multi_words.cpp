@@ -146,6 +146,7 @@ std::string multi_help() {
     -p,--parents                Also create missing ancestors
     --if-absent                 Leave an existing znode unchanged
   set [-v VERSION] PATH DATA
+    --file FILE                 For create and set: read DATA from this file, or - for stdin
   delete [-v VERSION] PATH
   deleteall --most NODES PATH   Delete a subtree; fail if it has more than NODES znodes
   setacl [-v VERSION] PATH ACL

@@ -1,6 +1,7 @@
 #include "runtime/cli/shell/operation_words.hpp"
 
 #include <charconv>
+#include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include "runtime/cli/shell/acl_words.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 #include "runtime/cli/shell/words.hpp"
+#include <troupe/commands/values.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 namespace troupe::cli {
@@ -18,7 +20,9 @@ namespace {
 
 const acl open_to_all{{permission_all, {"world", "anyone"}}};
 
-blob data_of(const std::optional<std::string>& words) { return words ? blob{*words} : blob{}; }
+blob data_of(const value_source& source) {
+  return source.is_given() ? blob{read_value(source, std::cerr)} : blob{};
+}
 
 void add_version(command_spec& command, std::int32_t& version) {
   command.add_option("-v,--version", version, "Fail unless the znode has this version");
@@ -26,7 +30,7 @@ void add_version(command_spec& command, std::int32_t& version) {
 
 struct creation {
   std::string path, acl;
-  std::optional<std::string> data;
+  value_source data;
   bool sequential = false, ephemeral = false, container = false;
   std::int64_t ttl_ms = -1;
 };
@@ -160,7 +164,7 @@ command_spec& add_create(command_spec& app, const take_item& take) {
   keep_trailing_slash(
       command.add_option("PATH", wish->path, "The new znode's path; with -s, its prefix")
           ->required());
-  command.add_option("DATA", wish->data, "The znode's data (default: none)");
+  add_value(command, "DATA", wish->data, "The znode's data (default: none)");
   add_acl(command, wish->acl, false);
   command.add_flag("-s,--sequential", wish->sequential, "Append a sequence number to the path");
   auto* const ephemeral =
@@ -178,6 +182,12 @@ command_spec& add_create(command_spec& app, const take_item& take) {
   container->excludes(ephemeral);
   ttl->excludes(ephemeral)->excludes(container);
   command.callback([take, wish] {
+    // With --file, the word after the path is the ACL.
+    if (auto& word = wish->data.argument; wish->data.file && word && wish->acl.empty() &&
+                                          read_acl(*word)) {
+      wish->acl = *word;
+      word.reset();
+    }
     create_op op;
     op.path = wish->sequential ? wish->path : without_trailing_slash(wish->path);
     op.data = data_of(wish->data);
@@ -195,14 +205,16 @@ command_spec& add_create(command_spec& app, const take_item& take) {
 
 command_spec& add_set(command_spec& app, const take_item& take) {
   const auto wish = std::make_shared<set_data_op>();
-  const auto data = std::make_shared<std::string>();
+  const auto data = std::make_shared<value_source>();
   auto& command = *app.add_subcommand("set", "Replace a znode's data");
   command.example("set /app/mode off");
   command.add_option("PATH", wish->path, "The znode")->required();
-  command.add_option("DATA", *data, "The new data")->required();
+  add_value(command, "DATA", *data, "The new data; required without --file");
   add_version(command, wish->version);
   command.callback([take, wish, data] {
-    wish->data = blob{*data};
+    if (!data->is_given())
+      throw usage_error("DATA is required; write it after the path, or use --file (- for stdin)");
+    wish->data = data_of(*data);
     take(*wish);
   });
   return command;

@@ -4,6 +4,9 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/commands/recipe_commands.hpp>
+#include <troupe/commands/waiting.hpp>
+
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/shell/verbs.hpp"
 
@@ -16,6 +19,7 @@ struct reading {
   bool stat = false;
   bool watch = false;
   bool recursive = false;
+  double max_wait_s = -1;
 };
 using shared_reading = std::shared_ptr<reading>;
 
@@ -39,13 +43,22 @@ void add_watch(command_spec& command, const shared_reading& wish) {
   command.add_flag("-w,--watch", wish->watch,
                    "Wait for the next change, and print it. In `troupe shell`, the command "
                    "returns at once, and the change is printed later");
+  add_duration(command, "--max-wait", wish->max_wait_s,
+               "With -w, outside the shell: exit with 3 if nothing changes in this time")
+      ->needs(command.get_option("--watch"));
 }
 
 /// What `-w` adds.
 int then_wait(const reading& wish, workplace& at) {
   if (!wish.watch || at.in_shell) return exit_ok;
-  if (const auto seen = at.with.next_change(std::nullopt)) at.show.change(*seen);
-  return exit_ok;
+  std::optional<milliseconds> limit;
+  if (wish.max_wait_s >= 0) limit = milliseconds{to_milliseconds(wish.max_wait_s)};
+  const wait_notice notice{at.err, "a change of " + wish.path};
+  const auto seen = at.with.next_change(limit);
+  if (seen) at.show.change(*seen);
+  if (seen || !limit) return exit_ok;
+  at.err << "troupe: " << harmless(wish.path) << " has not changed within --max-wait\n";
+  return exit_refused;
 }
 
 const stat* shown(const reading& wish, const read_result& answer) {

@@ -5,6 +5,7 @@ import dataclasses
 import functools
 import re
 
+import test_waits
 from support import servers
 from support.case import main
 from support.commands import CommandCase
@@ -98,6 +99,33 @@ class EveryCommand(CommandCase):
                 words = command.words + ["a:1"] * len(arguments)
                 self.assertIn(f"troupe {' '.join(words)} -- echo 'b c'\n",
                               self.usage_error(*words, "echo", "b c"))
+
+    def test_max_wait_limits_each_wait(self) -> None:
+        for command in commands():
+            options = "\n".join(command.options)
+            if command.words[-1] == "wait" or re.search(r"--(wait|watch)\b", options):
+                with self.subTest(command.words):
+                    self.assertIn("--max-wait DURATION", options)
+
+    def test_each_wait_has_a_test_of_its_explanation(self) -> None:
+        for command in commands():
+            if "--max-wait" in " ".join(command.options):
+                name = " ".join(command.words)
+                with self.subTest(name):
+                    self.assertTrue(any(line.startswith(name + " ") for line in test_waits.WAITS)
+                                    or name == "member promote",  # It needs an ensemble.
+                                    "create a wait_notice, and add a row to test_waits.WAITS")
+
+    def test_each_value_can_come_from_a_file(self) -> None:
+        values = r"\b(DATA|VALUE|PAYLOAD|MESSAGE|BODY)\b|--(data|value|payload|parameters) "
+        for command in commands():
+            arguments = " ".join(labels(command.help, "Arguments") + command.options)
+            # A counter's VALUE is a number, and KEY=VALUE is one of several settings.
+            if re.search(values, arguments.replace("=VALUE", "")) and command.words[0] != "counter":
+                with self.subTest(command.words):
+                    self.assertIn("--file FILE", command.options, "declare it with add_value")
+                    if re.search(r"(?m)^  [A-Z]+ +The message", command.help):
+                        self.assertIn("--lines", command.options, "declare it with add_messages")
 
     def test_each_recipe_completes_its_names(self) -> None:
         self.define("sample", {"name": "a", "command": "true"})

@@ -1,0 +1,25 @@
+/// What the shared command support knows about this run of the program.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+
+namespace troupe::cli {
+
+inline constexpr std::chrono::seconds wait_notice_delay{1};
+
+struct invocation {
+  std::atomic<bool> has_timeout_option = false;
+  /// `troupe shell` reads its commands from stdin.
+  std::atomic<bool> is_shell = false;
+  /// A session was opened. The `reconnector` explains later waits for a server.
+  std::atomic<bool> has_connected = false;
+  /// The running command has `--max-wait`, and has not created a `wait_notice` yet.
+  std::atomic<bool> needs_wait_notice = false;
+
+  [[nodiscard]] bool explains_waits() const;
+};
+
+invocation& this_invocation();
+
+}  // namespace troupe::cli

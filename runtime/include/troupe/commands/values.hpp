@@ -1,0 +1,48 @@
+/// A value that a command takes from an argument, a file or stdin.
+///
+///     add_value(command, "DATA", given.data, "The message (default: read from stdin)");
+///     ...
+///     auto params = data_field(read_value(given.data, client.at.err), client.at);
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <iosfwd>
+#include <optional>
+#include <string>
+
+#include <troupe/commands/command_spec.hpp>
+
+namespace troupe::cli {
+
+struct value_source {
+  std::optional<std::string> argument = std::nullopt;
+  std::optional<std::string> file = std::nullopt;  ///< "-" is stdin.
+  bool has_lines = false;                          ///< Each line is a value.
+
+  [[nodiscard]] bool is_given() const { return argument || file; }
+};
+
+/// Declares the positional argument or the option `name`, and `--file` as its alternative.
+void add_value(command_spec& command, const std::string& name, value_source& source,
+               const std::string& help);
+/// Like `add_value`, and also declares `--lines`.
+void add_messages(command_spec& command, const std::string& name, value_source& source,
+                  const std::string& help);
+
+/// Returns the argument or the file's exact bytes. Reads stdin if neither is given. Warns of the
+/// argument `-` and of an empty stdin, which are usually mistakes.
+/// @throws usage_error if both are given, or the input is unreadable or larger than 2 MiB.
+[[nodiscard]] std::string read_value(const value_source& source, std::ostream& err);
+/// Like `read_value`, but returns an empty value if none is given.
+[[nodiscard]] std::string read_optional_value(const value_source& source, std::ostream& err);
+
+/// Gets a message and the number of its line, which is 0 without `--lines`.
+using message_sender = std::function<void(const std::string& data, std::size_t line)>;
+/// Sends the value. With `--lines`, sends each line without its line feed as soon as it arrives,
+/// and names the line at which an exception stops the command.
+void send_messages(const value_source& source, std::ostream& err, const message_sender& send);
+/// Returns "ID-LINE", so that each line has its own `--dedup-id`. An empty id or line 0 gives `id`.
+[[nodiscard]] std::string id_of_line(const std::string& id, std::size_t line);
+
+}  // namespace troupe::cli
