@@ -6,6 +6,7 @@
 #include <kj/async-io.h>
 
 #include <troupe/base/text.hpp>
+#include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -14,7 +15,12 @@ namespace {
 
 constexpr std::size_t max_check_bytes = 1024, max_failure_bytes = 200;
 constexpr std::int64_t max_starting_interval_ms = 1000;
-constexpr std::string_view http_prefix = "http:";
+
+/// Returns the part after `http:` or `https:`, and an empty text for any other check.
+std::string checked_path(const instance& target) {
+  if (!target.check.starts_with("http:") && !target.has_https_check()) return {};
+  return target.check.substr(target.check.find(':') + 1);
+}
 
 kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
                                     kj::Own<kj::AsyncIoStream> stream, const instance& target) {
@@ -22,8 +28,7 @@ kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
   auto client = kj::newHttpClient(table, *filtered).attach(kj::mv(filtered));
   auto headers = sdk::request_headers(table);
   headers.set(kj::HttpHeaderId::HOST, kj::str(host_and_port(target.endpoint).c_str()));
-  auto request =
-      client->request(kj::HttpMethod::GET, target.check.c_str() + http_prefix.size(), headers);
+  auto request = client->request(kj::HttpMethod::GET, checked_path(target).c_str(), headers);
   return request.response
       .then([](kj::HttpClient::Response&& response) {
         return response.statusCode / 100 == 2
@@ -38,11 +43,12 @@ kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
 std::optional<std::string> check_objection(const settings& options, const instance& checked) {
   const auto& check = checked.check;
   const auto is_visible = [](char character) { return character > ' ' && character <= '~'; };
+  const auto path = checked_path(checked);
   if (check != "tcp" &&
-      !(check.starts_with("http:/") && !check.starts_with("http://") &&
-        check.size() <= max_check_bytes && std::ranges::all_of(check, is_visible)))
-    return "a check must be tcp, ttl or http:/PATH, such as http:/health, with at most 1024 "
-           "printable ASCII characters and no spaces";
+      !(path.starts_with('/') && !path.starts_with("//") && check.size() <= max_check_bytes &&
+        std::ranges::all_of(check, is_visible)))
+    return "a check must be tcp, ttl, http:/PATH or https:/PATH, such as http:/health, with at "
+           "most 1024 printable ASCII characters and no spaces";
   const auto address = parse_ip(checked.endpoint.address);
   if (!address) return "a tcp or http check needs an IP address; register one, or use a ttl check";
   if (std::ranges::any_of(options.check_ranges,
@@ -119,7 +125,24 @@ kj::Promise<std::string> health_checker::connect(const instance& target) {
       })
       .then([this, target](kj::Own<kj::AsyncIoStream>&& stream) -> kj::Promise<std::string> {
         if (target.check == "tcp") return std::string{};
+        if (target.has_https_check()) return get_status_over_tls(kj::mv(stream), target);
         return get_status(header_table_, kj::mv(stream), target);
+      });
+}
+
+/// A probe goes to an IP address, which certificates rarely name, and it sends no secret. So it
+/// accepts any certificate, as the probes of Kubernetes do.
+kj::Promise<std::string> health_checker::get_status_over_tls(kj::Own<kj::AsyncIoStream> stream,
+                                                             const instance& target) {
+  namespace tls = troupe::tls;
+  if (!tls_context_) {
+    const auto loaded = tls::context::load({}, context_.ports().clock.wall());
+    if (!loaded) return std::string{loaded.error().message};
+    tls_context_ = *loaded;
+  }
+  return tls::handshake(kj::mv(stream), tls::engine::unverified_client(*tls_context_))
+      .then([this, target](kj::Own<tls::stream>&& secured) {
+        return get_status(header_table_, kj::mv(secured), target);
       });
 }
 

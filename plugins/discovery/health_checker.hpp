@@ -11,6 +11,7 @@
 #include <kj/async.h>
 #include <kj/compat/http.h>
 
+#include <troupe/base/tls.hpp>
 #include <troupe/sdk/leader_task.hpp>
 
 #include "core/probe_turns.hpp"
@@ -52,12 +53,15 @@ private:
   void start_due_probes();
   /// The promise gives the reason of a failure, or an empty text.
   kj::Promise<std::string> connect(const instance& target);
+  kj::Promise<std::string> get_status_over_tls(kj::Own<kj::AsyncIoStream> stream,
+                                               const instance& target);
   void finished(const key& name, const std::string& failure);
 
   sdk::leader_context& context_;
   const settings& options_;
   const verdict on_verdict_;
   const kj::HttpHeaderTable header_table_;
+  troupe::tls::shared_context tls_context_;  ///< Null before the first HTTPS check.
   std::map<key, probe> probes_;
   probe_turns turns_;
 };

@@ -131,6 +131,7 @@ void register_instance(sdk::txn& txn, const registry& shared,
   if (const auto objection =
           added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
     sdk::txn::refuse(error_code::bad_arguments, *objection);
+  if (added.has_https_check()) txn.require_level(troupe::feature_level::v0_6, "an https check");
   expect(added.ttl_ms != 0 || txn.session(),
          "an instance needs a session or a TTL; register in a session, or pass ttl_ms");
   if (txn.find(node)) txn.require(service.root(), troupe::permission_delete);

@@ -148,7 +148,7 @@ class Discovery(MessagingCase):
         self.expect_states(https="available", http="failing")
         backend.status = 503
         self.expect_states(https="failing", http="failing")
-        with self.refused("bad_arguments", "https:/PATH"):
+        with self.refused("bad_request", "https:/PATH"):
             self.service.register(HOST, backend.server_port, check=f"https://{HOST}/health")
 
     def test_checks_of_a_real_server(self):

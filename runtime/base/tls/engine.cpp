@@ -148,7 +148,8 @@ std::string connection_error(const engine::state& of) {
   if (of.crl_expired)
     return "the revocation list in tls_crl has expired, so no certificate of its CA is accepted; "
            "renew the list";
-  if (const auto code = SSL_get_verify_result(of.ssl.get()); code != X509_V_OK)
+  const bool verifies = SSL_get_verify_mode(of.ssl.get()) != SSL_VERIFY_NONE;
+  if (const auto code = SSL_get_verify_result(of.ssl.get()); verifies && code != X509_V_OK)
     return verification_error(of, code);
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST)
     return "the peer does not use TLS; check the port, and enable TLS on both sides";
@@ -222,6 +223,13 @@ engine engine::client(const context& with, const std::string& host, std::optiona
   }
   if (!checked)
     fail(*made.state_, "'" + host + "' is not a host name or an IP address; correct the address");
+  return made;
+}
+
+engine engine::unverified_client(const context& with) {
+  engine made{with, std::nullopt};
+  SSL_set_connect_state(made.state_->ssl.get());
+  SSL_set_verify(made.state_->ssl.get(), SSL_VERIFY_NONE, nullptr);
   return made;
 }
 

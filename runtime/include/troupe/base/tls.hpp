@@ -103,6 +103,8 @@ public:
   /// Certificates are checked at `now`, or else at the time of the system's clock.
   static engine client(const context& with, const std::string& host,
                        std::optional<wall_time> now = std::nullopt);
+  /// Accepts any certificate, so it suits only a connection without secrets, such as a probe.
+  static engine unverified_client(const context& with);
   static engine server(const context& with, client_certificates policy,
                        std::optional<wall_time> now = std::nullopt);
   engine(engine&&) noexcept;

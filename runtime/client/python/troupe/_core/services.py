@@ -166,7 +166,8 @@ class Service:
         """Adds or replaces an instance, and returns its id.
 
         It lasts until the client is closed, and returns whenever its id is vacant. With
-        `ttl`, it lasts until heartbeats stop for so long. `check` is "tcp", "http:/PATH" or "ttl".
+        `ttl`, it lasts until heartbeats stop for so long. `check` is "tcp", "http:/PATH",
+        "https:/PATH" or "ttl".
         """
         request = {"address": address, "port": port, "id": instance_id, "weight": weight,
                    "zone": zone, "tags": _strings(tags), "ttl_ms": milliseconds(ttl),
