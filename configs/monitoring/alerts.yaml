@@ -547,6 +547,16 @@ groups:
           summary: "Tasks in {{ $labels.component }} of {{ $labels.job }} have no eligible worker."
           description: Run `troupe tasks waiting`, and start a worker that fits.
 
+      - alert: TroupeWorkStalled
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{
+          finding=~"scheduler_tasks_stalled|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Work in {{ $labels.component }} of {{ $labels.job }} makes no progress: {{ $labels.finding }}."
+          description: Run `troupe doctor`, which names the job, topic or rule, and says what to do.
+
       - alert: TroupeServiceDown
         expr: >-
           max by (job, component, finding)
@@ -564,8 +574,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A queue in {{ $labels.component }} of {{ $labels.job }} has a backlog and no consumer."
-          description: Run `troupe doctor`, which names it. Start a consumer, or purge the queue.
+          summary: "A queue in {{ $labels.component }} of {{ $labels.job }} has a backlog that no consumer takes."
+          description: Run `troupe doctor`, which names it. Start a consumer, restart one that hangs, or purge it.
 
       - alert: TroupePartitionUnreleased
         expr: >-
@@ -595,7 +605,7 @@ groups:
       - alert: TroupeRecipeFinding
         expr: >-
           max by (job, component, finding) (troupe_health_finding{component!="",
-          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|discovery_service_down|restore_hook_failed",
+          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|trigger_backlog|discovery_service_down|restore_hook_failed",
           finding!="idle_data_removed"}) == 1
         for: 5m
         labels: { severity: warning }

@@ -565,6 +565,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_no_worker"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="trigger_backlog"}'
+        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="discovery_service_down"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="discovery_service_down"}'
@@ -595,6 +597,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="TroupeRestoreUnfinished"}', value: 1 }
           - { labels: '{alertname="TroupeNoWorker"}', value: 1 }
+          - { labels: '{alertname="TroupeWorkStalled"}', value: 1 }
           - { labels: '{alertname="TroupeServiceDown"}', value: 1 }
           - { labels: '{alertname="TroupeQueueUnconsumed"}', value: 1 }
           - { labels: '{alertname="TroupePartitionUnreleased"}', value: 1 }

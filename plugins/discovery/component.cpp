@@ -133,7 +133,9 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
   if (!found || found->stat.cversion == 0) return std::nullopt;  // It has never had an instance.
   if (is_retired(*found) || is_abandoned(txn, service)) return std::nullopt;
   if (found->stat.num_children == 0)
-    return sdk::object_trouble{.note = "no instances", .grace = 1min};
+    return sdk::object_trouble{.note = "no instances",
+                               .grace = 1min,
+                               .sentence = "The service " + name + " has no instances."};
   const auto* view = shared.cache->peek(service);
   if (view == nullptr || view->entries().empty()) return std::nullopt;
   const auto has = [&](state wanted) {
@@ -143,7 +145,8 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
   };
   if (has(state::available)) return std::nullopt;
   return sdk::object_trouble{.note = std::to_string(view->entries().size()) + " unavailable",
-                             .grace = has(state::starting) ? 1min : 0min};
+                             .grace = has(state::starting) ? 1min : 0min,
+                             .sentence = "No instance of the service " + name + " is available."};
 }
 
 void bound_services(sdk::recipe& recipe, const shared_settings& options) {

@@ -106,9 +106,6 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   const auto excluded =
       metrics.gauge("group_members_excluded",
                     "Member znodes that a limit or an invalid name keeps out of views.");
-  recipe.report_finding({"group_members_excluded", "members that their groups exclude",
-                         "run `troupe group show`. Correct the member's name, or raise the limit"},
-                        excluded);
   recipe.measure({metrics.gauge("group_members", "Members in the current views of all groups."),
                   excluded, partitions("owned"), partitions("revoked"), partitions("unowned")},
                  [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
@@ -125,7 +122,8 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
 }
 
 /// Follows the revoked partition with the oldest grant, so that later views do not hide it.
-std::optional<sdk::object_trouble> unreleased_partition(const group_store& group) {
+std::optional<sdk::object_trouble> unreleased_partition(const group_store& group,
+                                                        const std::string& name) {
   const group_partition* oldest = nullptr;
   for (const auto& partition : group.partitions()) {
     if (partition.is_revoked() && (oldest == nullptr || partition.token < oldest->token))
@@ -136,7 +134,18 @@ std::optional<sdk::object_trouble> unreleased_partition(const group_store& group
   const auto& owner = group.members().at(static_cast<std::size_t>(oldest->owner));
   return sdk::object_trouble{.note = owner.name + " holds partition " + number,
                              .grace = std::chrono::minutes{5},
-                             .state = number + "/" + std::to_string(oldest->token)};
+                             .state = number + "/" + std::to_string(oldest->token),
+                             .sentence = "The member " + owner.name + " of the group " + name +
+                                         " has not released partition " + number + "."};
+}
+
+std::optional<sdk::object_trouble> excluded_members(const group_store& group,
+                                                    const std::string& name) {
+  const std::uint64_t count = group.excluded();
+  if (count == 0) return std::nullopt;
+  return sdk::object_trouble{.count = count,
+                             .sentence = "The group " + name + " excludes " +
+                                         troupe::health::quantity(count, "member") + "."};
 }
 
 /// A watcher would miss the removed views, so a watched group stays.
@@ -194,7 +203,13 @@ void define(sdk::recipe& recipe) {
                        "groups in which a member keeps a revoked partition",
                        "run `troupe group show`. Restart that member, or remove it from the group"},
                       [options](sdk::txn& txn, const std::string& name) {
-                        return unreleased_partition({txn, *options, name});
+                        return unreleased_partition({txn, *options, name}, name);
+                      });
+  sdk::report_objects(recipe,
+                      {"group_members_excluded", "members that their groups exclude",
+                       "run `troupe group show`. Correct the member's name, or raise the limit"},
+                      [options](sdk::txn& txn, const std::string& name) {
+                        return excluded_members({txn, *options, name}, name);
                       });
 }
 

@@ -199,17 +199,49 @@ std::optional<sdk::znode> find_open_znode(sdk::txn& txn, queue_store& queue) {
   return std::nullopt;
 }
 
-/// ZooKeeper clients consume without a call, so only the head of the queue shows their progress.
+/// Returns the name of a message that is next in its line, and has waited for five minutes.
+/// ZooKeeper clients consume without a call, so only that name shows their progress.
+std::optional<std::string> old_head(sdk::txn& txn, const settings& options, queue_store& queue,
+                                    const message_counts& counted) {
+  constexpr troupe::milliseconds min_age{300'000};
+  constexpr std::size_t max_claims = 200;
+  if (counted.ready > 0) {
+    // The messages that kazoo's consumers hold stay among the ready ones.
+    const auto ids =
+        queue.ready_ids({}, std::min<std::size_t>(txn.child_count(queue.claims()), max_claims) + 1);
+    if (ids.empty() || ready_message_age_ms(txn, queue, ids.back()) < min_age.count() ||
+        (options.curator && pending_curator_delay(ids.back(), txn.now().ms)))
+      return std::nullopt;
+    return ids.back();
+  }
+  // A group may also wait behind a delayed message.
+  if (counted.in_flight == 0 || counted.delayed > 0) return std::nullopt;
+  const auto blocked = queue.parent(state::blocked);
+  for (const auto& name : txn.children(blocked, 1)) {
+    const auto found = txn.find(existing_child(blocked, name));
+    if (found && sdk::time_since_change(txn, found->stat) >= min_age) return name;
+  }
+  return std::nullopt;
+}
+
 std::optional<sdk::object_trouble> unconsumed_backlog(sdk::txn& txn, const settings& options,
                                                       const std::string& name) {
-  constexpr troupe::milliseconds min_age{300'000}, min_standstill{300'000};
+  constexpr troupe::milliseconds min_standstill{300'000};
   queue_store queue{txn, options, name};
   const auto counted = count_messages(txn, queue);
-  if (counted.in_flight > 0 || counted.next_age_ms < min_age.count()) return std::nullopt;
-  const auto head = queue.ready_ids({}, 1).at(0);
-  if (options.curator && pending_curator_delay(head, txn.now().ms)) return std::nullopt;
+  const auto head = old_head(txn, options, queue, counted);
+  if (!head) return std::nullopt;
+  const auto cause = counted.in_flight == 0 ? "no consumer takes any"
+                                            : "its consumers have not finished the " +
+                                                  std::to_string(counted.in_flight) + " in flight";
   return sdk::object_trouble{
-      .note = std::to_string(counted.ready) + " ready", .grace = min_standstill, .state = head};
+      .note = counted.ready > 0 ? std::to_string(counted.ready) + " ready"
+                                : std::to_string(counted.blocked) + " blocked",
+      .grace = min_standstill,
+      .state = *head,
+      .sentence = "The queue " + name + " has " +
+                  troupe::health::quantity(counted.ready + counted.blocked, "waiting message") +
+                  ", and " + cause + "."};
 }
 
 void define_findings(sdk::recipe& recipe, const shared_settings& options) {
@@ -220,14 +252,17 @@ void define_findings(sdk::recipe& recipe, const shared_settings& options) {
       [options](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
         const auto dead = queue_store{txn, *options, name}.count(state::dead);
         if (dead == 0) return std::nullopt;
-        return sdk::object_trouble{.count = dead};
+        return sdk::object_trouble{.count = dead,
+                                   .sentence = "The queue " + name + " has " +
+                                               troupe::health::quantity(dead, "dead letter") + "."};
       });
-  sdk::report_objects(recipe,
-                      {"queue_unconsumed", "queues whose messages no consumer takes",
-                       "run `troupe queue list`. Start a consumer, or purge the queue"},
-                      [options](sdk::txn& txn, const std::string& name) {
-                        return unconsumed_backlog(txn, *options, name);
-                      });
+  sdk::report_objects(
+      recipe,
+      {"queue_unconsumed", "queues whose messages no consumer takes",
+       "run `troupe queue list`. Start a consumer, restart one that hangs, or purge the queue"},
+      [options](sdk::txn& txn, const std::string& name) {
+        return unconsumed_backlog(txn, *options, name);
+      });
 }
 
 void define_gauges(sdk::recipe& recipe, const shared_settings& options) {

@@ -18,23 +18,6 @@ troupe::sdk::metric_labels labels_of_job(const job_health& health) {
           {troupe::sdk::readers_label, health.is_open ? health.path : troupe::sdk::admin_readers}};
 }
 
-/// The finding counts all `jobs` and `others`. It names the jobs with an open ACL, with their
-/// `notes`.
-void add_job_finding(std::vector<std::pair<std::string, std::string>>& facts,
-                     const troupe::health::recipe_finding& kind,
-                     const std::vector<const job_health*>& jobs, std::size_t others = 0,
-                     const std::map<std::string, std::string>& notes = {}) {
-  troupe::health::add_finding(facts, kind, jobs.size() + others);
-  std::vector<troupe::health::named_object> named;
-  for (const auto* const health : jobs) {
-    if (!health->is_open || named.size() == troupe::health::max_named_objects) continue;
-    const auto note = notes.find(health->job);
-    named.push_back(
-        {health->path, health->job + (note == notes.end() ? "" : " (" + note->second + ")")});
-  }
-  troupe::health::add_objects(facts, kind.name, named);
-}
-
 }  // namespace
 
 job_monitor::job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::size_t max_jobs)
@@ -74,23 +57,27 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
   omitted_.set(static_cast<std::uint64_t>(jobs_.size() - shown_));
 }
 
-bool job_monitor::note_event(const std::string& job, std::string_view event,
-                             troupe::monotonic_time now) {
-  const auto until = now + troupe::milliseconds{missed_finding_ms};
-  if (event == "scheduler_run_failed")
-    ++jobs_[job].failed_runs;
-  else if (event == "scheduler_overdue")
-    jobs_[job].overdue_until = until;
-  else if (event == "scheduler_failure_not_announced")
-    jobs_[job].unannounced_until = until;
-  else
-    return false;
-  return true;
+void job_monitor::set_waiting(unmatched_jobs unmatched, const std::vector<blocked_head>& heads,
+                              troupe::monotonic_time now) {
+  constexpr troupe::milliseconds min_standstill{300'000};
+  unmatched_ = std::move(unmatched);
+  stalled_.clear();
+  std::map<std::string, troupe::monotonic_time> times;
+  for (const auto& head : heads) {
+    const auto at = stall_times_
+                        ? stall_times_->try_emplace(head.entry, now + min_standstill).first->second
+                        : now;
+    times[head.entry] = at;
+    if (at <= now && !unmatched_.contains(head.job)) stalled_.emplace(head.job, head.obstacle);
+  }
+  stall_times_ = std::move(times);
 }
 
 void job_monitor::clear() {
   objects_at_limit_ = 0;
   unmatched_.clear();
+  stalled_.clear();
+  stall_times_.reset();
   for (auto& named : jobs_)
     hide(named.second);
   jobs_.clear();
@@ -137,83 +124,105 @@ void job_monitor::hide(job_entry& entry) {
     troupe::sdk::remove_series(*metrics_, name, labels_of_job(entry.health));
 }
 
+job_monitor::job_notes job_monitor::jobs_with(bool job_health::* trouble) const {
+  job_notes found;
+  for (const auto& [job, entry] : jobs_)
+    if (entry.health.*trouble) found.try_emplace(job);
+  return found;
+}
+
+void job_monitor::add_job_finding(std::vector<std::pair<std::string, std::string>>& facts,
+                                  const troupe::health::recipe_finding& kind, const char* predicate,
+                                  const job_notes& jobs, std::size_t others) const {
+  troupe::health::add_finding(facts, kind, jobs.size() + others);
+  std::vector<troupe::health::named_object> named;
+  for (const auto& [job, note] : jobs) {
+    const auto known = jobs_.find(job);
+    if (known == jobs_.end() || !known->second.health.is_open) continue;
+    const auto ending = note.empty() ? "" : " (" + note + ")";
+    named.push_back({known->second.health.path, job + ending,
+                     "The job " + job + " " + predicate + ending + "."});
+  }
+  troupe::health::add_objects(facts, kind.name, named, jobs.size() + others - named.size());
+}
+
 void job_monitor::add_quarantine_finding(std::vector<std::pair<std::string, std::string>>& facts,
                                          std::size_t scopes,
                                          const std::set<std::string>& jobs) const {
-  std::vector<const job_health*> known;
+  job_notes known;
   for (const auto& job : jobs)
-    if (const auto found = jobs_.find(job); found != jobs_.end())
-      known.push_back(&found->second.health);
+    if (jobs_.contains(job)) known.try_emplace(job);
   add_job_finding(facts,
                   {"scheduler_quarantined", "quarantined jobs, runs or workers",
                    "the event `scheduler_set_aside` in the log gives the reason"},
-                  known, scopes - known.size());
+                  "or one of its runs is quarantined", known, scopes - known.size());
 }
 
-void job_monitor::add_held_finding(std::vector<std::pair<std::string, std::string>>& facts) const {
-  std::vector<const job_health*> holding;
-  std::map<std::string, std::string> fire_times;
+void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::string>>& facts,
+                                   troupe::monotonic_time now) const {
+  job_notes missing, holding;
   for (const auto& [job, entry] : jobs_) {
-    if (entry.health.held.empty()) continue;
-    holding.push_back(&entry.health);
-    fire_times[job] = entry.health.held;
+    if (now < entry.missed_until) missing.try_emplace(job);
+    if (!entry.health.held.empty()) holding[job] = entry.health.held;
   }
+  add_job_finding(facts,
+                  {"scheduler_runs_failed", "failing jobs",
+                   "run `troupe tasks runs --state failed`, and rerun or repair them"},
+                  "has failed", jobs_with(&job_health::failing));
+  add_job_finding(facts,
+                  {"scheduler_runs_missed", "jobs that have recently missed a fire time",
+                   "run `troupe tasks explain JOB`, and backfill the runs that you need"},
+                  "has missed a fire time", missing);
+  add_job_finding(
+      facts,
+      {"scheduler_runs_replaced", "jobs whose runs are replaced before they finish",
+       "run `troupe tasks runs JOB`. Make the job faster, or change its schedule or `overlap`"},
+      "finishes no run before the next one replaces it",
+      jobs_with(&job_health::is_always_replaced));
+  add_job_finding(facts,
+                  {"scheduler_sla_missed", "jobs that have recently missed an SLA",
+                   "run `troupe tasks runs JOB`, and `troupe tasks explain JOB RUN`"},
+                  "has missed an SLA", jobs_with(&job_health::is_overdue));
+  add_job_finding(facts,
+                  {"scheduler_failure_not_announced",
+                   "jobs with a recent failure that did not reach their on_failure",
+                   "the event of this name in the leader's log gives the run and the reason"},
+                  "has a failure that did not reach its on_failure",
+                  jobs_with(&job_health::is_unannounced));
   add_job_finding(
       facts,
       {"scheduler_runs_held", "jobs with fire times that may have run before a restore",
        "check whether they ran. Then run `troupe tasks backfill` or `troupe tasks dismiss`"},
-      holding, 0, fire_times);
+      "has fire times that may have run before a restore", holding);
 }
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
-  std::vector<const job_health*> failing, missing, full, cut_short, unmatched, overdue, unannounced;
-  for (const auto& [job, entry] : jobs_) {
-    if (entry.health.failing) failing.push_back(&entry.health);
-    if (now < entry.missed_until) missing.push_back(&entry.health);
-    if (entry.health.is_quota_full) full.push_back(&entry.health);
-    if (entry.health.is_retention_cut_short) cut_short.push_back(&entry.health);
-    if (unmatched_.contains(job)) unmatched.push_back(&entry.health);
-    if (now < entry.overdue_until) overdue.push_back(&entry.health);
-    if (now < entry.unannounced_until) unannounced.push_back(&entry.health);
-  }
   troupe::health::add_finding(
       facts,
       {"object_limit_reached", "reached its limit of jobs, workers or run_once names",
        "delete unused jobs, or names below MOUNT/once, or mount another scheduler"},
       objects_at_limit_);
-  add_job_finding(facts,
-                  {"scheduler_runs_failed", "failing jobs",
-                   "run `troupe tasks runs --state failed`, and rerun or repair them"},
-                  failing);
-  add_job_finding(facts,
-                  {"scheduler_runs_missed", "jobs that have recently missed a fire time",
-                   "run `troupe tasks explain JOB`, and backfill the runs that you need"},
-                  missing);
+  add_run_findings(facts, now);
   add_job_finding(
       facts,
       {"scheduler_quota_full", "jobs at a limit, which can miss runs and drop output",
        "run `troupe quota`. Delete runs, or raise the quota, max_mount_bytes or tree.max_bytes"},
-      full);
+      "is at a limit, and can miss runs and drop output", jobs_with(&job_health::is_quota_full));
   add_job_finding(facts,
                   {"scheduler_retention_cut_short", "jobs that lose history or logs early",
                    "raise their quota, max_mount_bytes or the tree's max_bytes, or lower their "
                    "history_days"},
-                  cut_short);
+                  "loses history or logs early", jobs_with(&job_health::is_retention_cut_short));
   add_job_finding(facts,
                   {"scheduler_no_worker", "jobs whose tasks no worker can take",
                    "run `troupe tasks waiting`, and start a worker that fits"},
-                  unmatched, 0, unmatched_);
+                  "has tasks that no worker can take", unmatched_);
   add_job_finding(facts,
-                  {"scheduler_sla_missed", "jobs that have recently missed an SLA",
-                   "run `troupe tasks runs JOB`, and `troupe tasks explain JOB RUN`"},
-                  overdue);
-  add_job_finding(facts,
-                  {"scheduler_failure_not_announced",
-                   "jobs with a recent failure that did not reach their on_failure",
-                   "the event of this name in the leader's log gives the run and the reason"},
-                  unannounced);
-  add_held_finding(facts);
+                  {"scheduler_tasks_stalled", "jobs whose waiting tasks make no progress",
+                   "run `troupe tasks waiting` and `troupe tasks workers`. Cancel a run that hangs "
+                   "and give its task a timeout, or add workers"},
+                  "has waiting tasks that make no progress", stalled_);
 }
 
 }  // namespace scheduler

@@ -5,12 +5,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
+#include <troupe/base/health.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/sdk/metrics.hpp>
 
@@ -26,9 +27,12 @@ public:
   job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::size_t max_jobs);
 
   void update(const job_survey& survey, troupe::monotonic_time now);
-  /// Takes a log event of this leader. Returns whether the job needs an `update` to show it.
-  bool note_event(const std::string& job, std::string_view event, troupe::monotonic_time now);
-  void set_unmatched(unmatched_jobs jobs) { unmatched_ = std::move(jobs); }
+  /// The job needs an `update` to show it.
+  void count_failed_run(const std::string& job) { ++jobs_[job].failed_runs; }
+  /// Takes a complete pass over the ready tasks. A job is stalled once a head has stayed for five
+  /// minutes. The heads of a leader's first pass count at once, so an election ends no finding.
+  void set_waiting(unmatched_jobs unmatched, const std::vector<blocked_head>& heads,
+                   troupe::monotonic_time now);
   void set_objects_at_limit(std::size_t count) noexcept { objects_at_limit_ = count; }
   /// Forgets all jobs, and removes their series.
   void clear();
@@ -45,12 +49,21 @@ private:
   struct job_entry {
     job_health health = {};
     bool has_series = false;
-    /// The findings last until then.
-    troupe::monotonic_time missed_until = {}, overdue_until = {}, unannounced_until = {};
+    troupe::monotonic_time missed_until = {};  ///< The finding lasts until then.
     std::uint64_t failed_runs = 0;
   };
 
-  void add_held_finding(std::vector<std::pair<std::string, std::string>>& facts) const;
+  /// A note, which may be empty, for each job that has a finding.
+  using job_notes = std::map<std::string, std::string>;
+
+  [[nodiscard]] job_notes jobs_with(bool job_health::* trouble) const;
+  /// The finding counts `jobs` and `others`, and names the jobs with an open ACL. `predicate`
+  /// completes "The job etl".
+  void add_job_finding(std::vector<std::pair<std::string, std::string>>& facts,
+                       const troupe::health::recipe_finding& kind, const char* predicate,
+                       const job_notes& jobs, std::size_t others = 0) const;
+  void add_run_findings(std::vector<std::pair<std::string, std::string>>& facts,
+                        troupe::monotonic_time now) const;
   void show(job_entry& entry);
   void hide(job_entry& entry);
 
@@ -58,7 +71,9 @@ private:
   const std::size_t max_jobs_;
   const troupe::sdk::gauge omitted_;
   std::map<std::string, job_entry> jobs_;
-  unmatched_jobs unmatched_;
+  job_notes unmatched_, stalled_;
+  /// When each head counts as stalled. It has no value before the first pass.
+  std::optional<std::map<std::string, troupe::monotonic_time>> stall_times_;
   std::size_t objects_at_limit_ = 0;
   std::size_t shown_ = 0;  ///< The entries with `has_series`.
   troupe::monotonic_time next_refresh_ = {};

@@ -521,6 +521,9 @@ struct TriggerRecord {
   indexedExecuting @27 :UInt32; # The active runs that are in the job's index, and not in `active`.
   indexedWaiting @28 :UInt32;
   stops @29 :List(Stop);        # In the parent znode: attempts of deleted runs that may still execute.
+  overdueAt @30 :Int64;         # When a run or task last missed its SLA; elapsed time.
+  unannouncedAt @31 :Int64;     # When a failure last missed its `on_failure`; elapsed time.
+  replacedRuns @32 :UInt32;     # Runs that `replace` has cancelled since one succeeded or failed.
 
   struct Stop {
     job @0 :Text;               # The hash of the job's name.

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 
+#include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
@@ -73,9 +74,6 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   const auto behind = metrics.gauge(
       "topic_groups_behind_retention",
       "Consumer groups whose first uncommitted message was deleted by a retention limit.");
-  recipe.report_finding({"topic_groups_behind", "consumer groups that have missed messages",
-                         "run `troupe topic show`. Add consumers, or raise the topic's retention"},
-                        behind);
   recipe.measure(
       {metrics.gauge("topic_messages", "Messages that all topics keep."),
        metrics.gauge("topic_bytes", "Bytes of data that all topics keep."),
@@ -89,6 +87,51 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
           values[3] += cursor < topic.first() ? 1 : 0;
         }
       });
+}
+
+/// `trouble` completes "The group billing of the topic orders has".
+template <class Predicate>
+sdk::object_check check_groups(const shared_settings& options, const char* trouble,
+                               Predicate is_affected) {
+  return [=](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
+    topic_store topic{txn, *options, name};
+    std::vector<troupe::health::named_object> groups;
+    for (const auto& [group, cursor] : topic.cursors())
+      if (is_affected(txn, topic, group, cursor)) groups.push_back({{}, group});
+    if (groups.empty()) return std::nullopt;
+    const auto names = objects_text(groups);
+    const bool is_single = groups.size() == 1;
+    return sdk::object_trouble{.note = names,
+                               .count = groups.size(),
+                               .sentence = (is_single ? "The group " : "The groups ") + names +
+                                           " of the topic " + name +
+                                           (is_single ? " has " : " have ") + trouble + "."};
+  };
+}
+
+bool is_group_stalled(sdk::txn& txn, topic_store& topic, const std::string& group,
+                      std::int64_t cursor) {
+  const auto unread = std::max(cursor, topic.first());
+  if (unread >= topic.next()) return false;
+  const auto committed = txn.find(topic.groups() / group);
+  if (!committed || sdk::time_since_change(txn, committed->stat) < 10min) return false;
+  return cursor < unread || sdk::time_since_change(txn, topic.message(unread).stat) >= 10min;
+}
+
+void define_findings(sdk::recipe& recipe, const shared_settings& options) {
+  const auto is_behind = [](sdk::txn&, const topic_store& topic, const std::string&,
+                            std::int64_t cursor) { return cursor < topic.first(); };
+  sdk::report_objects(recipe,
+                      {"topic_groups_behind", "consumer groups that have missed messages",
+                       "run `troupe topic show`. Add consumers, or raise the topic's retention"},
+                      check_groups(options, "missed messages", is_behind));
+  sdk::report_objects(recipe,
+                      {"topic_groups_stalled", "consumer groups that make no progress",
+                       "run `troupe topic show`. Start a consumer, restart one that hangs, or "
+                       "delete an unused group"},
+                      check_groups(options,
+                                   "committed none of the waiting messages for ten minutes",
+                                   is_group_stalled));
 }
 
 /// Handles some topics, and returns the name of the last one.
@@ -163,6 +206,7 @@ void define(sdk::recipe& recipe) {
         return "this znode holds the ACL of a topic; use `troupe topic delete`";
       });
   define_gauges(recipe, options);
+  define_findings(recipe, options);
 }
 
 }  // namespace

@@ -20,11 +20,25 @@ std::string full_text(const ensemble_finding& found) {
 
 void add_objects(std::vector<std::pair<std::string, std::string>>& facts, const std::string& name,
                  const std::vector<named_object>& objects) {
+  add_objects(facts, name, objects, 0);
+}
+
+void add_objects(std::vector<std::pair<std::string, std::string>>& facts, const std::string& name,
+                 const std::vector<named_object>& objects, std::size_t unnamed) {
+  if (unnamed > 0) facts.emplace_back("finding_unnamed:" + name, std::to_string(unnamed));
   if (objects.empty()) return;
+  facts.emplace_back("finding_named:" + name, std::to_string(objects.size()));
   facts.emplace_back("finding_detail:" + name, objects_text(objects));
-  const auto prefix = std::string{object_fact_prefix} + name + ":";
-  for (std::size_t i = 0; i < std::min(objects.size(), max_named_objects); ++i)
-    facts.emplace_back(prefix + objects[i].path, objects[i].text);
+  const auto prefix = std::string{object_fact_prefix} + name;
+  for (std::size_t i = 0; i < std::min(objects.size(), max_named_objects); ++i) {
+    const auto& [path, text, sentence] = objects[i];
+    facts.emplace_back(prefix + ":" + path, text);
+    if (!sentence.empty()) facts.emplace_back(prefix + ".sentence:" + path, sentence);
+  }
+}
+
+std::string quantity(std::uint64_t count, std::string_view noun) {
+  return std::to_string(count) + " " + std::string{noun} + (count == 1 ? "" : "s");
 }
 
 std::string objects_text(const std::vector<named_object>& objects) {

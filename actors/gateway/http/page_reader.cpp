@@ -31,11 +31,15 @@ std::size_t find_outside_quotes(std::string_view line, std::string_view wanted, 
   return line.size();
 }
 
+/// Returns the number of removed objects.
+std::size_t remove_hidden(const page_reader& reader, std::vector<health::named_object>& objects) {
+  return std::erase_if(objects,
+                       [&](const auto& object) { return !is_among_readers(reader, object.path); });
+}
+
 /// Returns the ending for the message of a recipe's finding.
 std::string visible_names(const page_reader& reader, const std::string& detail,
-                          std::vector<health::named_object> objects) {
-  std::erase_if(objects,
-                [&](const auto& object) { return !is_among_readers(reader, object.path); });
+                          const std::vector<health::named_object>& objects) {
   const auto names = reader.granted >= clearance::client ? detail : health::objects_text(objects);
   return names.empty() ? "" : "; " + names;
 }
@@ -79,10 +83,13 @@ role::findings::report page_reader::with_names(role::findings::report report) co
     std::vector<health::named_object> objects;
     for (const auto& found : report.all)
       if (found.name == own.name && found.message == own.message) objects = found.objects;
-    own.message += visible_names(*this, own.detail, std::move(objects));
+    remove_hidden(*this, objects);
+    own.message += visible_names(*this, own.detail, objects);
   }
-  for (auto& found : report.all)
+  for (auto& found : report.all) {
+    found.more_objects += remove_hidden(*this, found.objects);
     if (found.check == "recipe") found.message += visible_names(*this, found.detail, found.objects);
+  }
   return report;
 }
 

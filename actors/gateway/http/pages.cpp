@@ -82,6 +82,18 @@ document finding_document(const health::finding& found) {
           {"advice", found.advice}};
 }
 
+/// `page_reader::with_names` has removed the objects that the caller may not see.
+void add_finding_objects(document& entry, const health::ensemble_finding& found) {
+  entry["mount"] = found.mount;
+  entry["objects"] = document::array();
+  for (const auto& object : found.objects) {
+    entry["objects"].push_back({{"name", object.path.substr(object.path.rfind('/') + 1)},
+                                {"path", object.path},
+                                {"text", object.sentence}});
+  }
+  entry["more_objects"] = found.more_objects;
+}
+
 /// Members with an equal finding share an entry.
 document ensemble_document(const std::vector<health::ensemble_finding>& findings) {
   auto shown = document::array();
@@ -93,6 +105,7 @@ document ensemble_document(const std::vector<health::ensemble_finding>& findings
       entry = shown.insert(entry, finding_document({found.name, found.check, found.level,
                                                     found.message, found.advice}));
       (*entry)["members"] = document::array();
+      if (found.check == "recipe") add_finding_objects(*entry, found);
     }
     if (found.member.value != 0) (*entry)["members"].push_back(found.member.value);
   }

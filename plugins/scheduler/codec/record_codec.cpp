@@ -9,6 +9,7 @@
 
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
+#include "codec/record_sizes.hpp"
 
 namespace scheduler {
 
@@ -25,13 +26,10 @@ bool read_into(std::string_view bytes, Fill fill) {
       .has_value();
 }
 
-/// Begins a record. Unless `is_extended`, its struct has the given size of an earlier release, so
-/// the record keeps its bytes. In a mixed ensemble, each new leader would otherwise rewrite it.
-template <class Root>
-typename Root::Builder init_record(capnp::AnyPointer::Builder pointer, bool is_extended,
-                                   unsigned data_words, unsigned pointers) {
-  return is_extended ? pointer.initAs<Root>()
-                     : pointer.initAsAnyStruct(data_words, pointers).as<Root>();
+void put_incidents(const job_incidents& incidents, wire::TriggerRecord::Builder root) {
+  root.setOverdueAt(incidents.overdue_at);
+  root.setUnannouncedAt(incidents.unannounced_at);
+  root.setReplacedRuns(incidents.replaced_runs);
 }
 
 void put_index_and_stops(const trigger_record& record, wire::TriggerRecord::Builder root) {
@@ -74,11 +72,14 @@ troupe::blob encode(const trigger_record& record) {
     const bool is_newest =
         record.catching_up || record.backfill != backfill_options{} || record.stopping_until != 0;
     const bool has_level_6 = record.active_count() > record.active.size() || !record.stops.empty();
-    const auto [words, pointers] = is_restored   ? std::pair{15U, 7U}
+    const auto [words, pointers] = has_level_6   ? std::pair{16U, 8U}
+                                   : is_restored ? std::pair{15U, 7U}
                                    : is_newest   ? std::pair{14U, 6U}
                                    : is_extended ? std::pair{13U, 5U}
                                                  : std::pair{5U, 4U};
-    auto root = init_record<wire::TriggerRecord>(pointer, has_level_6, words, pointers);
+    const bool has_incidents = record.incidents != job_incidents{};
+    auto root = init_record<wire::TriggerRecord>(pointer, has_incidents, words, pointers);
+    if (has_incidents) put_incidents(record.incidents, root);
     if (has_level_6) put_index_and_stops(record, root);
     root.setLast(record.last);
     root.setNext(record.next);
@@ -146,6 +147,7 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.indexed_waiting = root.getIndexedWaiting();
     for (const auto stop : root.getStops())
       to.stops.push_back({string_of(stop.getJob()), string_of(stop.getAttempt()), stop.getUntil()});
+    to.incidents = {root.getOverdueAt(), root.getUnannouncedAt(), root.getReplacedRuns()};
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();
     to.backfill = {root.getBackfillNow(), root.getBackfillForce(),

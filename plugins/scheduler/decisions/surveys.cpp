@@ -1,11 +1,30 @@
 #include "decisions/surveys.hpp"
 
+#include <algorithm>
+
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
 namespace {
+
+bool is_recent_incident(const book& with, instant at) {
+  constexpr duration finding_ms = 3'600'000;
+  return at != 0 && with.elapsed() - at < finding_ms;
+}
+
+/// Reads only the first runs, because one decision surveys many jobs.
+bool has_overdue_run(book& with, const std::string& job) {
+  constexpr std::uint32_t max_runs = 3;
+  auto names = active_runs(with, job, max_runs);
+  if (names.size() > max_runs) names.resize(max_runs);
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    const auto* const run = readable_run(with, job, name);
+    return run != nullptr && run->overdue;
+  });
+}
 
 job_health health_of_job(book& with, const std::string& job) {
   const auto* const record = with.job(job);
@@ -23,6 +42,11 @@ job_health health_of_job(book& with, const std::string& job) {
       with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
   health.is_retention_cut_short = is_retention_cut_short(with, job);
   health.held = held_range(*trigger);
+  const auto& incidents = trigger->incidents;
+  health.is_overdue = is_recent_incident(with, incidents.overdue_at) ||
+                      (incidents.overdue_at != 0 && has_overdue_run(with, job));
+  health.is_unannounced = is_recent_incident(with, incidents.unannounced_at);
+  health.is_always_replaced = incidents.replaced_runs >= 3 && !record->paused;
   if (const auto* const dropped = with.dropped(job)) {
     for (const auto& range : dropped->ranges)
       if (!range.repeated && !range.dismissed) health.last_missed = range.noticed;

@@ -18,8 +18,11 @@ struct job_health {
   bool is_open = false;     ///< No ACL restricts reading the job.
   bool is_quota_full = false;
   bool is_retention_cut_short = false;
-  std::string path = {};  ///< The znode whose grants govern the job.
-  std::string held = {};  ///< The range of its held fire times; empty if there are none.
+  std::string path = {};    ///< The znode whose grants govern the job.
+  std::string held = {};    ///< The range of its held fire times; empty if there are none.
+  bool is_overdue = false;  ///< It has missed an SLA in the last hour, or that run is still active.
+  bool is_unannounced = false;  ///< In the last hour, a failure has not reached its `on_failure`.
+  bool is_always_replaced = false;
 };
 
 struct job_survey {

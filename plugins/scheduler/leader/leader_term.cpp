@@ -198,7 +198,9 @@ void leader_term::publish(const tally& seen) {
     fields.emplace_back("reason", entry.reason);
     troupe::sdk::log::write(troupe::sdk::log::level::warning, entry.event, fields);
     if (alerts_ != nullptr && is_alert(entry.event)) alerts_->tell(entry);
-    if (monitor_.note_event(entry.job, entry.event, term_.now())) jobs_.mark_changed(entry.job);
+    if (entry.event != "scheduler_run_failed") continue;
+    monitor_.count_failed_run(entry.job);
+    jobs_.mark_changed(entry.job);
   }
 }
 

@@ -12,6 +12,12 @@ namespace {
 
 constexpr troupe::milliseconds survey_pause{1'000}, queue_age_period{10'000};
 
+struct load_page {
+  queue_age age;
+  unmatched_jobs unmatched;
+  std::vector<blocked_head> heads;
+};
+
 std::size_t count_objects_at_limit(book& with) {
   const auto at_limit = [&](const char* kind, std::size_t limit) -> std::size_t {
     const auto parent = with.tree().node(with.paths().folder(kind));
@@ -84,17 +90,20 @@ void load_surveyor::measure_age_later() {
         "measure",
         [from = age_.after](book& with) {
           const auto age = queue_age_after(with, from);
-          return std::pair{age, find_unmatched_jobs(with, age.slow_classes)};
+          return load_page{age, find_unmatched_jobs(with, age.slow_classes),
+                           find_blocked_heads(with, age.old_heads)};
         },
-        [this](const troupe::sdk::decided<std::pair<queue_age, unmatched_jobs>>& page) {
+        [this](const troupe::sdk::decided<load_page>& page) {
           measure_age_later();
           if (page.value == nullptr) return;
-          const auto& [age, unmatched] = *page.value;
+          const auto& [age, unmatched, heads] = *page.value;
           age_ = {std::max(age_.oldest, age.oldest), age.after};
           unmatched_.insert(unmatched.begin(), unmatched.end());
+          heads_.insert(heads_.end(), heads.begin(), heads.end());
           if (!age_.after.empty()) return;
           term_.metrics.oldest.set(static_cast<double>(std::exchange(age_.oldest, 0)) / 1e3);
-          monitor_.set_unmatched(std::exchange(unmatched_, {}));
+          monitor_.set_waiting(std::exchange(unmatched_, {}), std::exchange(heads_, {}),
+                               term_.now());
         });
   });
 }

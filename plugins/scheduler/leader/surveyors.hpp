@@ -3,6 +3,7 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 #include "decisions/nodes/ready_index.hpp"
 #include "job_monitor.hpp"
@@ -40,9 +41,10 @@ private:
 
   const term_context& term_;
   job_monitor& monitor_;
-  /// Both are of the queues that the current pass has read.
+  /// These are of the queues that the current pass has read.
   queue_age age_;
   unmatched_jobs unmatched_;
+  std::vector<blocked_head> heads_;
   troupe::sdk::timer age_timer_;
 };
 

@@ -14,19 +14,30 @@
 namespace troupe::cli::doctor {
 namespace {
 
+std::string readable_headline(const finding& problem) {
+  return problem.sentences.empty() ? headline_of(problem) : problem.sentences;
+}
+
+/// The summary begins with the first finding's headline.
+std::string readable_summary(const diagnosis& result) {
+  if (result.findings.empty()) return result.summary;
+  const auto& first = result.findings.front();
+  return readable_headline(first) + result.summary.substr(headline_of(first).size());
+}
+
 std::string diagnosis_text(const diagnosis& result) {
   // A monitoring check reads the level, but a person must not take failing jobs for "OK".
   const bool needs_attention =
       result.level == severity::ok && !result.findings.empty() && ::isatty(STDOUT_FILENO) != 0;
   std::string text{needs_attention ? "attention" : name_of(result.level)};
   std::ranges::transform(text, text.begin(), ascii::to_upper);
-  text += ": " + harmless(result.summary) + "\n";
+  text += ": " + harmless(readable_summary(result)) + "\n";
   // Without findings, the summary has the level.
   if (!result.findings.empty() && !result.level_text.empty())
     text += harmless(result.level_text) + "\n";
   for (const auto& problem : result.findings) {
     text += "\n" + std::string{name_of(problem.level)} + " [" +
-            std::string{name_of(problem.source)} + "] " + harmless(headline_of(problem)) +
+            std::string{name_of(problem.source)} + "] " + harmless(readable_headline(problem)) +
             "\n  do: " + harmless(problem.advice) + "\n";
   }
   return text;

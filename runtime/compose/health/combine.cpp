@@ -55,6 +55,7 @@ findings_by_key findings_of_member(server_id member, const member_report& report
     // Several components or mounts have the same trouble.
     entry->second.level = std::max(entry->second.level, next.level);
     entry->second.message += "; " + next.message;
+    ++entry->second.more_objects;
   }
   for (const auto& component : report.components) {
     for (const auto& found : application_findings(component))

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
 #include "runtime/compose/health/judgement.hpp"
@@ -208,12 +209,24 @@ void check_application(judgement& judged, const member_report::component& compon
   }
 }
 
-std::vector<named_object> objects_of_finding(const status_values& status, const std::string& name) {
-  const auto prefix = std::string{object_fact_prefix} + name + ":";
-  std::vector<named_object> objects;
-  for (const auto& [fact, text] : status)
-    if (fact.starts_with(prefix)) objects.push_back({fact.substr(prefix.size()), text});
-  return objects;
+/// `opening` begins the sentence of an object whose recipe gives none.
+void read_objects(const status_values& status, std::string opening, ensemble_finding& found) {
+  opening.front() = ascii::to_upper(opening.front());
+  const auto stem = std::string{object_fact_prefix} + found.name;
+  const auto text_prefix = stem + ":", sentence_prefix = stem + ".sentence:";
+  auto& objects = found.objects;
+  for (const auto& [fact, text] : status) {
+    if (fact.starts_with(text_prefix))
+      objects.push_back({fact.substr(text_prefix.size()), text, opening + text + "."});
+    else if (!objects.empty() && fact.starts_with(sentence_prefix) &&
+             fact.substr(sentence_prefix.size()) == objects.back().path)
+      objects.back().sentence = text;
+  }
+  const auto omitted = std::max<std::int64_t>(
+      amount_in(status, "finding_named:" + found.name) - std::ssize(objects), 0);
+  found.is_truncated = omitted > 0;
+  found.more_objects =
+      static_cast<std::size_t>(omitted + amount_in(status, "finding_unnamed:" + found.name));
 }
 
 }  // namespace
@@ -226,15 +239,16 @@ std::vector<ensemble_finding> application_findings(const member_report::componen
   for (const auto& [fact, count] : status) {
     if (!fact.starts_with(recipe_finding_prefix) || count == "0") continue;
     const auto name = fact.substr(recipe_finding_prefix.size());
-    findings.push_back(
-        {.key = name + ":" + (mount.empty() ? component.type : mount),
-         .name = name,
-         .check = "recipe",
-         .level = severity::info,
-         .message = owner + " has " + text_in(status, "finding_subject:" + name) + ": " + count,
-         .advice = text_in(status, "finding_advice:" + name),
-         .detail = text_in(status, sdk::finding_detail_prefix + name),
-         .objects = objects_of_finding(status, name)});
+    const auto opening = owner + " has " + text_in(status, "finding_subject:" + name) + ": ";
+    findings.push_back({.key = name + ":" + (mount.empty() ? component.type : mount),
+                        .name = name,
+                        .check = "recipe",
+                        .level = severity::info,
+                        .message = opening + count,
+                        .advice = text_in(status, "finding_advice:" + name),
+                        .detail = text_in(status, sdk::finding_detail_prefix + name),
+                        .mount = mount});
+    read_objects(status, opening, findings.back());
   }
   return findings;
 }

@@ -61,9 +61,13 @@ void trouble_tally::add(const object_trouble& trouble, bool is_open, wall_time n
   next_episodes_[trouble.path] = {trouble.state, since};
   if (since != wall_time{} && now - since < trouble.grace) return;
   next_.count += trouble.count;
-  if (!is_open || next_.objects.size() == health::max_named_objects) return;
+  if (!is_open) {
+    ++next_.unnamed;
+    return;
+  }
   const auto note = trouble.note.empty() ? "" : " (" + trouble.note + ")";
-  next_.objects.push_back({trouble.path, std::string{base_name(trouble.path)} + note});
+  next_.objects.push_back(
+      {trouble.path, std::string{base_name(trouble.path)} + note, trouble.sentence});
 }
 
 void trouble_tally::end_pass() {
@@ -80,10 +84,14 @@ object_survey::object_survey(leader_context& context,
 object_survey::~object_survey() { subject_->count.set(0.0); }
 
 void object_survey::add_facts(recipe::status_facts& facts) const {
-  health::add_objects(facts, subject_->finding, tally_->last().objects);
+  health::add_objects(facts, subject_->finding, tally_->last().objects, tally_->last().unnamed);
 }
 
 }  // namespace typed
+
+milliseconds time_since_change(txn& in, const stat& node) {
+  return milliseconds{in.elapsed().ms - in.elapsed_at(node.mzxid, wall_time{node.mtime_ms}).ms};
+}
 
 void report_objects(recipe& owner, health::recipe_finding kind, object_check check,
                     std::function<znode(txn&)> parent) {

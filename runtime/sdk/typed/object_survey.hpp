@@ -1,6 +1,7 @@
 /// Repeated passes that find a recipe's objects with trouble, for `report_objects`.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -20,6 +21,7 @@ public:
   struct result {
     std::uint64_t count = 0;
     std::vector<health::named_object> objects = {};
+    std::size_t unnamed = 0;
   };
 
   void begin_pass();

@@ -473,8 +473,9 @@ class Warnings(QuotaCase):
         self.access.enable()
         wait_until(lambda: "or more: 4" in self.findings(), "the finding")
         self.assertNotIn("/over", self.findings())
-        text = ("or more: 4; /over is exceeded (100 of 10 bytes), /b is full (100 of 100 bytes), "
-                "/a (100 of 110 bytes), /c (100 of 120 bytes)")
+        text = ("The quota /over is exceeded (100 of 10 bytes). "
+                "The quota /b is full (100 of 100 bytes). "
+                "The quota /a is nearly full (100 of 110 bytes). The quota /c is nearly full")
         wait_until(lambda: text in self.access.troupe("doctor", "--ignore", "disk").stdout,
                    "the names")
 

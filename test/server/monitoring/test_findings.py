@@ -77,6 +77,11 @@ class Teams(FindingsCase):
         self.expect("scheduler_runs_failed", "2; ann-etl", ann)
         self.expect("discovery_service_down", "2; ann-web (1 unavailable)", ann)
         self.expect("discovery_service_down", ": 2", ANONYMOUS)
+        failed = self.findings(ann)["scheduler_runs_failed"]
+        self.assertEqual((failed["mount"], failed["more_objects"]), ("/troupe/tasks", 1))
+        self.assertEqual(failed["objects"], [{
+            "name": "ann-etl", "path": "/troupe/tasks/jobs/ann-etl",
+            "text": "The job ann-etl has failed."}])
         self.expect("quota_nearly_full", "/bob-data (90 of 100 bytes)")
         for member in (self.leader, self.follower):
             for path in ("/health", "/health/ready", "/metrics"):
@@ -98,13 +103,14 @@ class Teams(FindingsCase):
 
     def check_doctor(self):
         words = ["doctor", "--ignore", "disk"]
-        self.assertRegex(self.access.troupe(*words).stdout, "(?s)^OK: .*ann-etl, bob-etl")
+        self.assertRegex(self.access.troupe(*words).stdout,
+                         "(?s)^OK: .*The job ann-etl has failed. The job bob-etl has failed.")
         screen, terminal = pty.openpty()
         self.addCleanup(os.close, screen)
         self.addCleanup(os.close, terminal)
         subprocess.run([servers.troupe_program(), *words], stdout=terminal, check=True, timeout=30,
                        env=environment(self.access.variables()))
-        self.assertRegex(os.read(screen, 4096), b"^ATTENTION: ")
+        self.assertRegex(os.read(screen, 4096), rb"^\S*ATTENTION\S*: ")
 
     def check_failed_member(self):
         self.ensemble.end(self.third)
@@ -114,7 +120,66 @@ class Teams(FindingsCase):
         self.assertNotIn("link_down", findings)
 
 
+class Jobs(FindingsCase):
+
+    def test_a_cancelled_run_leaves_a_job_failing(self):
+        self.start()
+        self.run_job("etl")
+        with self.access.background("worker", "--shell") as worker:
+            self.expect("scheduler_runs_failed", "1; etl")
+            worker.terminate()
+            worker.wait()
+        self.access.troupe("tasks", "run", "etl", "--key", "second")
+        self.access.troupe("tasks", "cancel", "etl", "k-second")
+        self.assertIn("failing", self.access.troupe("tasks", "jobs").stdout)
+
+    def test_replaced_and_overdue_runs_outlast_a_leader(self):
+        self.start()
+        self.run_job("late", sla_ms=100)
+        self.run_job("slow", schedule="@every 1s", overlap="replace")
+        self.expect("scheduler_sla_missed", "1; late")
+        self.ensemble.end(self.leader)
+        wait_until(lambda: "voter_missing" in str(
+            self.access.api(member=self.follower).page("/health").json), "a new leader", 40, 0.1)
+        wait_until(self.access.api(member=self.follower).serves, "the API")
+        self.expect("scheduler_sla_missed", "1; late")
+        self.expect("scheduler_runs_replaced", "1; slow")
+
+
 class Waits(FindingsCase):
+
+    def restart_later(self, clocks, seconds):
+        self.ensemble.wait_until_durable()
+        for member in self.ensemble.running:
+            self.ensemble.end(member)
+        clocks.set(seconds, *self.ensemble.members)  # A downtime counts as elapsed time.
+        self.start()
+
+    def test_work_behind_a_worker_or_consumer_that_hangs(self):
+        clocks = Clocks(self.ensemble)
+        self.start()
+        self.call("queues", "put", queue="ordered", messages=[{"data": "x", "group": "g"}] * 2)
+        self.call("queues", "take", queue="ordered", visibility_ms=3_600_000)
+        self.call("topics", "publish", topic="orders", messages=[{"data": "x"}])
+        for group, offset in (("billing", 0), ("current", 1)):
+            self.call("topics", "seek", topic="orders", group=group, to=str(offset))
+        self.call("triggers", "define", name="full", path="/a", queue="full", max_attempts=0)
+        self.access.troupe("create", "/troupe/queues/full")
+        self.access.troupe("quota-set", "/troupe/queues/full", "--hard-bytes", "1")
+        self.access.troupe("create", "/a")
+        # This worker has one slot, and never reports.
+        self.run_job("hung")
+        session = self.access.api().session(40_000)
+        session.put("/tree/troupe/tasks/workers/w?ephemeral", b"slots: 1").ok()
+        wait_until(lambda: "hung" in self.access.troupe(
+            "ls", "/troupe/tasks/inbox/w", code=None).stdout, "the assignment", poll_s=0.1)
+        self.run_job("etl")
+        self.restart_later(clocks, 1200)
+
+        self.expect("queue_unconsumed", "1; ordered (1 blocked)")
+        self.expect("topic_groups_stalled", "1; orders (billing)")
+        self.expect("trigger_backlog", "1; full (1 pending event)")
+        self.expect("scheduler_tasks_stalled", "1; etl (no slot is free)")
 
     def test_work_that_has_waited_for_twenty_minutes(self):
         clocks = Clocks(self.ensemble)
@@ -130,14 +195,10 @@ class Waits(FindingsCase):
         for member in ("ann", "bob"):
             session = self.access.api().session(40_000)
             session.call("groups", "join", group="crawlers", member=member).ok()
-        self.ensemble.wait_until_durable()
-        for member in self.ensemble.running:
-            self.ensemble.end(member)
-        clocks.set(1200, *self.ensemble.members)  # A downtime counts as elapsed time.
-        self.start()
+        self.restart_later(clocks, 1200)
 
         self.expect("group_partitions_unreleased", "1; crawlers (ann holds partition 1)")
-        self.expect("queue_unconsumed", "1; mail (2 ready)")
+        self.expect("queue_unconsumed", "2; busy (1 ready), mail (2 ready)")
         self.expect("discovery_service_down", "1; web (no instances)")
         self.expect("scheduler_no_worker", "1; etl (there is no worker: a task with a command "
                                            "needs `troupe worker --shell`)")
@@ -146,7 +207,8 @@ class Waits(FindingsCase):
         self.expect("discovery_service_down", ": 1")
 
         self.call("groups", "remove", group="crawlers", member="ann")
-        self.call("queues", "take", queue="mail")
+        for queue in ("mail", "busy"):
+            self.call("queues", "take", queue=queue)
         self.register("web")
         self.access.troupe("tasks", "pause", "etl")
         wait_until(lambda: [name for name, found in self.findings().items()

@@ -49,6 +49,14 @@ struct unconfirmed_stop {
   bool operator==(const unconfirmed_stop&) const = default;
 };
 
+/// The events behind a job's findings, which must outlast a leader. The times are elapsed time.
+struct job_incidents {
+  instant overdue_at = 0;  ///< When a run or task last missed its SLA.
+  instant unannounced_at = 0;  ///< When a failure last did not reach its `on_failure`.
+  std::uint32_t replaced_runs = 0;  ///< Since a run last succeeded or failed.
+  bool operator==(const job_incidents&) const = default;
+};
+
 /// triggers/<job>: when it is due, and which of its runs are not over.
 struct trigger_record {
   instant last = 0;                 ///< the newest instant that was dealt with
@@ -78,6 +86,7 @@ struct trigger_record {
   /// The active runs that are in the job's index, and not in `active`. They need level 6.
   std::uint32_t indexed_executing = 0, indexed_waiting = 0;
   std::vector<unconfirmed_stop> stops = {};  ///< Only in the parent znode.
+  job_incidents incidents = {};
 
   [[nodiscard]] std::size_t active_count() const noexcept {
     return active.size() + indexed_executing + indexed_waiting;

@@ -161,6 +161,8 @@ queue_age queue_age_after(book& with, std::string_view after) {
       oldest = std::max(oldest, with.elapsed() - head.since);
     found.oldest = std::max(found.oldest, oldest);
     if (oldest >= slow_class_ms) found.slow_classes.push_back(one.path);
+    if (!one.first.empty() && with.elapsed() - one.first.front().since >= 5 * slow_class_ms)
+      found.old_heads[one.path] = one.first.front().entry;
     found.after = *name;
   }
   found.after.clear();

@@ -1,6 +1,7 @@
 /// The index of tasks that may be given to workers.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,8 @@ struct queue_age {
   duration oldest = 0;  ///< since this one was READY
   std::string after;    ///< the last class that was looked at; empty: there are no more
   std::vector<std::string> slow_classes = {};  ///< Paths of those with a wait of a minute or more.
+  /// By the path of a class, the entry of its next task, if that has waited for five minutes.
+  std::map<std::string, std::string> old_heads = {};
 };
 queue_age queue_age_after(book& with, std::string_view after);
 

@@ -61,6 +61,7 @@ bool replace_runs(book& with, const std::string& job) {
       return true;
     // The bytes that a cancellation writes are not known in advance.
     if (!fits_decision(with, run->tasks, most_copied / 8)) return false;
+    ++trigger_of(with, job).incidents.replaced_runs;
     cancel_run(with, job, name, reason::run_replaced);
     return !is_stopping(with, job, name);
   });

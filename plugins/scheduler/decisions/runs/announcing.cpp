@@ -166,6 +166,7 @@ void create_action_node(book& with, const std::string& path, troupe::blob data) 
 void note_unannounced(book& with, const std::string& job, const std::string& run,
                       std::string reason) {
   ++with.seen.unannounced;
+  if (auto* trigger = with.trigger(job)) trigger->incidents.unannounced_at = with.elapsed();
   with.seen.notices.push_back({"scheduler_failure_not_announced", job, run, "", std::move(reason)});
 }
 

@@ -13,8 +13,14 @@ namespace {
 /// Keeps the job's health in its trigger's record, which outlasts the history.
 void note_job_outcome(trigger_record& trigger, const std::string& name, const run_record& run) {
   if (run.state == run_state::succeeded) trigger.last_success = run.ended;
+  if (run.state != run_state::cancelled) trigger.incidents.replaced_runs = 0;
   // A run from a clock that was ahead must not hide the runs that came after it.
   if (run.begun < trigger.newest_begun && trigger.newest_begun <= run.ended) return;
+  // A cancelled run does not show whether the job works.
+  if (run.state == run_state::cancelled) {
+    if (!trigger.failing) trigger.newest_finished = name;
+    return;
+  }
   trigger.newest_finished = name;
   trigger.newest_begun = run.begun;
   trigger.failing = run.state == run_state::failed;

@@ -32,6 +32,11 @@ std::optional<instant> late_at(book& with, const std::string& job, const std::st
   return at;
 }
 
+void note_overdue(book& with, const task_name& name, const std::string& reason) {
+  if (auto* trigger = with.trigger(name.job)) trigger->incidents.overdue_at = with.elapsed();
+  with.seen.notices.push_back({"scheduler_overdue", name.job, name.run, name.task, reason});
+}
+
 }  // namespace
 
 void arm_promise(book& with, const std::string& job, const std::string& run, run_record& record) {
@@ -48,7 +53,7 @@ void check_promise(book& with, const std::string& job, const std::string& run, r
   const auto why = "the run has missed its SLA at " + run_of(*at + with.clock_offset()) + "; " +
                    std::to_string(record.over) + " of " + std::to_string(record.tasks) +
                    " tasks have ended; see `troupe tasks explain " + job + " " + run + "`";
-  with.seen.notices.push_back({"scheduler_overdue", job, run, "", why});
+  note_overdue(with, {job, run, ""}, why);
 }
 
 void check_promise(book& with, const task_name& name, task_record& task) {
@@ -60,7 +65,7 @@ void check_promise(book& with, const task_name& name, task_record& task) {
              std::string{to_string(task.state)};
   if (is_held(task.state)) why += " on " + task.attempts.back().worker;
   why += "; see `troupe tasks explain " + name.job + " " + name.run + "`";
-  with.seen.notices.push_back({"scheduler_overdue", name.job, name.run, name.task, why});
+  note_overdue(with, name, why);
 }
 
 }  // namespace scheduler

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/workers/roster.hpp"
 
@@ -63,6 +64,22 @@ unmatched_jobs find_unmatched_jobs(book& with, const std::vector<std::string>& c
       if (job != nullptr && !job->paused) found.emplace(kind.job, reason);
     } catch (const troupe::decision_refused&) {
       continue;  // A corrupt record is quarantined, which is a finding of its own.
+    }
+  }
+  return found;
+}
+
+std::vector<blocked_head> find_blocked_heads(book& with,
+                                             const std::map<std::string, std::string>& old_heads) {
+  std::vector<blocked_head> found;
+  for (const auto& [path, entry] : old_heads) {
+    try {
+      const auto kind = look_into(with, path).what;
+      const auto* const job = with.job(kind.job);
+      if (job != nullptr && !job->paused && !all_are_paused(with))
+        found.push_back({entry, kind.job, kind.obstacle});
+    } catch (const troupe::decision_refused&) {
+      continue;  // The quarantine is a finding of its own.
     }
   }
   return found;

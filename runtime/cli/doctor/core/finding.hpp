@@ -66,6 +66,7 @@ struct finding {
   std::string advice;
   bool needs_restart = false;  ///< The advice may restart a member that works.
   std::string name = {};       ///< As in `/health`. Empty if the name of the check says it all.
+  std::string sentences = {};  ///< About its objects. The text shows them instead of `message`.
 };
 
 }  // namespace troupe::cli::doctor

@@ -30,6 +30,26 @@ finding finding_about(server_id reporter, health::finding found) {
           std::move(found.name)};
 }
 
+std::string object_sentences(const health::ensemble_finding& found) {
+  constexpr std::size_t max_sentences = 5;
+  const auto shown = std::min(found.objects.size(), max_sentences);
+  std::string text;
+  for (std::size_t i = 0; i < shown; ++i)
+    text += (i == 0 ? "" : " ") + found.objects[i].sentence;
+  const auto rest = found.objects.size() - shown + found.more_objects;
+  return shown == 0 || rest == 0 ? text : text + " And " + std::to_string(rest) + " more.";
+}
+
+/// Returns an empty text unless `wanted` is a recipe's finding that names objects.
+std::string sentences_in(const member_report& report, const health::finding& wanted) {
+  for (const auto& component : report.components) {
+    for (const auto& found : health::application_findings(component))
+      if (found.name == wanted.name && found.message == wanted.message)
+        return object_sentences(found);
+  }
+  return {};
+}
+
 /// The verdict takes a missing fact for no trouble, but doctor says what it could not check.
 void add_gaps(const member_state& member, std::vector<finding>& findings) {
   const auto add = [&](check source, const char* message, const char* advice) {
@@ -68,13 +88,14 @@ std::optional<bool> quorum_shares_skew(const ensemble_state& state, int directio
 
 void check_report(const ensemble_state& state, const member_state& member,
                   std::vector<finding>& findings) {
-  auto verdict = health::judge(
+  const auto verdict = health::judge(
       *member.report,
       {.has_access_control = state.asked && state.asked->has_access_control,
        .quorum_shares_skew = quorum_shares_skew(state, health::skew_direction(*member.report))});
-  for (auto& found : verdict.findings) {
-    if (std::ranges::count(compared_findings, std::string_view{found.name}) == 0)
-      findings.push_back(finding_about(member.id, std::move(found)));
+  for (const auto& found : verdict.findings) {
+    if (std::ranges::count(compared_findings, std::string_view{found.name}) > 0) continue;
+    findings.push_back(finding_about(member.id, found));
+    findings.back().sentences = sentences_in(*member.report, found);
   }
   add_gaps(member, findings);
 }

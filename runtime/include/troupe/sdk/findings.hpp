@@ -21,6 +21,8 @@ struct object_trouble {
   /// leader finds at its start counts at once, so that an election ends no finding.
   milliseconds grace{0};
   std::string state = {};
+  /// For the console, `troupe doctor` and chats, such as "The queue mail has 3 dead letters."
+  std::string sentence = {};
 };
 using object_check = std::function<std::optional<object_trouble>(txn&, const std::string& child)>;
 
@@ -28,6 +30,9 @@ using object_check = std::function<std::optional<object_trouble>(txn&, const std
 /// leader checks all children every few seconds. A caller sees the names that it may read.
 void report_objects(recipe& owner, health::recipe_finding kind, object_check check,
                     std::function<znode(txn&)> parent = {});
+
+/// Returns the elapsed time since a znode was created or last changed.
+milliseconds time_since_change(txn& in, const stat& node);
 
 /// Gets the findings of all members, the most severe first. `then` runs within three seconds on the
 /// recipe's thread, unless this server stops leading. A new leader's recipes need several seconds
