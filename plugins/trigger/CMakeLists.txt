@@ -15,7 +15,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "triggers: { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }"
   SOURCES announcements.cpp capture.cpp component.cpp dispatcher.cpp finding_relay.cpp methods.cpp
           owner_survey.cpp ownership.cpp proxy_client.cpp receiver_tester.cpp receivers.cpp rule.cpp
-          webhook.cpp webhook_signer.cpp ${parser_sources}
+          webhook.cpp webhook_signer.cpp core/receiver_queue.cpp ${parser_sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::triggers
   LIBRARIES nlohmann_json::nlohmann_json OpenSSL::Crypto
@@ -26,7 +26,7 @@ troupe_add_plugin(
 
 # The simulated servers load the recipes that actions use.
 if(TARGET plugin_trigger_tests AND TARGET plugin_queue AND TARGET plugin_topic)
-  target_sources(plugin_trigger_tests PRIVATE test/trigger_test.cpp)
+  target_sources(plugin_trigger_tests PRIVATE test/alerting_test.cpp test/trigger_test.cpp)
   target_compile_definitions(plugin_trigger_tests PRIVATE "QUEUE_PLUGIN=\"$<TARGET_FILE:plugin_queue>\""
                                                           "TOPIC_PLUGIN=\"$<TARGET_FILE:plugin_topic>\"")
   target_compile_definitions(plugin_trigger_tests

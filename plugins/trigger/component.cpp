@@ -149,19 +149,50 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .loops = events("loop")});
 }
 
-/// `judge` returns the trouble of a rule, or an empty text.
+using rule_trouble = std::optional<sdk::object_trouble>;
+
+/// The sentence that `judge` returns completes "The rule NAME".
 template <class Judge>
 void report_rules(sdk::recipe& recipe, troupe::health::recipe_finding kind, Judge judge) {
-  sdk::report_objects(
-      recipe, std::move(kind),
-      [judge](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
-        const auto checked = find_rule(txn, name);
-        const auto note = checked ? judge(txn, *checked) : std::string{};
-        if (note.empty()) return std::nullopt;
-        const bool has_job = checked->announces && checked->path != "/";
-        return sdk::object_trouble{.note = has_job ? "on_failure: " + note : note,
-                                   .path = has_job ? checked->path : ""};
-      });
+  sdk::report_objects(recipe, std::move(kind),
+                      [judge](sdk::txn& txn, const std::string& name) -> rule_trouble {
+                        const auto checked = find_rule(txn, name);
+                        if (!checked) return std::nullopt;
+                        auto trouble = judge(txn, *checked);
+                        if (!trouble) return std::nullopt;
+                        auto subject = "The rule " + name;
+                        if (checked->announces && checked->path != "/") {
+                          subject = "The on_failure of the job " +
+                                    checked->path.substr(checked->path.rfind('/') + 1);
+                          trouble->note.insert(0, "on_failure: ");
+                          trouble->path = checked->path;
+                        }
+                        trouble->sentence = subject + " " + trouble->sentence + ".";
+                        return trouble;
+                      });
+}
+
+rule_trouble failing_action(sdk::txn& /*txn*/, const rule& of) {
+  if (of.attempts < 3 || !of.paused.empty()) return std::nullopt;
+  const auto note = std::to_string(of.attempts) + " failed attempts";
+  return sdk::object_trouble{.note = note, .sentence = "keeps failing (" + note + ")"};
+}
+
+rule_trouble undelivered_events(sdk::txn& txn, const rule& of) {
+  const std::uint64_t count = txn.child_count(dead_letters(txn, of));
+  if (count == 0) return std::nullopt;
+  const auto note = troupe::health::quantity(count, "dead letter");
+  return sdk::object_trouble{.note = note, .count = count, .sentence = "has " + note};
+}
+
+rule_trouble old_backlog(sdk::txn& txn, const rule& of) {
+  const auto pending = pending_events(txn, of);
+  const auto ids = txn.children(pending, 1);
+  const auto oldest = ids.empty() ? std::nullopt : txn.find(pending / ids.front());
+  if (!oldest || sdk::time_since_change(txn, oldest->stat) < 5min) return std::nullopt;
+  const auto note = troupe::health::quantity(txn.child_count(pending), "pending event");
+  return sdk::object_trouble{.note = note,
+                             .sentence = "is more than five minutes behind, with " + note};
 }
 
 std::string pause_reason(const sdk::txn& txn, const settings& options, const rule& of) {
@@ -171,18 +202,31 @@ std::string pause_reason(const sdk::txn& txn, const settings& options, const rul
 }
 
 void report_stuck_rules(sdk::recipe& recipe, const shared_settings& options) {
-  report_rules(
-      recipe,
-      {"trigger_rules_paused", "paused rules",
-       "run `troupe trigger list`; define or apply a rule or job again if its token is "
-       "revoked, and resume the others"},
-      [options](sdk::txn& txn, const rule& of) { return pause_reason(txn, *options, of); });
+  report_rules(recipe,
+               {"trigger_rules_paused", "paused rules",
+                "run `troupe trigger list`; define or apply a rule or job again if its token is "
+                "revoked, and resume the others"},
+               [options](sdk::txn& txn, const rule& of) -> rule_trouble {
+                 const auto reason = pause_reason(txn, *options, of);
+                 if (reason.empty()) return std::nullopt;
+                 return sdk::object_trouble{.note = reason,
+                                            .sentence = "is paused (" + reason + ")"};
+               });
   report_rules(recipe,
                {"trigger_actions_failing", "rules whose action keeps failing",
                 "`troupe trigger list` names them, and `troupe trigger show RULE` has the error"},
-               [](sdk::txn&, const rule& of) {
-                 const bool keeps_failing = of.attempts >= 3 && of.paused.empty();
-                 return keeps_failing ? std::to_string(of.attempts) + " failed attempts" : "";
+               failing_action);
+  report_rules(recipe,
+               {"trigger_dead_letters", "undelivered events",
+                "run `troupe trigger dead-letters`, repair the receiver, and redrive them"},
+               undelivered_events);
+  report_rules(recipe,
+               {"trigger_backlog", "rules with a backlog of events",
+                "run `troupe trigger list` and `troupe trigger show RULE`. Repair the receiver or "
+                "raise its rate limit, or purge the rule"},
+               [options](sdk::txn& txn, const rule& of) {
+                 return pause_reason(txn, *options, of).empty() ? old_backlog(txn, of)
+                                                                : std::nullopt;
                });
 }
 
@@ -216,10 +260,6 @@ void define(sdk::recipe& recipe) {
   auto& metrics = recipe.metrics();
   const auto dead =
       metrics.gauge("trigger_dead_letters", "Events whose action has failed max_attempts times.");
-  recipe.report_finding(
-      {"trigger_dead_letters", "undelivered events",
-       "run `troupe trigger dead-letters`, repair the receiver, and redrive them"},
-      dead);
   recipe.measure({metrics.gauge("trigger_pending_events", "Events that wait for their action."),
                   dead, metrics.gauge("trigger_paused_rules", "Rules that are paused.")},
                  [options](sdk::txn& txn, const std::string& name, std::span<double> values) {

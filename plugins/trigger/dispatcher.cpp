@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/check.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "announcements.hpp"
@@ -83,6 +84,28 @@ void fail(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& ev
       failure.retry_after.count() == 0 ? 0 : txn.elapsed().ms + failure.retry_after.count();
 }
 
+/// For a refusal that costs no attempt. The stored pause also holds for the next leader.
+void postpone(sdk::txn& txn, const settings& options, rule& of, const action_outcome& refusal) {
+  of.last_error = refusal.error.substr(0, max_error_bytes);
+  of.retry_at_ms = txn.elapsed().ms + refusal.retry_after.count();
+  txn.count(options.failed);
+}
+
+/// Takes the first of `ids`, and for a chat's summary those after it that the owner may read.
+void read_outgoing(sdk::txn& txn, const settings& options, const rule& of,
+                   const std::vector<std::string>& ids, dispatcher::step& found) {
+  found.is_named = of.kind == action::receiver;
+  found.is_retry = of.attempts > 0;
+  found.webhook = of.target;
+  for (const auto& id : ids) {
+    const auto event = txn.find(pending_events(txn, of) / id).value().data;
+    if (!found.events.empty() && !event_objection(txn, of, event.view()).empty()) return;
+    found.events.push_back({of.name, id, std::string{event.view()}});
+    if (!found.is_named || found.is_retry || options.format_of(of.target) == body_format::json)
+      return;
+  }
+}
+
 /// Fills `found` as it goes, so that a refusal can be charged to its event.
 void act(sdk::txn& txn, const settings& options, const std::string& name, std::size_t batch,
          dispatcher::step& found) {
@@ -103,7 +126,8 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     return;
   }
   const auto minute = acting->minute_start_ms;
-  for (const auto& id : txn.children(pending, std::min(batch, allowance(txn, options, *acting)))) {
+  const auto ids = txn.children(pending, std::min(batch, allowance(txn, options, *acting)));
+  for (const auto& id : ids) {
     const auto event = txn.find(pending / id).value().data;
     if (objection.empty()) objection = event_objection(txn, *acting, event.view());
     if (!objection.empty()) {
@@ -116,9 +140,7 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     }
     if (found.event_id.empty()) found.event_id = id;
     if (is_posted(acting->kind)) {
-      found.is_named = acting->kind == action::receiver;
-      found.webhook = acting->target;
-      found.event = event.view();
+      read_outgoing(txn, options, *acting, ids, found);
       if (acting->minute_start_ms == minute) return;
       break;
     }
@@ -129,6 +151,21 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     complete(txn, options, *acting, pending / id);
   }
   save_rule(txn, *acting);
+}
+
+/// `batches` has the rules, each with its maximum number of events.
+std::vector<dispatcher::outgoing_event>
+events_for(sdk::txn& txn, const settings& options, const std::string& receiver,
+           const std::vector<std::pair<std::string, std::size_t>>& batches) {
+  std::vector<dispatcher::outgoing_event> events;
+  for (const auto& [name, batch] : batches) {
+    const auto current = find_rule(txn, name);
+    if (!current || current->kind != action::receiver || current->target != receiver) continue;
+    dispatcher::step found;
+    act(txn, options, name, batch, found);
+    events.insert(events.end(), found.events.begin(), found.events.end());
+  }
+  return events;
 }
 
 }  // namespace
@@ -194,8 +231,11 @@ void dispatcher::start(const std::string& name) {
 
 void dispatcher::stepped(const std::string& name, const step& found, error_code error,
                          const std::string& why) {
-  if (error == error_code::ok && !found.webhook.empty()) return call_webhook(name, found);
+  TROUPE_CHECK(lanes_.at(name).busy, "a transaction ends in an idle lane");
+  const bool posts = error == error_code::ok && !found.webhook.empty();
+  if (posts && !found.is_named) return call_webhook(name, found);
   start_queued();  // This lane may have left the queue for a call that it no longer needs.
+  if (posts) return wait_for_receiver(name, found);
   auto& running = lanes_.at(name);
   if (error != error_code::ok) {
     // Only the refusal of a single action shows which event has caused it.
@@ -203,30 +243,30 @@ void dispatcher::stepped(const std::string& name, const step& found, error_code 
     // A receiver's quarantine is no fault of the event, so it uses up no attempt.
     if (sdk::is_temporary(error) || error == error_code::quarantined || found.event_id.empty())
       return start_later(name, busy_pause);
-    return record(name, found.event_id, {why.empty() ? std::string{to_string(error)} : why});
+    return record(name, {found.event_id}, {why.empty() ? std::string{to_string(error)} : why});
   }
-  running.busy = false;
   if (!found.event_id.empty()) running.batch = std::min(2 * running.batch, max_actions_at_once);
   if (running.again || !found.event_id.empty())
-    start(name);
+    restart(name);
   else if (found.retry_in.count() > 0)
     start_later(name, found.retry_in);
   else if (!found.rule_exists)
     lanes_.erase(name);
+  else
+    release(name);
 }
 
 void dispatcher::call_webhook(const std::string& name, const step& found) {
   const bool is_limited = name.starts_with(announcement_prefix);
   if (is_limited && announcing_calls_ >= max_announcing_calls) return queued_.push_back(name);
   if (is_limited) ++announcing_calls_;
-  auto posted = found.is_named
-                    ? webhooks_.post_to_receiver(found.webhook, found.event_id, found.event)
-                    : webhooks_.post(found.webhook, found.event_id, found.event);
+  TROUPE_CHECK(found.events.size() == 1, "a webhook gets other than one event");
   lanes_.at(name).call =
-      posted
+      webhooks_.post(found.webhook, found.event_id, found.events.front().json)
           .then([this, name, is_limited, id = found.event_id](const action_outcome& result) {
+            TROUPE_CHECK(!is_limited || announcing_calls_ > 0, "a call of a webhook ends twice");
             if (is_limited) --announcing_calls_;
-            record(name, id, result);
+            record(name, {id}, result);
             start_queued();
           })
           .eagerlyEvaluate(nullptr);
@@ -236,37 +276,137 @@ void dispatcher::start_queued() {
   if (queued_.empty() || announcing_calls_ >= max_announcing_calls) return;
   const auto name = std::move(queued_.front());
   queued_.pop_front();
-  lanes_.at(name).busy = false;
-  start(name);
+  restart(name);
 }
 
-void dispatcher::record(const std::string& name, const std::string& event_id,
-                        const action_outcome& result) {
+void dispatcher::wait_for_receiver(const std::string& name, const step& found) {
+  const bool can_share = options_->format_of(found.webhook) != body_format::json &&
+                         !found.is_retry && !lanes_.at(name).posts_alone;
+  outboxes_[found.webhook].queue.add(name, can_share);
+  release(name);
+  serve_receiver(found.webhook);
+  // The change may have given the rule another action.
+  if (lanes_.at(name).again) start(name);
+}
+
+void dispatcher::serve_receiver(const std::string& receiver) {
+  auto& [queue, pause] = outboxes_.at(receiver);
+  const auto now_ms = context_.elapsed_now().ms;
+  const auto is_idle = [this](const std::string& name) { return !lanes_[name].busy; };
+  for (auto names = queue.take(now_ms, is_idle); !names.empty();
+       names = queue.take(now_ms, is_idle))
+    collect(receiver, names);
+  if (const milliseconds delay{queue.pause_ms(now_ms)}; delay.count() > 0)
+    pause = context_.start_timer(delay, [this, receiver] { serve_receiver(receiver); });
+}
+
+void dispatcher::collect(const std::string& receiver, const std::vector<std::string>& names) {
+  const auto share = std::max<std::size_t>(max_actions_at_once / names.size(), 1);
+  std::vector<std::pair<std::string, std::size_t>> batches;
+  for (const auto& name : names) {
+    auto& taken = lanes_.at(name);
+    TROUPE_CHECK(!taken.busy, "a rule would have two actions in flight");
+    taken.busy = true;
+    batches.emplace_back(name, taken.posts_alone ? 1 : share);
+  }
+  const auto events = std::make_shared<std::vector<outgoing_event>>();
+  context_.decide(
+      "collect events",
+      [options = options_, receiver, batches, events](sdk::txn& txn) {
+        *events = events_for(txn, *options, receiver, batches);
+      },
+      [this, receiver, names, events](error_code error, const std::string&) {
+        if (error == error_code::ok && !events->empty())
+          return call_receiver(receiver, names, *events);
+        outboxes_.at(receiver).queue.finish(false);
+        for (const auto& name : names)
+          start_later(name, busy_pause);
+        serve_receiver(receiver);
+      });
+}
+
+void dispatcher::call_receiver(const std::string& receiver, const std::vector<std::string>& names,
+                               const std::vector<outgoing_event>& events) {
+  std::vector<std::string> texts;
+  texts.reserve(events.size());
+  for (const auto& event : events)
+    texts.push_back(event.json);
+  const auto summary = summarize(options_->format_of(receiver), texts);
+  ids_by_rule sent;
+  std::string id;
+  for (std::size_t i = 0; i < summary.events; ++i) {
+    sent[events[i].rule].push_back(events[i].id);
+    id = i == 0 ? events[i].id : sdk::hashed_name(id + events[i].id);
+  }
+  lanes_.at(events.front().rule).call =
+      webhooks_.post_to_receiver(receiver, id, summary.body)
+          .then([this, receiver, sent](const action_outcome& result) {
+            receiver_answered(receiver, sent, result);
+          })
+          .eagerlyEvaluate(nullptr);
+  for (const auto& name : names)
+    if (!sent.contains(name)) restart(name);
+}
+
+void dispatcher::receiver_answered(const std::string& receiver, const ids_by_rule& sent,
+                                   const action_outcome& result) {
+  auto& queue = outboxes_.at(receiver).queue;
+  const bool is_summary = sent.size() > 1 || sent.begin()->second.size() > 1;
+  // Only the failure of a single event shows which one has caused it.
+  bool costs_attempt = !is_summary;
+  if (result.is_rate_limited)
+    costs_attempt = queue.finish_limited(context_.elapsed_now().ms, result.retry_after.count());
+  else
+    queue.finish(result.error.empty());
+  for (const auto& [name, ids] : sent) {
+    if (!result.is_rate_limited) lanes_.at(name).posts_alone = is_summary && !result.error.empty();
+    record(name, ids, result, costs_attempt);
+  }
+  serve_receiver(receiver);
+}
+
+void dispatcher::record(const std::string& name, const std::vector<std::string>& ids,
+                        const action_outcome& result, bool costs_attempt) {
+  TROUPE_CHECK(lanes_.at(name).busy, "an action ends in an idle lane");
+  TROUPE_CHECK(!ids.empty() && std::ranges::is_sorted(ids), "a rule's events are out of order");
   context_.decide(
       "record action",
-      [options = options_, name, event_id, result](sdk::txn& txn) {
+      [options = options_, name, ids, result, costs_attempt](sdk::txn& txn) {
         auto acted = find_rule(txn, name);
         if (!acted) return;
-        const auto event = pending_events(txn, *acted) / event_id;
-        if (!txn.find(event)) return;
-        if (result.error.empty())
-          complete(txn, *options, *acted, event);
-        else
-          fail(txn, *options, *acted, event, result);
+        const auto pending = pending_events(txn, *acted);
+        if (!txn.find(pending / ids.front())) return;
+        if (result.error.empty()) {
+          for (const auto& id : ids)
+            complete(txn, *options, *acted, pending / id);
+        } else if (costs_attempt) {
+          fail(txn, *options, *acted, pending / ids.front(), result);
+        } else {
+          postpone(txn, *options, *acted, result);
+        }
         save_rule(txn, *acted);
       },
       [this, name](error_code outcome, const std::string&) {
         // While nothing can be written, the webhook is called again at the pace of a failure.
         if (outcome != error_code::ok) return start_later(name, options_->retry_delay);
-        lanes_.at(name).busy = false;
-        start(name);
+        restart(name);
       });
 }
 
+void dispatcher::release(const std::string& name) {
+  auto& ended = lanes_.at(name);
+  TROUPE_CHECK(ended.busy, "a lane's action ends twice");
+  ended.busy = false;
+}
+
+void dispatcher::restart(const std::string& name) {
+  release(name);
+  start(name);
+}
+
 void dispatcher::start_later(const std::string& name, milliseconds delay) {
-  auto& waiting = lanes_.at(name);
-  waiting.busy = false;
-  waiting.retry = context_.start_timer(delay, [this, name] { start(name); });
+  release(name);
+  lanes_.at(name).retry = context_.start_timer(delay, [this, name] { start(name); });
 }
 
 }  // namespace triggers

@@ -5,9 +5,11 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <troupe/sdk/leader_task.hpp>
 
+#include "core/receiver_queue.hpp"
 #include "settings.hpp"
 #include "webhook.hpp"
 
@@ -15,7 +17,8 @@ namespace triggers {
 
 /// Each rule has a lane, which handles the rule's events in order, so a slow webhook delays no
 /// other rule. An action inside Troupe is one transaction with the removal of its event. A webhook
-/// is called before that removal, and so may be called again by the next leader.
+/// is called before that removal, and so may be called again by the next leader. A rule with
+/// a named receiver waits for its turn there, and its events and access are then read again.
 class dispatcher final : public sdk::leader_task {
 public:
   dispatcher(sdk::leader_context& context, shared_settings options, const std::string& mount);
@@ -24,23 +27,35 @@ public:
 
   void changed(const sdk::recipe_change& change) override;
 
+  struct outgoing_event {
+    std::string rule, id, json;
+  };
   /// What a lane's transaction has found.
   struct step {
     bool rule_exists = false;
-    std::string event_id;        ///< Of the first event whose action was begun; empty if none was.
-    std::string webhook, event;  ///< Set if a webhook is to be called.
-    bool is_named = false;       ///< `webhook` is a receiver's name, and not a URL.
+    std::string event_id;  ///< Of the first event whose action was begun; empty if none was.
+    std::string webhook;   ///< Set if a webhook is to be called.
+    std::vector<outgoing_event> events;  ///< For the webhook.
+    bool is_retry = false;               ///< The first event has failed before.
+    bool is_named = false;               ///< `webhook` is a receiver's name, and not a URL.
     troupe::milliseconds retry_in{0};
   };
 
 private:
   struct lane {
-    bool busy = false;   ///< A transaction or a webhook is in flight.
-    bool again = false;  ///< The rule or its events have changed meanwhile.
+    bool busy = false;         ///< A transaction or a webhook is in flight.
+    bool again = false;        ///< The rule or its events have changed meanwhile.
+    bool posts_alone = false;  ///< A summary has failed, perhaps because of its first event.
     std::size_t batch = 1;
     sdk::timer retry;
     kj::Promise<void> call = nullptr;
   };
+
+  struct outbox {
+    receiver_queue queue;
+    sdk::timer pause;
+  };
+  using ids_by_rule = std::map<std::string, std::vector<std::string>>;
 
   /// Starts the lanes of the rules, and of the announcing rules whose names follow `after`.
   void find_rules(const std::string& after);
@@ -50,7 +65,21 @@ private:
   /// Queues an announcing rule instead, if too many of those are calling their webhooks.
   void call_webhook(const std::string& name, const step& found);
   void start_queued();
-  void record(const std::string& name, const std::string& event_id, const action_outcome& result);
+  void wait_for_receiver(const std::string& name, const step& found);
+  /// Begins all requests that the receiver's queue allows now.
+  void serve_receiver(const std::string& receiver);
+  void collect(const std::string& receiver, const std::vector<std::string>& names);
+  /// Posts the events that fit one request, and restarts the lanes that have no part in it.
+  void call_receiver(const std::string& receiver, const std::vector<std::string>& names,
+                     const std::vector<outgoing_event>& events);
+  void receiver_answered(const std::string& receiver, const ids_by_rule& sent,
+                         const action_outcome& result);
+  /// A failure is charged to the first event.
+  void record(const std::string& name, const std::vector<std::string>& ids,
+              const action_outcome& result, bool costs_attempt = true);
+  /// Ends the transaction or the call of a busy lane.
+  void release(const std::string& name);
+  void restart(const std::string& name);
   void start_later(const std::string& name, troupe::milliseconds delay);
 
   sdk::leader_context& context_;
@@ -58,6 +87,7 @@ private:
   const std::string rules_prefix_, announcements_prefix_, events_prefix_;
   webhook_client webhooks_;
   std::map<std::string, lane> lanes_;
+  std::map<std::string, outbox> outboxes_;  ///< By the receiver's name.
   std::size_t announcing_calls_ = 0;  ///< The webhooks of announcing rules that are in flight.
   std::deque<std::string> queued_;    ///< Busy lanes that wait for one of those to end.
   sdk::timer finding_;

@@ -149,7 +149,7 @@ std::string safe_excerpt(std::string_view text, const http_url& url, const heade
     const auto [code_point, bytes] = troupe::decode_utf8(text.substr(at));
     if (is_secret[at]) {
       if (!line.ends_with("***")) line += "***";
-    } else if (code_point > ' ') {
+    } else if (code_point > ' ' && (code_point < 0x7f || code_point > 0x9f)) {
       line += text.substr(at, bytes);
     } else if (!line.ends_with(' ')) {
       line += ' ';

@@ -21,25 +21,30 @@ seen_finding sighting_of(const troupe::health::ensemble_finding& found) {
   seen_finding seen{found.key, found.name, std::string{name_of(found.level)},
                     std::string{troupe::utf8_prefix(full_text(found), max_finding_bytes)},
                     found.advice};
-  seen.subjects.insert(seen.severity);
   for (const auto& object : found.objects)
-    seen.subjects.insert(sdk::hashed_name(object.path).substr(0, 8));
+    seen.objects[object.path] = troupe::utf8_prefix(object.sentence, max_finding_bytes);
+  seen.more_objects = found.more_objects;
+  seen.is_truncated = found.is_truncated;
+  if (found.check == "recipe" && found.more_objects > 0)
+    seen.text = found.message + " (" + troupe::health::quantity(found.more_objects, "object") +
+                " not named here).";
   return seen;
 }
 
 std::string finding_event(const finding_message& message, const std::string& id,
                           troupe::wall_time now) {
   constexpr std::array kinds{"finding_began", "finding_changed", "finding_ended"};
-  constexpr std::array openings{"Problem: ", "Update: ", "Resolved: "};
   const auto index = static_cast<std::size_t>(message.what);
   const auto& found = message.finding;
   return json_text({{"id", id},
                     {"event", kinds.at(index)},
-                    {"text", openings.at(index) + found.text},
+                    {"text", found.text},
                     {"advice", found.advice},
                     {"finding", found.name},
                     {"key", found.key},
                     {"severity", found.severity},
+                    {"began", message.began},
+                    {"ended", message.ended},
                     {"time_ms", now.ms}});
 }
 
@@ -67,8 +72,9 @@ void queue_findings(sdk::txn& txn, const settings& options, const finding_sighti
   const auto stored = txn.find(node);
   auto ledger = finding_ledger::decode(stored ? stored->data.view() : "");
   const auto messages = ledger.advance(seen);
+  if (const auto text = ledger.encode(); text != (stored ? stored->data.view() : "[]"))
+    txn.put(node, text);
   if (messages.empty()) return;
-  txn.put(node, ledger.encode());
   txn.ensure(txn.mount() / relaying.name);
   save_rule(txn, relaying);
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -93,8 +99,10 @@ void finding_relay::poll_later() {
 void finding_relay::relay(const std::vector<troupe::health::ensemble_finding>& findings) {
   std::vector<seen_finding> present;
   present.reserve(findings.size());
-  for (const auto& found : findings)
-    present.push_back(sighting_of(found));
+  for (const auto& found : findings) {
+    // Removing idle data is normal operation.
+    if (found.name != "idle_data_removed") present.push_back(sighting_of(found));
+  }
   sightings_.observe(context_.elapsed_now().ms, present);
   // After an error, the next poll finds the same difference to the ledger.
   context_.decide(

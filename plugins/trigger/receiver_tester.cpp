@@ -86,7 +86,7 @@ private:
                                    {"text", "This is a test of Troupe's receiver " + name + '.'}});
     tests_[name].id = id;
     tests_[name].call =
-        webhooks_.post_to_receiver(name, id, sample, true)
+        webhooks_.post_to_receiver(name, id, format_event(options_->format_of(name), sample), true)
             .then([this, name, id](const action_outcome& outcome) { record(name, id, outcome); })
             .eagerlyEvaluate(nullptr);
   }

@@ -57,6 +57,8 @@ std::vector<sdk::option_spec> receiver_options() {
                            "Lets every team use the receiver, and not only the one of its name.")
           .must_agree()
           .by_default(false),
+      option_spec::boolean("receivers.*.direct", "Connects to the receiver without the proxy.")
+          .by_default(false),
       option_spec::text("proxy", "The HTTP proxy for all receivers and webhooks. The URL may have "
                                  "a user and a password.")
           .for_example("http://proxy:3128")
@@ -97,6 +99,7 @@ std::map<std::string, receiver> load_receivers(const sdk::option_values& options
     loaded.format = static_cast<body_format>(std::ranges::find(body_format_names, format) -
                                              body_format_names.begin());
     loaded.is_shared = options.boolean(prefix + "shared");
+    loaded.is_direct = options.boolean(prefix + "direct");
   }
   return receivers;
 }

@@ -25,6 +25,7 @@ struct receiver {
   header_list headers = {};
   body_format format = body_format::json;
   bool is_shared = false;
+  bool is_direct = false;  ///< Its requests do not pass the proxy.
 };
 
 struct settings {
@@ -39,6 +40,10 @@ struct settings {
   std::uint64_t max_pending = 0;
   sdk::counter fired, done, failed, dead, dropped, gaps, loops;
 
+  [[nodiscard]] body_format format_of(const std::string& name) const {
+    const auto found = receivers.find(name);
+    return found == receivers.end() ? body_format::json : found->second.format;
+  }
   [[nodiscard]] bool shares_receiver(const std::string& name) const {
     const auto found = receivers.find(name);
     return found != receivers.end() && found->second.is_shared;

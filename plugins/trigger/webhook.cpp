@@ -52,18 +52,18 @@ kj::Promise<action_outcome> webhook_client::post(const std::string& url, const s
 
 kj::Promise<action_outcome> webhook_client::post_to_receiver(const std::string& name,
                                                              const std::string& id,
-                                                             const std::string& event,
+                                                             const std::string& body,
                                                              bool wants_answer) {
   const auto found = options_.receivers.find(name);
   if (found == options_.receivers.end()) return action_outcome{unknown_receiver(name)};
-  return run({found->second, id, format_event(found->second.format, event), true, wants_answer});
+  return run({found->second, id, body, true, wants_answer});
 }
 
 kj::Promise<action_outcome> webhook_client::run(request posted) {
   // The last continuation owns the request, and so outlives the others.
   const auto kept = std::make_shared<const request>(std::move(posted));
   auto answered = kj::evalNow([&] {
-                    return connect(kept->to.url);
+                    return connect(kept->to);
                   }).then([this, kept](kj::Own<kj::HttpClient>&& client) {
     auto outcome = send(*client, *kept);
     return outcome.attach(kj::mv(client));
@@ -73,15 +73,15 @@ kj::Promise<action_outcome> webhook_client::run(request posted) {
       .catch_([this, kept](kj::Exception&& error) {
         auto reason = sdk::reason_of(error);
         if (kept->is_named) reason = safe_excerpt(reason, kept->to.url, kept->to.headers);
-        const std::string route = options_.proxy ? " through the proxy" : "";
+        const std::string route = proxy_for(kept->to) != nullptr ? " through the proxy" : "";
         return action_outcome{"the webhook has failed" + route + ": " + reason};
       });
 }
 
-kj::Promise<kj::Own<kj::HttpClient>> webhook_client::connect(const http_url& url) {
-  if (!options_.proxy)
+kj::Promise<kj::Own<kj::HttpClient>> webhook_client::connect(const receiver& to) {
+  if (proxy_for(to) == nullptr)
     return sdk::new_http_client(context_.ports(), header_table_, options_.webhook_cas);
-  return connect_through_proxy(context_.ports(), options_, url)
+  return connect_through_proxy(context_.ports(), options_, to.url)
       .then([this](kj::Own<kj::AsyncIoStream>&& socket) {
         auto stream = sdk::skip_interim_responses(kj::mv(socket));
         auto client = kj::newHttpClient(header_table_, *stream);
@@ -100,16 +100,17 @@ kj::HttpHeaders webhook_client::headers_of(const request& posted) {
   if (!signature.empty()) headers.add("webhook-signature", kj::str(signature.c_str()));
   for (const auto& [name, value] : posted.to.headers)
     headers.add(name.c_str(), value.c_str());
-  if (!options_.proxy) return headers;
+  const auto* const proxy = proxy_for(posted.to);
+  if (proxy == nullptr) return headers;
   headers.set(kj::HttpHeaderId::HOST, posted.to.url.host.c_str());
-  if (!posted.to.url.is_secure && !options_.proxy->authorization.empty())
-    headers.add("Proxy-Authorization", options_.proxy->authorization.c_str());
+  if (!posted.to.url.is_secure && !proxy->authorization.empty())
+    headers.add("Proxy-Authorization", proxy->authorization.c_str());
   return headers;
 }
 
 kj::Promise<action_outcome> webhook_client::send(kj::HttpClient& client, const request& posted) {
   const auto& url = posted.to.url;
-  const auto& target = options_.proxy && url.is_secure ? url.target : url.text;
+  const auto& target = proxy_for(posted.to) != nullptr && url.is_secure ? url.target : url.text;
   auto sent =
       client.request(kj::HttpMethod::POST, target.c_str(), headers_of(posted), posted.body.size());
   auto written = sent.body->write(posted.body.data(), posted.body.size());
@@ -138,7 +139,7 @@ kj::Promise<action_outcome> webhook_client::read_outcome(kj::HttpClient::Respons
         const auto answer =
             "status " + std::to_string(status) + (excerpt.empty() ? "" : ": " + excerpt);
         return action_outcome{status / 100 == 2 ? "" : "the webhook has answered with " + answer,
-                              pause, answer};
+                              pause, answer, status == 429};
       });
 }
 

@@ -23,6 +23,7 @@ struct action_outcome {
   std::string error;                      ///< Empty after a success.
   troupe::milliseconds retry_after = {};  ///< The shortest pause that the receiver has asked for.
   std::string answer = {};                ///< The response's status, and an excerpt of its body.
+  bool is_rate_limited = false;           ///< The status was 429.
 };
 
 class webhook_client {
@@ -36,7 +37,7 @@ public:
                                    const std::string& event);
   /// The body of a successful response is read only with `wants_answer`.
   kj::Promise<action_outcome> post_to_receiver(const std::string& name, const std::string& id,
-                                               const std::string& event, bool wants_answer = false);
+                                               const std::string& body, bool wants_answer = false);
 
 private:
   struct request {
@@ -47,7 +48,11 @@ private:
   };
 
   kj::Promise<action_outcome> run(request posted);
-  kj::Promise<kj::Own<kj::HttpClient>> connect(const http_url& url);
+  kj::Promise<kj::Own<kj::HttpClient>> connect(const receiver& to);
+  /// Returns null for a direct connection.
+  [[nodiscard]] const http_proxy* proxy_for(const receiver& to) const {
+    return options_.proxy && !to.is_direct ? &*options_.proxy : nullptr;
+  }
   kj::HttpHeaders headers_of(const request& posted);
   kj::Promise<action_outcome> send(kj::HttpClient& client, const request& posted);
   kj::Promise<action_outcome> read_outcome(kj::HttpClient::Response response,

@@ -68,24 +68,34 @@ spdlog::logger& sink() {
   return *logger;
 }
 
+/// Whether the byte belongs to a control character. Terminals also obey U+0080 to U+009F.
+bool is_control_byte(std::string_view value, std::size_t at) {
+  const auto byte = [&](std::size_t index) { return static_cast<unsigned char>(value[index]); };
+  const auto begins_c1 = [&](std::size_t index) {
+    return index + 1 < value.size() && byte(index) == 0xc2 && (byte(index + 1) & 0xe0U) == 0x80U;
+  };
+  return byte(at) < ' ' || byte(at) == 0x7f || begins_c1(at) || (at > 0 && begins_c1(at - 1));
+}
+
 bool needs_quotes(std::string_view value) {
-  if (value.empty()) return true;
-  for (const unsigned char c : value) {
-    if (c <= ' ' || c == '"' || c == '=' || c == '\\' || c == 0x7f) return true;
+  for (std::size_t at = 0; at < value.size(); ++at) {
+    const char c = value[at];
+    if (c == ' ' || c == '"' || c == '=' || c == '\\' || is_control_byte(value, at)) return true;
   }
-  return false;
+  return value.empty();
 }
 
 template <class Line>
 void append_quoted(Line& line, std::string_view value) {
   line += '"';
-  for (const unsigned char c : value) {
+  for (std::size_t at = 0; at < value.size(); ++at) {
+    const auto c = static_cast<unsigned char>(value[at]);
     if (c == '"' || c == '\\') {
       line += '\\';
       line += static_cast<char>(c);
     } else if (c == '\n') {
       line += "\\n";
-    } else if (c < ' ' || c == 0x7f) {
+    } else if (is_control_byte(value, at)) {
       char escaped[5];
       std::snprintf(escaped, sizeof escaped, "\\x%02x", c);
       line += escaped;

@@ -33,11 +33,11 @@ class Findings(ReceiverCase):
         self.troupe("trigger", "define", "hook", "/a", "--receiver", "billing", "--max-attempts", 0)
         self.troupe("create", "/a")
         self.assertIn("hook", self.wait_for_finding("keeps failing"))
-        self.assertRegex(self.wait_for_finding("paused rules"), "billing-etl .*revoked")
+        self.assertRegex(self.wait_for_finding("is paused"), "billing-etl .*revoked")
         self.receiver.answer = lambda event: 200
         self.troupe("trigger", "resume", "hook")
         self.troupe("tasks", "apply", job_file, token=self.token())
-        wait_until(lambda: "rules" not in self.troupe("doctor", code=None).stdout, "their end",
+        wait_until(lambda: "[recipe]" not in self.troupe("doctor", code=None).stdout, "their end",
                    poll_s=0.5)
         self.assertNotIn("billing-etl", self.troupe("trigger", "list").stdout)
 
@@ -68,7 +68,7 @@ class Upgrade(ReceiverCase):
         server.start()
         self.assertIn("on_failure:tasks:kept",
                       self.troupe("token", "revoke", tokens["kept"], "--keep-rules").stderr)
-        self.assertRegex(self.wait_for_finding("paused rules"), r"expired \([^)]*\), revoked \(")
+        self.assertRegex(self.wait_for_finding("is paused"), "expired is paused.*revoked is paused")
 
 
 @programs.needs("tinyproxy")

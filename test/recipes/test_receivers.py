@@ -2,6 +2,8 @@
 """Named receivers, and rules whose tokens expire, are rotated or are revoked."""
 
 import json
+import threading
+import time
 
 from support import programs
 from support.case import main
@@ -150,6 +152,61 @@ class Tokens(ReceiverCase):
         self.assert_both_work()
 
 
+class Delivery(ReceiverCase):
+
+    def fire(self, body_format, rules):
+        """Fires all rules together. One failed attempt makes a dead letter."""
+        self.start(receivers={"ops": {"url_file": self.url_file, "format": body_format}})
+        for name in rules:
+            self.access.api().call("triggers", "define", name=name, path="/a", receiver="ops",
+                                   max_attempts=1).ok()
+        self.troupe("create", "/a")
+
+        def done_counts():
+            found = [self.access.api().call("triggers", "describe", name=name).ok().json
+                     for name in rules]
+            if all(status["done"] or status["dead"] for status in found):
+                return [status["done"] for status in found]
+            return None
+        return wait_until(done_counts, "the end of all deliveries", poll_s=0.2)
+
+    def limit_rate(self):
+        accepted, lock = {}, threading.Lock()
+
+        def answer(event):
+            with lock:
+                if accepted and time.monotonic() < max(accepted) + 1:
+                    return 429
+                accepted[time.monotonic()] = event
+                return 200
+        self.receiver.answer = answer
+        self.receiver.response_headers["Retry-After"] = "1"
+        return accepted.values()
+
+    def test_a_chat_gets_a_burst_as_a_summary(self):
+        accepted = self.limit_rate()
+        self.assertEqual(self.fire("slack", [f"r{number}" for number in range(20)]), [1] * 20)
+        self.assertEqual(sum(body["text"].count("/a was created") for body in accepted), 20)
+        self.assertLessEqual(len(accepted), 3)
+
+    def test_json_keeps_one_event_in_each_request_under_a_rate_limit(self):
+        accepted = self.limit_rate()
+        self.assertEqual(self.fire("json", "abc"), [1, 1, 1])
+        self.assertCountEqual([event["rule"] for event in accepted], "abc")
+
+    def test_an_event_that_spoils_a_summary_fails_alone(self):
+        self.receiver.answer = lambda body: 400 if "Rule c" in body["text"] else 200
+        self.assertEqual(self.fire("slack", "abcd"), [1, 1, 0, 1])
+        self.wait_for_finding("The rule c has 1 dead letter.")
+
+    def test_coloured_output_is_plain_in_the_chat_and_the_log(self):
+        self.start(receivers={"billing": {"url_file": self.url_file, "format": "slack"}})
+        self.define_job(self.token(), r"printf '\033[1;31mno \302\2330mtable\033[0m' >&2; false")
+        self.fail_job()
+        self.assertRegex(self.next_post().event["text"], "code 1: no table\nno table\n")
+        self.assertNotRegex(self.server.log(), "[\x1b\x9b]")
+
+
 @programs.needs("tinyproxy")
 class Proxy(ReceiverCase):
 
@@ -161,6 +218,7 @@ class Proxy(ReceiverCase):
         for name, receiver in (("secure", secure), ("forged", forged), ("barred", barred)):
             self.addCleanup(receiver.close)
             receivers[name] = {"url_file": self.file(f"{name}.url", receiver.url)}
+        receivers["direct"] = {**receivers["barred"], "direct": True}
         proxy, log = programs.start_proxy(self, secure.server_port, forged.server_port)
         self.start(receivers=receivers, proxy=proxy, webhook_ca_file=str(authority.pem))
         for name in ("plain", "secure"):
@@ -173,6 +231,8 @@ class Proxy(ReceiverCase):
         for name, reason in (("forged", "certificate|mismatch"), ("barred", "proxy.*status 403")):
             self.assertRegex(self.troupe("trigger", "test-receiver", name, code=1).stderr, reason)
         self.assertEqual(forged.posts + barred.posts, [])
+        self.troupe("trigger", "test-receiver", "direct")
+        self.assertIsNone(barred.posts[0].headers["Proxy-Authorization"])
 
 
 if __name__ == "__main__":

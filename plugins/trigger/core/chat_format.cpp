@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
 
 #include "core/json_text.hpp"
@@ -37,8 +38,34 @@ std::string chat_details(const nlohmann::json& event) {
   return output;
 }
 
+/// Returns the size of the terminal's escape sequence (ECMA-48) that begins `text`, or zero.
+std::size_t escape_bytes(std::string_view text) {
+  const auto end_after = [&](std::size_t at, char last_parameter) {
+    while (at < text.size() && text[at] >= ' ' && text[at] <= last_parameter)
+      ++at;
+    return at < text.size() && text[at] > last_parameter && text[at] <= '~' ? at + 1 : at;
+  };
+  if (text.starts_with("\x1b[") || text.starts_with("\xc2\x9b")) return end_after(2, '?');
+  if (text.starts_with("\x1b]")) return std::min(text.find_first_of("\a\x1b\n", 2), text.size());
+  if (text.starts_with('\x1b')) return end_after(1, '/');
+  const auto [code_point, bytes] = troupe::decode_utf8(text);
+  return code_point == '\a' || (code_point >= 0x7f && code_point <= 0x9f) ? bytes : 0;
+}
+
+std::string without_escapes(std::string_view text) {
+  std::string plain;
+  while (!text.empty()) {
+    const auto skipped = escape_bytes(text);
+    if (skipped == 0) plain += text.front();
+    text.remove_prefix(std::max<std::size_t>(skipped, 1));
+  }
+  return plain;
+}
+
 /// Returns each character in a form that can neither mention a user nor end a code block.
-std::vector<std::string> inert_characters(body_format format, std::string_view text) {
+std::vector<std::string> inert_characters(body_format format, std::string_view output) {
+  const auto plain = without_escapes(output);
+  std::string_view text = plain;
   std::vector<std::string> characters;
   while (!text.empty()) {
     const char first = text.front();
@@ -102,13 +129,12 @@ nlohmann::json adaptive_card(const std::string& text) {
   return {{"type", "message"}, {"attachments", json::array({attachment})}};
 }
 
-}  // namespace
+std::size_t max_text_bytes(body_format format) {
+  return format == body_format::discord ? max_discord_bytes : max_chat_bytes;
+}
 
-std::string format_event(body_format format, const std::string& event) {
-  if (format == body_format::json) return event;
+std::string chat_body(body_format format, const std::string& text) {
   const bool is_discord = format == body_format::discord;
-  const auto text = chat_text(format, nlohmann::json::parse(event, nullptr, false),
-                              is_discord ? max_discord_bytes : max_chat_bytes);
   if (format == body_format::teams) return json_text(adaptive_card(text));
   nlohmann::json body;
   body[is_discord ? "content" : "text"] = "```\n" + text + "\n```";
@@ -117,6 +143,31 @@ std::string format_event(body_format format, const std::string& event) {
     body["flags"] = discord_suppress_embeds;
   }
   return json_text(body);
+}
+
+}  // namespace
+
+std::string format_event(body_format format, const std::string& event) {
+  if (format == body_format::json) return event;
+  return chat_body(format, chat_text(format, nlohmann::json::parse(event, nullptr, false),
+                                     max_text_bytes(format)));
+}
+
+chat_summary summarize(body_format format, const std::vector<std::string>& events) {
+  TROUPE_CHECK(!events.empty(), "a request to a receiver has no event");
+  constexpr std::size_t title_bytes = 16;
+  std::string lines;
+  std::size_t count = 0;
+  for (; format != body_format::json && count < std::min(events.size(), max_chat_lines); ++count) {
+    std::string line = "\n";
+    for (const auto& character : inert_characters(
+             format, chat_headline(nlohmann::json::parse(events[count], nullptr, false))))
+      line += character == "\n" ? " " : character;
+    if (title_bytes + lines.size() + line.size() > max_text_bytes(format)) break;
+    lines += line;
+  }
+  if (count <= 1) return {format_event(format, events.front())};
+  return {chat_body(format, std::to_string(count) + " events:" + lines), count};
 }
 
 }  // namespace triggers

@@ -1,11 +1,13 @@
 /// Decides which changes of the ensemble's findings become messages.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace triggers {
@@ -13,8 +15,10 @@ namespace triggers {
 struct seen_finding {
   std::string key;
   std::string name = {}, severity = {}, text = {}, advice = {};
-  /// Hashes of the objects that it names, and its severity. A new subject causes another message.
-  std::set<std::string> subjects = {};
+  std::map<std::string, std::string> objects = {};  ///< The sentence for each path.
+  std::size_t more_objects = 0;
+  bool is_truncated =
+      false;  ///< An object that is missing from `objects` may still have the trouble.
 };
 
 /// What one leader has seen. A new leader starts without it, which can only delay a message.
@@ -25,30 +29,34 @@ public:
   void observe(std::int64_t now_ms, const std::vector<seen_finding>& findings);
 
   [[nodiscard]] std::int64_t now_ms() const { return now_ms_; }
-  /// Returns the present findings that have lasted a minute, also with short interruptions.
-  [[nodiscard]] std::vector<seen_finding> lasting() const;
-  [[nodiscard]] std::int64_t absent_ms(const std::string& key) const;
+  [[nodiscard]] const std::vector<seen_finding>& present() const { return present_; }
+  /// Whether a part of a finding, such as an object's path, is present and has lasted a minute,
+  /// also with short interruptions.
+  [[nodiscard]] bool lasts(const std::string& key, const std::string& part) const;
+  [[nodiscard]] std::int64_t absent_ms(const std::string& key, const std::string& part) const;
 
 private:
   struct sighting {
-    seen_finding finding;
     std::int64_t last_ms = 0, present_ms = 0;
   };
 
   std::int64_t start_ms_, now_ms_;
-  std::map<std::string, sighting> sightings_;
+  std::vector<seen_finding> present_;
+  std::map<std::pair<std::string, std::string>, sighting> sightings_;
 };
 
 struct finding_message {
-  enum class change : std::uint8_t { began, grew, ended };
+  /// A finding begins with its first object, and ends with its last.
+  enum class change : std::uint8_t { began, changed, ended };
   change what = change::began;
-  seen_finding finding;
+  seen_finding finding;                             ///< Its text is that of the message.
+  std::vector<std::string> began = {}, ended = {};  ///< Paths.
 };
 
 /// What the receiver has been told. It is stored in the transaction that queues the messages.
 ///
-/// A beginning is never held back. Instead, a finding that returns must stay away four times as
-/// long before it counts as ended, up to an hour. Flapping thus ends at two messages an hour.
+/// Each object begins and ends on its own. One that returns must stay away four times as long
+/// before it counts as ended, up to an hour. Flapping thus ends at two messages an hour.
 class finding_ledger {
 public:
   /// A corrupt text gives an empty ledger, so that the present findings are sent again.
@@ -58,15 +66,24 @@ public:
   [[nodiscard]] std::vector<finding_message> advance(const finding_sightings& seen);
 
 private:
-  struct entry {
-    seen_finding finding;
+  struct episode {
+    std::string text;
     bool is_open = false;       ///< The last message was not an end.
     std::uint32_t returns = 0;  ///< How often it has begun again soon after an end.
     std::int64_t sent_ms = 0;
   };
+  struct entry {
+    std::string name, severity;
+    std::set<std::string> severities;  ///< Those that were sent since the beginning.
+    /// By path. The empty path stands for a finding without objects, or for its unnamed ones.
+    std::map<std::string, episode> episodes;
+    std::size_t more_objects = 0;
+    std::int64_t updated_ms = 0;  ///< The last message about a new severity or number.
 
-  void note_present(const seen_finding& found, std::int64_t now_ms,
-                    std::vector<finding_message>& messages);
+    [[nodiscard]] bool is_open() const;
+    [[nodiscard]] episode newest() const;
+  };
+  class round;
 
   std::map<std::string, entry> entries_;
 };

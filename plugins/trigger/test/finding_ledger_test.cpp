@@ -11,22 +11,32 @@ struct ledger_rig {
   std::int64_t now_ms = 0;
   triggers::finding_sightings seen{0};
   std::string stored;
-  std::string sent;  ///< A letter for each message: began, grew or ended.
+  std::string sent;  ///< A letter for each message: began, changed or ended.
+  std::string chat;
 
   void run(int seconds, const std::vector<triggers::seen_finding>& present = {}) {
     auto ledger = triggers::finding_ledger::decode(stored);
     for (; seconds > 0; seconds -= 10) {
       seen.observe(now_ms += 10'000, present);
       for (const auto& message : ledger.advance(seen)) {
-        sent += std::string_view{"bge"}.at(static_cast<std::size_t>(message.what));
-        stored = ledger.encode();
+        sent += std::string_view{"bce"}.at(static_cast<std::size_t>(message.what));
+        chat += message.finding.text + ";";
       }
+      stored = ledger.encode();
     }
   }
   void change_leader() { seen = triggers::finding_sightings{now_ms}; }
 };
 
-const triggers::seen_finding disk_finding{"disk:2", "disk", "warning", "full", "", {"warning"}};
+const triggers::seen_finding disk_finding{"disk:2", "disk", "warning", "full"};
+
+triggers::seen_finding failing_jobs(std::string_view letters, std::size_t unnamed = 0) {
+  triggers::seen_finding found{"jobs", "jobs", "info", "some"};
+  for (const char letter : letters)
+    found.objects[std::string{'/', letter}] = letter;
+  found.more_objects = unnamed;
+  return found;
+}
 
 }  // namespace
 
@@ -37,9 +47,14 @@ TEST_CASE("a finding is sent after a minute, and once more at its end, across le
   rig.run(60, {disk_finding});
   CHECK(rig.sent.empty());
   rig.run(10, {disk_finding});
-  // The format of release 0.5.0, which must stay readable.
-  CHECK(rig.stored == R"([{"key":"disk:2","name":"disk","open":true,"returns":0,"sent_ms":220000,)"
-                      R"("severity":"warning","subjects":["warning"],"text":"full"}])");
+  // The formats of releases 0.6.0 and 0.5.0, which must stay readable.
+  CHECK(rig.stored == R"([{"key":"disk:2","more":0,"name":"disk","objects":[{"open":true,)"
+                      R"("path":"","returns":0,"sent_ms":220000,"text":"full"}],"open":true,)"
+                      R"("returns":0,"sent_ms":220000,"severity":"warning",)"
+                      R"("subjects":["warning"],"text":"full","updated_ms":0}])");
+  if (GENERATE(false, true))
+    rig.stored = R"([{"key":"disk:2","name":"disk","open":true,"returns":0,"sent_ms":220000,)"
+                 R"("severity":"warning","subjects":["warning"],"text":"full"}])";
   rig.change_leader();
   rig.run(30);
   rig.run(600, {disk_finding});
@@ -65,16 +80,53 @@ TEST_CASE("a flapping finding causes few messages, and never looks resolved whil
   CHECK(rig.sent.size() <= 8 + 2 * hours);
 }
 
-TEST_CASE("a further object of a finding is sent once, after a pause") {
+TEST_CASE("objects begin and end on their own, within one finding") {
   ledger_rig rig;
-  auto wider = disk_finding;
-  wider.subjects.insert("other");
-  rig.run(100, {disk_finding});
-  rig.run(600, {wider});
-  CHECK(rig.sent == "b");
-  for (int i = 0; i < 3; ++i) {
-    rig.run(1000, {wider});
-    rig.run(1000, {disk_finding});
+  for (const auto* const letters : {"ab", "a", "ab", "abc"}) {
+    rig.run(100, {failing_jobs(letters)});
+    rig.change_leader();
   }
-  CHECK(rig.sent == "bg");
+  rig.run(300);
+  CHECK(rig.chat == "Problem: a b;Resolved: b;Problem: b;Problem: c;Resolved: a c;Resolved: b;");
+  CHECK(rig.sent == "bcccce");
+}
+
+TEST_CASE("an object that loses or gets its place in the list is not resolved") {
+  ledger_rig rig;
+  auto truncated = failing_jobs("a", 1);
+  truncated.is_truncated = true;
+  rig.run(100, {failing_jobs("z")});
+  rig.run(600, {truncated});
+  rig.run(600, {failing_jobs("az")});
+  CHECK(rig.chat == "Problem: z;Problem: a some;");
+}
+
+TEST_CASE("a finding that was sent without names is not resolved when it gets them") {
+  ledger_rig rig;
+  rig.run(100, {failing_jobs("")});
+  rig.change_leader();
+  rig.run(30);
+  rig.run(200, {failing_jobs("a")});
+  rig.run(100);
+  CHECK(rig.chat == "Problem: some;Problem: a;Resolved: a;");
+}
+
+TEST_CASE("a new number of unnamed objects is sent, at most every 15 minutes") {
+  ledger_rig rig;
+  for (std::size_t unnamed = 1; unnamed < 5; ++unnamed)
+    rig.run(100, {failing_jobs("", unnamed)});
+  CHECK(rig.sent == "bc");
+  rig.run(2000, {failing_jobs("", 4)});
+  CHECK(rig.sent == "bcc");
+}
+
+TEST_CASE("the ledger counts the objects for which it has no room") {
+  ledger_rig rig;
+  auto found = failing_jobs("");
+  for (int number = 0; number < 2000; ++number)
+    found.objects["/" + std::to_string(number)] = std::string(800, 'x');
+  rig.run(150, {found});
+  CHECK(rig.stored.size() < 250'000);
+  rig.run(70);
+  CHECK(rig.sent == "be");
 }

@@ -3,12 +3,31 @@
 #include <array>
 #include <random>
 
+#include "core/receiver_queue.hpp"
 #include "test/receiver_properties.hpp"
 
 TEST_CASE("any output stays text in a chat, and any file makes a safe request") {
-  const auto parts = std::to_array<std::string>(
-      {"`", "```", "@here", "<!channel>", "<@U1>", "<users/all>", "&", "\n", "\r", "\"", "\x01",
-       "\xff", "\xf0\x9f\x94\xa5", "http://", "a", ": ", "/", "?", std::string(290, 'x')});
+  const auto parts = std::to_array<std::string>({"`",
+                                                 "```",
+                                                 "@here",
+                                                 "<!channel>",
+                                                 "<@U1>",
+                                                 "<users/all>",
+                                                 "&",
+                                                 "\n",
+                                                 "\r",
+                                                 "\"",
+                                                 "\x01",
+                                                 "\xff",
+                                                 "\xf0\x9f\x94\xa5",
+                                                 "\x1b[m",
+                                                 "\x1b]",
+                                                 "http://",
+                                                 "a",
+                                                 ": ",
+                                                 "/",
+                                                 "?",
+                                                 std::string(290, 'x')});
   std::mt19937 random{1};
   for (unsigned round = 0; round < 200; ++round) {
     std::string text;
@@ -24,6 +43,40 @@ TEST_CASE("a chat gets the end of a long output") {
   const auto event = triggers::test::failure_with_output("Job a", std::string(5000, 'x') + "end\n");
   CHECK_THAT(format_event(triggers::body_format::discord, event),
              Catch::Contains(R"(Job a\n...xxx)") && Catch::Contains(R"(xend\n```)"));
+}
+
+TEST_CASE("a chat gets coloured output as plain text") {
+  const auto event = triggers::test::failure_with_output("\x1b[1;31mno\x1b(B\x1b[m",
+                                                         "\xc2\x9bKso \x1b]8;;url\x1b\\on\x1b[");
+  CHECK(format_event(triggers::body_format::slack, event) == R"({"text":"```\nno\nso on\n```"})");
+}
+
+TEST_CASE("a summary covers only the events that fit") {
+  const std::vector events(30, triggers::test::failure_with_output(std::string(199, 'x'), "log"));
+  CHECK(summarize(triggers::body_format::discord, events).events == 9);
+  CHECK(summarize(triggers::body_format::json, events).body == events.front());
+}
+
+TEST_CASE("a rate limit pauses all rules, and costs attempts only after an hour") {
+  triggers::receiver_queue queue;
+  std::int64_t now_ms = 0;
+  const auto take = [&] { return queue.take(now_ms, [](const std::string&) { return true; }); };
+  queue.add("a", false);
+  queue.add("b", false);
+  for (; now_ms < 4'000'000; now_ms += queue.pause_ms(now_ms)) {
+    const auto rule = take().at(0);
+    if (now_ms > 0) REQUIRE(take().empty());
+    REQUIRE(queue.finish_limited(now_ms, 0) == (now_ms >= 3'600'000));
+    queue.add(rule, false);
+    REQUIRE(take().empty());
+  }
+  SECTION("a delivery starts a new hour") {
+    REQUIRE(take().size() == 1);
+    queue.finish(true);
+  }
+  SECTION("so does a quiet day") { now_ms += 86'400'000; }
+  REQUIRE(take().size() == 1);
+  CHECK_FALSE(queue.finish_limited(now_ms, 0));
 }
 
 TEST_CASE("an excerpt keeps the explanation, and drops what the request has sent") {
