@@ -146,6 +146,9 @@ int shell::work(const job& wanted) {
   try {
     workplace here{*with_, show_, err_, true};
     return wanted(here);
+  } catch (const usage_error& mistake) {
+    err_ << "troupe: " << harmless(mistake.what()) << '\n';
+    return exit_usage;
   } catch (const interrupted&) {
     return exit_interrupted;
   } catch (const not_connected&) {
