@@ -11,6 +11,7 @@
 #include "runtime/cli/doctor/recipe_command.hpp"
 #include "runtime/cli/help/completion.hpp"
 #include "runtime/cli/help/help_commands.hpp"
+#include "runtime/cli/help/usage.hpp"
 #include "runtime/cli/history/changes_command.hpp"
 #include "runtime/cli/migrate/command.hpp"
 #include "runtime/cli/migrate/follow.hpp"
@@ -303,6 +304,8 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     }
     const auto result = commands.parse(words);
     if (result.what != parse_result::kind::parsed) return report(result, around);
+    if (code == exit_refused)
+      around.err << hint_for_noun_as_path(read_typed_line(commands.describe(), words));
     return deferred ? deferred() : code;
   } catch (const std::exception& problem) {
     around.err << "troupe: " << problem.what() << '\n';

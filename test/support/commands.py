@@ -35,7 +35,8 @@ class CommandCase(unittest.TestCase):
     def setUp(self):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.environment = {**os.environ, "TROUPE_SERVER": self.native, "HOME": str(self.home),
-                            "TMPDIR": str(self.home), "XDG_STATE_HOME": str(self.home)}
+                            "TMPDIR": str(self.home), "XDG_STATE_HOME": str(self.home),
+                            "NO_COLOR": "1"}
 
     def troupe(self, *words, stdin="", code=0):
         done = subprocess.run([servers.troupe_program(), *words], input=stdin, text=True,

@@ -27,6 +27,7 @@ def run_troupe(*words, variables=None, cwd=None, stdin="", code=0):
 def environment(variables):
     inherited = {name: value for name, value in os.environ.items()
                  if not name.startswith("TROUPE_")}
+    inherited["NO_COLOR"] = "1"
     return inherited | {name: str(value) for name, value in (variables or {}).items()}
 
 

@@ -11,9 +11,9 @@ namespace {
 
 /// A valid form, and the words for it, separated by commas.
 constexpr std::pair<std::string_view, std::string_view> words_of_other_tools[] = {
-    {"--server HOST:PORT", "--endpoints,--endpoint,-http-addr,--host,--port,--url,--address,"
+    {"--server HOST:PORT", "--endpoints,--endpoint,-http-addr,--host,"
                            "--context,--cluster,--bootstrap-server,-s,-p,-u,connect"},
-    {"--json", "-o,-ojson,-oyaml,--output,-w,--write-out,-format,--format,--csv"},
+    {"--json", "-o,-ojson,-oyaml,--output,-w,--write-out,-format,--format,--csv,json"},
     {"--timeout DURATION", "--dial-timeout,--command-timeout,--request-timeout,-waitforconnection"},
     {"--auth SCHEME:SECRET", "--user,--username,--password,--pass,-a,login"},
     {"--token-file FILE", "--token,-token"},
@@ -71,6 +71,7 @@ constexpr std::pair<std::string_view, std::string_view> words_of_other_tools[] =
     {"tree-export", "dump,kv export"},
     {"tree-import", "kv import"},
     {"shell", "cli,repl,connect,close,redo,printwatches,removewatches,quit"},
+    {"version", "-v,-V,-version"},
     {"help", "man,usage"},
 };
 
@@ -84,7 +85,7 @@ constexpr std::string_view synonym_groups[] = {
     "pause suspend disable stop",
     "resume unpause enable continue",
     "cancel abort stop kill terminate",
-    "watch follow tail monitor subscribe",
+    "watch follow tail monitor",
     "wait await block",
     "--recursive -r -R -recurse --recurse",
     "--count --limit -n --max --max-messages --tail",

@@ -140,12 +140,15 @@ valid_forms forms_for_argument(const command_path& command, const std::string& w
   });
   for (const auto& form : declared)
     if (form.path.size() > 1) return {form};
-  if (!word.starts_with('-')) return {};
+  if (!word.starts_with('-') && declared.empty()) return {};
   if (const auto form = resolve_form(command, '-' + word)) return {*form};
   for (const auto synonym : synonyms_of(word))
     if (const auto form = resolve_form(command, std::string{synonym});
         form && synonym.starts_with("--"))
       return {*form};
+  for (const auto& name : option_names({command.back()}))
+    if (command.size() > 2 && word.size() == 2 && name.starts_with('-' + word))
+      return {valid_form{command, name}};
   if (!declared.empty()) return {valid_form{command, declared.front().options}};
   // The dashes would make all short names look alike.
   std::vector<std::string> names;

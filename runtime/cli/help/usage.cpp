@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/config/diagnostic.hpp>
 
@@ -63,7 +64,8 @@ usage_report explain_unknown_option(const typed_line& line) {
   if (!forms.empty()) return with_suggestions(message, forms, line.path);
   std::vector<std::string> options;
   for (const auto& option : command_options(line.path))
-    options.push_back(option.name);
+    for (const auto spelling : split(option.name, ","))
+      if (spelling.starts_with("--") || spelling == option.name) options.emplace_back(spelling);
   if (!options.empty()) message += "; the command has " + comma_separated(options);
   return {message, usage_guidance(line.path)};
 }
@@ -133,6 +135,17 @@ usage_report explain_unknown_command(const typed_line& line) {
                    : "")};
 }
 
+std::string hint_for_noun_as_path(const typed_line& line) {
+  const auto* const first = line.positional_at(0);
+  if (first == nullptr || first->name != "PATH" || line.positionals.empty() ||
+      line.positionals.front().starts_with('/'))
+    return {};
+  const auto forms = forms_for_line(line);
+  if (forms.empty()) return {};
+  return with_suggestions('`' + command_name(line.path) + "` takes a path", forms, line.path)
+      .text();
+}
+
 usage_report explain_usage(const typed_line& line, const std::string& reason) {
   const auto& command = *line.path.back();
   // The words after an unknown option may be its values, so the first mistake counts.
@@ -145,7 +158,11 @@ usage_report explain_usage(const typed_line& line, const std::string& reason) {
   if (reason.empty() && comes_first(line.bare_program)) return explain_bare_program(line);
   if (line.unknown_option && (reason.empty() || !command.keeps_remaining))
     return explain_unknown_option(line);
-  if (command.requires_subcommand && line.incomplete == nullptr)
+  if (line.incomplete != nullptr)
+    return {line.words.back() + " needs a value; write " + line.words.back() + ' ' +
+                line.incomplete->placeholder,
+            usage_guidance(line.path)};
+  if (command.requires_subcommand)
     return {line.path.size() == 1 ? "a command is required"
                                   : '`' + command_name(line.path) + "` needs a subcommand",
             usage_guidance(line.path)};

@@ -6,7 +6,6 @@ import shutil
 import subprocess
 import unittest
 
-from support import servers
 from support.case import main
 from support.secure import DEADLINE_S, run_troupe
 

@@ -26,6 +26,7 @@ GUESSES = {
     "del /a --prefix": "deleteall",
     "get /a --prefix": "troupe ls --recursive",
     "--endpoints=a:1 get /a": "--server HOST:PORT",
+    "get /a -w json": "--json",
     "endpoint health": "doctor",
     "snapshot restore a": "backup restore",
     "elect a b": "lock --kind leader",
@@ -54,6 +55,8 @@ GUESSES = {
     "lock -s a -- true": "--kind read",
     "lock --nonblock a -- true": "--wait 0",
     # Others
+    "-v": "version",
+    "queue put a -p 1": "--priority",
     "rm -r /a": "troupe deleteall",
     "queue peek a --limit 1": "--count",
     "queue put a --dealy 1": "--delay",
@@ -81,6 +84,13 @@ class Habits(CommandCase):
         done = self.troupe(code=2)
         self.assertEqual(done.stdout, "")
         self.assertRegex(done.stderr, "Read znodes +get, ls")
+
+    def test_a_noun_in_the_place_of_a_path_gives_its_command(self) -> None:
+        self.assertIn('did you mean "troupe tasks jobs"', self.troupe("get", "jobs", code=3).stderr)
+        self.assertNotIn("did you mean", self.troupe("get", "/jobs", code=3).stderr)
+
+    def test_a_missing_value_is_named(self) -> None:
+        self.assertIn("write --server HOST:PORT", self.troupe("ls", "--server", code=2).stderr)
 
     def test_surplus_arguments_are_named_in_order(self) -> None:
         self.assertIn("not expected: b c\n", self.troupe("get", "/a", "b", "c", code=2).stderr)
@@ -148,7 +158,7 @@ class Habits(CommandCase):
         self.addCleanup(os.close, ours)
         shown = b""
         with subprocess.Popen([servers.troupe_program(), *words], stdout=theirs,
-                              env=self.environment | {"TERM": "xterm", "NO_COLOR": ""} | variables):
+                              env=self.environment | variables):
             os.close(theirs)
             with contextlib.suppress(OSError):  # A closed terminal gives EIO.
                 while chunk := os.read(ours, 4096):
@@ -156,7 +166,7 @@ class Habits(CommandCase):
         return shown.decode()
 
     def test_only_a_terminal_shows_states_in_colour(self) -> None:
-        self.environment["TERM"] = "xterm"
+        self.environment |= {"TERM": "xterm", "NO_COLOR": ""}
         self.define("failed", {"name": "a", "command": "true"})
         run = self.troupe("tasks", "run", "failed").stdout.strip()
         self.troupe("tasks", "cancel", "failed", run)
