@@ -101,7 +101,8 @@ func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJo
 
 // ListRuns: Lists the runs whose fire time is in a range: first the recent ones, then the history
 // from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as
-// `after` to continue.
+// `after` to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a
+// leader of release 0.5.0 ignores it.
 func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRunsResult, error) {
 	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
@@ -560,8 +561,9 @@ type TasksListRunsParams struct {
 	FromMs *int64 `json:"from_ms,omitempty"`
 	Job    string `json:"job,omitempty"`
 	// Default: 100.
-	Limit *int64                   `json:"limit,omitempty"`
-	State TasksListRunsParamsState `json:"state,omitempty"`
+	Limit       *int64                   `json:"limit,omitempty"`
+	SkipHistory *bool                    `json:"skip_history,omitempty"`
+	State       TasksListRunsParamsState `json:"state,omitempty"`
 	// Default: 9223372036854775807.
 	UntilMs *int64 `json:"until_ms,omitempty"`
 }

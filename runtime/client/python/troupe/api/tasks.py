@@ -132,18 +132,19 @@ class Tasks(_api.Calls[_api.CallerT]):
     @_api.method
     def list_runs(self, *, after: str | None = None, from_ms: int | None = None,
                   job: str | None = None, limit: int | None = None,
-                  state: ListRunsParamsState | None = None,
+                  skip_history: bool | None = None, state: ListRunsParamsState | None = None,
                   until_ms: int | None = None) -> _api.Request[ListRunsResult]:
         """Lists the runs whose fire time is in a range: first the recent ones, then the history
         from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it
-        as `after` to continue.
+        as `after` to continue. `skip_history` leaves out the archived runs, which cannot be
+        repaired; a leader of release 0.5.0 ignores it.
 
         limit: Default: 100.
         until_ms: Default: 9223372036854775807.
         """
         return _api.recipe(self, "list_runs", ListRunsResult, {
-            "after": after, "from_ms": from_ms, "job": job, "limit": limit, "state": state,
-            "until_ms": until_ms})
+            "after": after, "from_ms": from_ms, "job": job, "limit": limit,
+            "skip_history": skip_history, "state": state, "until_ms": until_ms})
 
     @_api.method
     def list_waiting(self, *, after: str | None = None) -> _api.Request[ListWaitingResult]:

@@ -74,11 +74,11 @@ public final class Services {
   /**
    * Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that long.
    * It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is `tcp`,
-   * `http:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister` ends that, and
-   * a healthy instance stays healthy if its address, port and check are unchanged. To register
-   * again, pass the last token as `resumes`. The call then replaces no other registration: while
-   * one has the id, it changes nothing and returns `resumes` as the token. It fails with `no_node`
-   * after a recent `deregister` without a token. Needs feature level 6.
+   * `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister`
+   * ends that, and a healthy instance stays healthy if its address, port and check are unchanged.
+   * To register again, pass the last token as `resumes`. The call then replaces no other
+   * registration: while one has the id, it changes nothing and returns `resumes` as the token. It
+   * fails with `no_node` after a recent `deregister` without a token. Needs feature level 6.
    */
   public RegisterResult register(RegisterParams params) {
     return route("register", false).send(caller, params, RegisterResult.class);

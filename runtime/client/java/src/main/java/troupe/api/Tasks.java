@@ -116,7 +116,8 @@ public final class Tasks {
   /**
    * Lists the runs whose fire time is in a range: first the recent ones, then the history from the
    * newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
-   * to continue.
+   * to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
+   * release 0.5.0 ignores it.
    */
   public ListRunsResult listRuns(ListRunsParams params) {
     return route("list_runs", false).send(caller, params, ListRunsResult.class);
@@ -787,6 +788,7 @@ public final class Tasks {
     private Long fromMs;
     private String job;
     private Long limit;
+    private Boolean skipHistory;
     private ListRunsParamsState state;
     private Long untilMs;
     public ListRunsParams after(String value) { after = value; return this; }
@@ -794,6 +796,7 @@ public final class Tasks {
     public ListRunsParams job(String value) { job = value; return this; }
     /** Default: 100. */
     public ListRunsParams limit(long value) { limit = value; return this; }
+    public ListRunsParams skipHistory(boolean value) { skipHistory = value; return this; }
     public ListRunsParams state(ListRunsParamsState value) { state = value; return this; }
     /** Default: 9223372036854775807. */
     public ListRunsParams untilMs(long value) { untilMs = value; return this; }
