@@ -109,6 +109,7 @@ def run(program: str, stack: contextlib.ExitStack) -> None:
     for member, url, child in zip(MEMBERS, HTTP, members.values()):
         print(f"member {member}: {url}, process {child.pid}")
     print(f"logs and data: {folder}\n"
+          "The first run of etl fails in half a minute. Click Failed runs to repair it.\n"
           "To transfer the leadership, sign in as super with the password test.\n"
           "The workers run any job's commands as you, and every local user can define jobs.\n\n"
           f"console: {HTTP[0]}/ui/\n"

@@ -1,7 +1,8 @@
-# A graph with a fan-out. The parameters "outage" make the task partner-export fail.
+# A graph with a fan-out. The parameters "outage" make the first two attempts of partner-export
+# fail, so the run fails, and a rerun repairs it.
 name: etl
 schedule: "*/2 * * * *"
-overlap: forbid
+overlap: queue
 tasks:
   - { name: orders, command: "sleep 1; echo 18342 rows" }
   - { name: customers, command: "sleep 0.6; echo 2210 rows" }
@@ -14,7 +15,10 @@ tasks:
     max_attempts: 2
     command: |
       sleep 1
-      if [ "$TROUPE_PARAMETERS" = outage ]; then echo "upload failed: 503 Service Unavailable" >&2; exit 1; fi
+      if [ "$TROUPE_PARAMETERS" = outage ] && [ "$TROUPE_ATTEMPT" -le 2 ]; then
+        echo "upload failed: 503 Service Unavailable" >&2
+        exit 1
+      fi
       echo uploaded
   - { name: load, depends_on: transform, command: "sleep 20; echo 20552 rows" }
   - { name: statistics, depends_on: transform, command: "sleep 1.5; echo refreshed" }

@@ -1,6 +1,6 @@
 // The console's page for versioned configuration.
 
-import type { Child, Column, Context, Page } from "troupe/console";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
 import { keyView } from "./key_view";
 
 interface Entry {
@@ -56,9 +56,18 @@ function listView(context: Context, after: string): Child {
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { rows, partial } = await context.ui.collect<Entry>(context, "list", "keys");
+  return { partial, figures: [
+    { label: "Keys", count: rows.length },
+    { label: "Staged rollouts", count: rows.filter(entry => entry.staged_revision > 0).length },
+  ] };
+}
+
 const page: Page = {
   title: "Configuration",
   icon: "M4 6h9M17 6h3M4 12h3M11 12h9M4 18h11M19 18h1M13 4h4v4h-4zM7 10h4v4H7zM15 16h4v4h-4z",
+  tile,
   render(context) {
     const { ui, route: [view, ...rest] } = context;
     if (view === undefined || view === "after") return listView(context, rest.join("/"));

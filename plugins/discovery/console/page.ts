@@ -1,6 +1,6 @@
 // The console's page for service discovery.
 
-import type { Child, Column, Context, Page, Tone } from "troupe/console";
+import type { Child, Column, Context, Page, Tile, Tone } from "troupe/console";
 
 interface Service {
   service: string;
@@ -142,6 +142,14 @@ function problemCard({ ui }: Context, instances: Instance[]): Child {
   ]);
 }
 
+async function deleteService(context: Context, service: string): Promise<void> {
+  const deleted = await context.ui.form({
+    title: `Delete ${service}?`, action: "Delete", danger: true,
+    body: "A deleted service no longer counts as down. A new instance creates it again.",
+  }, [], () => context.call("delete", { service }));
+  if (deleted) context.go();
+}
+
 function serviceView(context: Context, service: string, after: string): Child {
   const { ui } = context;
   const load = () => allInstances(context, service);
@@ -158,7 +166,9 @@ function serviceView(context: Context, service: string, after: string): Child {
           ["Failing", failing, failing > 0 ? "bad" : undefined]]),
         problemCard(context, instances),
         ui.card("Instances", ui.table(instanceColumns(context, service, available),
-          rest.slice(0, PAGE_SIZE), ui.empty("No instances", undefined, REGISTER))),
+          rest.slice(0, PAGE_SIZE), ui.empty("No instances", undefined, REGISTER)),
+        instances.length === 0 &&
+          ui.button("Delete the service", () => deleteService(context, service), "danger")),
         ui.pages(after && context.href("service", service), rest.length > PAGE_SIZE
           ? context.href("service", service, "after", rest[PAGE_SIZE - 1].id) : ""),
       ];
@@ -166,9 +176,22 @@ function serviceView(context: Context, service: string, after: string): Child {
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { rows, partial } = await context.ui.collect<Service>(context, "services", "services");
+  const count = (state: string) => rows.filter(service => health(service)[0] === state).length;
+  return { partial, figures: [
+    { label: "Services", count: rows.length },
+    { label: "Instances", count: rows.reduce((sum, { instances }) => sum + instances, 0) },
+    { label: "Degraded", count: count("degraded") },
+    { label: "Down", count: count("down"), trouble: "bad" },
+  ] };
+}
+
 const page: Page = {
   title: "Services",
   icon: "M3 4h18v7H3zM3 13h18v7H3zM7 7.5h.01M7 16.5h.01",
+  tile,
+  repairHref: (context, _, { name }) => context.href("service", name),
   render(context) {
     const { ui, route: [view, name = "", , after = ""] } = context;
     if (view === undefined || view === "after") return listView(context);

@@ -1,6 +1,6 @@
 // The console's page for groups, their partitions and their views.
 
-import type { Child, Column, Context, Page } from "troupe/console";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
 
 interface Summary {
   group: string;
@@ -150,10 +150,21 @@ function groupView(context: Context, group: string): Child {
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { rows, partial } = await context.ui.collect<Summary>(context, "list", "groups");
+  return { partial, figures: [
+    { label: "Groups", count: rows.length },
+    { label: "Members", count: rows.reduce((sum, { size }) => sum + size, 0) },
+    { label: "Rebalancing", count: rows.filter(({ revoked }) => revoked > 0).length },
+  ] };
+}
+
 const page: Page = {
   title: "Groups",
   icon: "M9 4a4 4 0 1 0 0 8 4 4 0 0 0 0-8M2 21v-1a5 5 0 0 1 5-5h4a5 5 0 0 1 5 5v1" +
     "M16 4.2a4 4 0 0 1 0 7.6M19 15.4a5 5 0 0 1 3 4.6v1",
+  tile,
+  repairHref: (context, _, { name }) => context.href("group", name),
   render(context) {
     const { ui, route: [view, name = ""] } = context;
     if (view === undefined || view === "after") return listView(context);

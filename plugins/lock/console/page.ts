@@ -1,6 +1,6 @@
 // The console's page for locks, semaphores and elections.
 
-import type { Child, Column, Context, Page } from "troupe/console";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
 import { Claim, Listing, Lock, clientName, holders, lockName, waiters } from "./model";
 import { waitGraph } from "./wait_graph";
 
@@ -135,9 +135,20 @@ function lockView(context: Context, name: string): Child {
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { locks, truncated } = await context.call<Listing>("list");
+  const deadlocked = locks.filter(lock => lock.claims.some(claim => claim.deadlocked));
+  return { partial: truncated, figures: [
+    { label: "In use", count: locks.length },
+    { label: "Waiters", count: locks.flatMap(waiters).length },
+    { label: "Deadlocked", count: deadlocked.length, trouble: "bad" },
+  ] };
+}
+
 const page: Page = {
   title: "Locks",
   icon: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2",
+  tile,
   render(context) {
     const { ui, route: [view, ...path] } = context;
     if (view === undefined) return listView(context);

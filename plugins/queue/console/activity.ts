@@ -4,6 +4,7 @@ import type { Child, Context } from "troupe/console";
 import { Payload, preview, showMessage } from "./messages";
 
 const DELIVERIES_PER_PAGE = 25;
+const RATE_WINDOW_MS = 60_000;
 
 interface Counts {
   delivered: number;
@@ -26,6 +27,28 @@ interface Delivery extends Payload, Caller {
   data_hidden: boolean;
   taken_at_ms: number;
   deadline_ms: number;
+}
+
+/** The consumers of the last five minutes, and the messages per second of the last minute. */
+export interface Flow {
+  consumers: number;
+  put: number;
+  acked: number;
+}
+
+/** Returns undefined for a queue that has been deleted or closed since it was listed. */
+export async function loadFlow(context: Context, queue: string): Promise<Flow | undefined> {
+  try {
+    const { interval_ms, traffic, consumers } = await context.call<Activity>("activity", { queue });
+    const recent = traffic.slice(-Math.ceil(RATE_WINDOW_MS / interval_ms));
+    const seconds = Math.max(1, recent.length) * interval_ms / 1000;
+    const rate = (count: "put" | "acked") =>
+      recent.reduce((sum, interval) => sum + interval[count], 0) / seconds;
+    return { consumers: consumers.length, put: rate("put"), acked: rate("acked") };
+  } catch (error) {
+    if (context.ui.isError(error, "no_node", "no_auth")) return undefined;
+    throw error;
+  }
 }
 
 function caller(context: Context, { consumer, session }: Caller): Child {

@@ -1,7 +1,7 @@
 // The console's page for work queues.
 
-import type { Child, Column, Context, Page } from "troupe/console";
-import { consumerList, deliveryList, rateChart } from "./activity";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
+import { Flow, consumerList, deliveryList, loadFlow, rateChart } from "./activity";
 import { Payload, preview, showMessage } from "./messages";
 
 interface Stats {
@@ -12,10 +12,14 @@ interface Stats {
   blocked: number;
   dead: number;
   next_age_ms: number;
+  /** Only the visible rows of the list have it. */
+  flow?: Flow;
 }
 
 const MESSAGES_PER_PAGE = 25;
 const IDLE_AGE_MS = 600_000;
+const REPAIR_TABS: Record<string, string> =
+  { queue_dead_letters: "dead", queue_stalled: "in-flight" };
 
 function isIdle({ in_flight, next_age_ms }: Stats): boolean {
   return in_flight === 0 && next_age_ms >= IDLE_AGE_MS;
@@ -29,6 +33,8 @@ function listView(context: Context): Child {
   const { ui } = context;
   const count = (heading: string, field: "ready" | "in_flight" | "delayed" | "blocked") =>
     [heading, (stats: Stats) => ui.format.count(stats[field]), "right"] as const;
+  const rate = (heading: string, field: "put" | "acked"): Column<Stats> =>
+    [heading, ({ flow }) => (flow ? ui.format.rate(flow[field]) : "–"), "right"];
   const columns: Column<Stats>[] = [
     ["Queue", ({ queue }) => ui.link(context.href("queue", queue), queue)],
     count("Ready", "ready"),
@@ -37,6 +43,9 @@ function listView(context: Context): Child {
     "right"],
     ["Age of next", stats =>
       isIdle(stats) ? ui.badge(age(context, stats), "warn") : age(context, stats), "right"],
+    ["Consumers", ({ queue, flow }) =>
+      (flow ? ui.link(context.href("queue", queue, "consumers"), flow.consumers) : "–"), "right"],
+    rate("Put", "put"), rate("Acknowledged", "acked"),
     count("In flight", "in_flight"), count("Delayed", "delayed"), count("Blocked", "blocked"),
   ];
   const load = async (after: string) => {
@@ -49,6 +58,7 @@ function listView(context: Context): Child {
     ui.list(context, {
       load, columns,
       name: ({ queue }) => queue,
+      complete: async stats => ({ ...stats, flow: await loadFlow(context, stats.queue) }),
       trouble: stats => Number(stats.dead > 0) + Number(isIdle(stats)),
       empty: ui.empty("No queues yet", "The first message creates a queue.",
         "troupe queue put mail 'hello'"),
@@ -167,9 +177,24 @@ function queueView(context: Context, queue: string, tab: string, after: string):
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { rows, partial } = await context.ui.collect<Stats>(context, "list", "queues");
+  const total = (field: "ready" | "in_flight" | "dead") =>
+    rows.reduce((sum, stats) => sum + stats[field], 0);
+  return { partial, figures: [
+    { label: "Queues", count: rows.length },
+    { label: "Ready", count: total("ready") },
+    { label: "In flight", count: total("in_flight") },
+    { label: "Dead letters", count: total("dead"), trouble: "bad" },
+  ] };
+}
+
 const page: Page = {
   title: "Queues",
   icon: "M3 7h4v10H3zM10 7h4v10h-4zM17 12h5M19.5 9.5 22 12l-2.5 2.5",
+  tile,
+  repairHref: (context, finding, { name }) =>
+    context.href("queue", name, REPAIR_TABS[finding] ?? "ready"),
   render(context) {
     const { ui, route: [view, name = "", tab = "ready", after = ""] } = context;
     if (view === undefined || view === "after") return listView(context);

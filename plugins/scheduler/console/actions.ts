@@ -84,6 +84,22 @@ export function runButton(context: Context, job: string, summary: Run): Child {
   }, [], () => context.call("control", { action: "cancel_run", job, run })), "danger");
 }
 
+export function deleteRunButton(context: Context, job: string, { run }: Run): Child {
+  const { ui } = context;
+  return ui.button("Delete", () => ui.form({
+    title: `Delete: ${job} ${run}?`, action: "Delete", danger: true,
+    body: "The run is deleted with its results and logs. This cannot be undone.",
+  }, [], () => context.call("control", { action: "delete_run", job, run })), "danger");
+}
+
+export function cancelTaskButton(context: Context, job: string, run: string, task: string): Child {
+  const { ui } = context;
+  return ui.button("Cancel task", () => ui.form({
+    title: `Cancel task: ${job} ${run} ${task}?`, action: "Cancel task", danger: true,
+    body: "The worker stops the task, which frees its slot. The task is not retried.",
+  }, [], () => context.call("control", { action: "cancel_task", job, run, task })), "danger");
+}
+
 export function taskButtons(context: Context, job: string, summary: Run,
                             { task, state }: Task): Child {
   const { ui } = context;

@@ -2,6 +2,7 @@
 
 import type { Child, Column, Context } from "troupe/console";
 import { jobButtons } from "./actions";
+import { failedRunList } from "./failed_runs";
 import { jobState, schedule } from "./job_views";
 import { Job, runHref, toneOf } from "./model";
 
@@ -77,10 +78,9 @@ export function queryOf(route: readonly string[]): JobQuery | null {
   return view === undefined || view === "after" ? { failing, search: "", after: first } : null;
 }
 
-function noJobs({ ui }: Context, { failing, search, after }: JobQuery): Child {
-  if (search) return ui.empty(`No ${failing ? "failed " : ""}job's name contains “${search}”`);
+function noJobs({ ui }: Context, { search, after }: JobQuery): Child {
+  if (search) return ui.empty(`No job's name contains “${search}”`);
   if (after) return ui.empty("No more jobs");
-  if (failing) return ui.empty("No failed jobs", "No job's newest finished run has failed.");
   return ui.empty("No jobs yet",
     "A job is a set of tasks with dependencies, and an optional schedule.", DEFINE);
 }
@@ -107,12 +107,15 @@ export function jobList(context: Context, initial: JobQuery): Child {
   const load = () => loadJobs(context, wanted);
   return [
     ui.h("div", { class: "row" }, field),
+    initial.failing && failedRunList(context, undefined, () => wanted.search),
     context.live(load, ({ query, jobs, next, all_paused, moreFailed }) => [
       all_paused && ui.notice("warn", "All jobs are paused. ",
         ui.button("Resume all", () => context.call("control", { action: "resume_all" }))),
       moreFailed && ui.notice("warn", "This page has no room for further failed jobs. ",
         ui.link(listHref(context, { ...query, failing: true }), "Show all failed jobs")),
-      ui.card(null, ui.table(columns, jobs, noJobs(context, query))),
+      query.failing
+        ? jobs.length > 0 && ui.card("Jobs that are still failing", ui.table(columns, jobs))
+        : ui.card(null, ui.table(columns, jobs, noJobs(context, query))),
       ui.pages(query.after && listHref(context, { ...query, after: "" }),
         next && listHref(context, { ...query, after: next })),
     ]),

@@ -5,6 +5,7 @@ import { jobButtons, runButton } from "./actions";
 import { backfill } from "./backfill";
 import { jobGraph } from "./dag";
 import { definitionCards } from "./definition_view";
+import { failedRunList } from "./failed_runs";
 import { Environment, Job, JobDefinition, JobDetails, elapsed, runHref, stateBadge } from "./model";
 import { runGrid } from "./run_grid";
 
@@ -84,6 +85,18 @@ function runTable(context: Context, { job, runs }: Job): Child {
   ], runs, ui.empty("No runs yet", undefined, `troupe tasks run ${job} --key first`)));
 }
 
+function heldNotice(context: Context, { job, held_fire_times: held }: Job): Child {
+  const { ui } = context;
+  const dismiss = () => ui.form({
+    title: `Dismiss the held fire times of ${job}?`, action: "Dismiss", danger: true,
+    body: "Their runs will not start.",
+  }, [], () => context.call("control", { action: "dismiss_held", job }));
+  return held > 0 && ui.notice("warn",
+    `${held} fire ${held === 1 ? "time" : "times"} may have run before a restore; see `,
+    ui.h("code", null, `troupe tasks explain ${job}`),
+    ". Backfill what did not run, and dismiss the rest. ", ui.button("Dismiss", dismiss));
+}
+
 function jobHeader(context: Context, job: string, tab: string): Child {
   const { ui } = context;
   return [
@@ -106,7 +119,9 @@ export function jobView(context: Context, job: string): Child {
   const load = () => context.call<JobDetails>("describe_job", { job });
   return [
     jobHeader(context, job, "Details"),
+    failedRunList(context, job),
     context.live(load, ({ summary, definition }) => [
+      heldNotice(context, summary),
       ui.card("Overview", jobProperties(context, { summary, definition }), [
         jobButtons(context, summary),
         summary.schedule && ui.button("Backfill", () => backfill(context, summary)),

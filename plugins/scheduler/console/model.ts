@@ -30,6 +30,7 @@ export interface Job {
   runs: Run[];
   failing: boolean;
   last_success_ms: number;
+  held_fire_times: number;
 }
 
 export interface Environment {

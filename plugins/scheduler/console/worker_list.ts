@@ -1,6 +1,7 @@
-// The registered workers and their tasks.
+// The registered workers, their tasks, and the tasks that wait for a worker.
 
 import type { Child, Column, Context } from "troupe/console";
+import { cancelTaskButton } from "./actions";
 import { runHref } from "./model";
 
 interface Worker {
@@ -15,18 +16,27 @@ interface Worker {
   assignments: string[];
 }
 
+interface Waiting {
+  job: string;
+  labels: string[];
+  since_ms: number;
+  reason: string;
+}
+
 function assignments(context: Context, worker: Worker): Child {
   const { ui } = context;
   const more = worker.tasks - worker.assignments.length;
   if (worker.tasks === 0) return "–";
-  return [
+  return ui.h("div", { class: "stack" }, [
     worker.assignments.map(name => {
       // The name of a run may contain a dot; those of jobs and tasks may not.
-      const [, job = "", run = "", task] = /^([^.]+)\.(.+)\.([^.]+)$/.exec(name) ?? [];
-      return ui.h("div", null, ui.link(runHref(context, job, run, task), `${job} › ${task}`));
+      const [, job = "", run = "", task = ""] = /^([^.]+)\.(.+)\.([^.]+)$/.exec(name) ?? [];
+      return ui.h("div", { class: "row" },
+        ui.link(runHref(context, job, run, task), `${job} › ${task}`),
+        cancelTaskButton(context, job, run, task));
     }),
     more > 0 && ui.h("div", { class: "muted" }, `${more} not shown`),
-  ];
+  ]);
 }
 
 export function workerList(context: Context, after: string): Child {
@@ -48,4 +58,17 @@ export function workerList(context: Context, after: string): Child {
       "Tasks wait until a worker registers.", "troupe worker --shell --slots 4"))),
     ui.pages(after && context.href("workers"), next && context.href("workers", next)),
   ]);
+}
+
+export function waitingTasks(context: Context): Child {
+  const { ui } = context;
+  const load = () => context.call<{ kinds: Waiting[]; next: string }>("list_waiting");
+  return context.live(load, ({ kinds, next }) => kinds.length > 0 &&
+    ui.card(`Tasks that wait for a worker${next ? ` (the first ${kinds.length} kinds)` : ""}`,
+      ui.table([
+        ["Job", ({ job }) => ui.link(context.href("job", job), job)],
+        ["Labels", ({ labels }) => labels.join(", ") || "–"],
+        ["Reason", ({ reason }) => reason || "–"],
+        ["Ready", ({ since_ms }) => ui.time(since_ms), "right"],
+      ], kinds)));
 }

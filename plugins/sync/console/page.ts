@@ -1,6 +1,6 @@
 // The console's page for barriers, latches, counters and rate limits.
 
-import type { Child, Column, Context, Page } from "troupe/console";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
 import { RateLimit, addToCounter, closeBarrier, confirmedButton, createLatch, setCounter,
   setRateLimit } from "./actions";
 
@@ -131,9 +131,24 @@ const TABS = [
   ["Rate limits", "rate-limits", rateLimits],
 ] as const;
 
+async function tile(context: Context): Promise<Tile> {
+  const figure = async (label: string, method: string, field: string, tab = field) => {
+    const { rows, partial } = await context.ui.collect(context, method, field);
+    return { label, count: rows.length, href: context.href(tab), partial };
+  };
+  const figures = await Promise.all([
+    figure("Barriers", "list_barriers", "barriers"),
+    figure("Latches", "list_latches", "latches"),
+    figure("Counters", "list_counters", "counters"),
+    figure("Rate limits", "list_rate_limits", "limits", "rate-limits"),
+  ]);
+  return { figures, partial: figures.some(({ partial }) => partial) };
+}
+
 const page: Page = {
   title: "Sync",
   icon: "M5 4v16M19 4v16M5 8h14v5H5zM9 8l-3 5m8-5-3 5m8-5-3 5",
+  tile,
   render(context) {
     const { ui, route: [view = "barriers"] } = context;
     const tab = TABS.find(([, segment]) => segment === view);

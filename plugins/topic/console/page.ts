@@ -1,6 +1,6 @@
 // The console's page for topics and their consumer groups.
 
-import type { Child, Column, Context, Page } from "troupe/console";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
 
 interface Stats {
   topic: string;
@@ -167,9 +167,19 @@ function topicView(context: Context, name: string, before: number): Child {
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { rows, partial } = await context.ui.collect<Stats>(context, "list", "topics");
+  return { partial, figures: [
+    { label: "Topics", count: rows.length },
+    { label: "Messages", count: rows.reduce((sum, { messages }) => sum + messages, 0) },
+  ] };
+}
+
 const page: Page = {
   title: "Topics",
   icon: "M4 11a9 9 0 0 1 9 9M4 4a16 16 0 0 1 16 16M5 18.5a.5.5 0 1 0 0 1 .5.5 0 0 0 0-1",
+  tile,
+  repairHref: (context, _, { name }) => context.href("topic", name),
   render(context) {
     const { ui, route: [view, name = "", , before = ""] } = context;
     if (view === undefined || view === "after") return listView(context);

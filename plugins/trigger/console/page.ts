@@ -1,6 +1,6 @@
 // The console's page for trigger rules.
 
-import type { Child, Column, Context, Page } from "troupe/console";
+import type { Child, Column, Context, Page, Tile } from "troupe/console";
 import { Rule, actionOf, allRules, createRule, deleteRule, pauseButton, purge, redrive, stateOf }
   from "./rule";
 
@@ -26,7 +26,8 @@ function listView(context: Context): Child {
     ["Done", ({ done }) => ui.format.count(done), "right"],
     ["Dead letters", ({ dead }) => (dead > 0 ? ui.badge(ui.format.count(dead), "bad") : 0),
       "right"],
-    ["", rule => pauseButton(context, rule), "right"],
+    ["", rule => [rule.dead > 0 && ui.button("Redrive", () => redrive(context, rule)),
+      pauseButton(context, rule)], "right"],
   ];
   return [
     ui.header("Triggers", { subtitle: context.recipe.mount,
@@ -108,9 +109,24 @@ function ruleView(context: Context, name: string, after: string): Child {
   ];
 }
 
+async function tile(context: Context): Promise<Tile> {
+  const { rows, partial } = await context.ui.collect<Rule>(context, "list", "rules");
+  const total = (field: "pending" | "dead") => rows.reduce((sum, rule) => sum + rule[field], 0);
+  return { partial, figures: [
+    { label: "Rules", count: rows.length },
+    { label: "Pending", count: total("pending") },
+    { label: "Paused", count: rows.filter(({ paused }) => paused).length, trouble: "warn" },
+    { label: "Dead letters", count: total("dead"), trouble: "bad" },
+  ] };
+}
+
 const page: Page = {
   title: "Triggers",
   icon: "M13 3 5 13.5h6L10 21l9-11h-6z",
+  tile,
+  // A finding about a job's on_failure names the job. The list shows its rule first.
+  repairHref: (context, _, { name, path }) =>
+    (path === `${context.recipe.mount}/${name}` ? context.href("rule", name) : context.href()),
   render(context) {
     const { ui, route: [view, name, after = ""] } = context;
     if (view === undefined) return listView(context);

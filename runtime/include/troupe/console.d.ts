@@ -10,6 +10,30 @@ declare module "troupe/console" {
     icon?: string;
     /** Builds the view of `context.route`. It runs again after every navigation. */
     render(context: Context): Child | Promise<Child>;
+    /** Loads the recipe's tile, every few seconds while the overview is visible. */
+    tile?(context: Context): Promise<Tile>;
+    /**
+     * Returns the URL of the view that repairs one object of the finding with the name `finding`.
+     * Without this function, a finding links to the page's first view.
+     */
+    repairHref?(context: Context, finding: string, object: { name: string; path: string }): string;
+  }
+
+  /** A recipe's summary on the overview. */
+  export interface Tile {
+    /** Two to four figures fit. */
+    figures: readonly Figure[];
+    /** The figures leave out some objects, because there are too many. */
+    partial?: boolean;
+  }
+
+  export interface Figure {
+    label: string;
+    count: number;
+    /** A count above zero has this colour, and makes the overview ask for attention. */
+    trouble?: "warn" | "bad";
+    /** Defaults to the page's first view. */
+    href?: string;
   }
 
   /** One visit to one URL. Its polls end when the user navigates. */
@@ -158,6 +182,12 @@ declare module "troupe/console" {
      * with the route `after/NAME`, for which the page must show the same list.
      */
     list<Row>(context: Context, list: List<Row>): Child;
+    /**
+     * Collects `field` from up to ten pages of a method that takes `after` and returns `next`.
+     * `partial` says that there are more pages.
+     */
+    collect<Row>(context: Context, method: string, field: string,
+                 params?: object): Promise<{ rows: Row[]; partial: boolean }>;
     /** A list of names and values. */
     properties(entries: readonly (readonly [string, Child])[]): HTMLElement;
     /** A row of large figures. */

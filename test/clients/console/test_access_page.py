@@ -75,6 +75,22 @@ class AccessPage(BrowserCase):
         self.assertIn("ops", browser.text(".account"))
         self.assertNotIn("Access", browser.texts("nav a"))
 
+    def test_the_overview_counts_only_what_a_team_may_read(self):
+        _, access = self.enterContext(closed_server())
+        browser = self.browser
+        for queue in ("shop-mail", "payroll"):
+            access.troupe("queue", "put", queue, "x")
+        token = access.add_user("shop", "read /troupe/queues/shop-*")
+        browser.open(access.ports[1][1])
+        browser.click("Continue without signing in")
+        browser.see("You may not read any recipe", within=".verdict")
+        browser.click("Sign in")
+        self.sign_in(token)
+        browser.see("Your work is all right")
+        browser.screenshot("overview-team")
+        browser.click("Queues: 1")
+        browser.see("shop-mail", "/s", within="table")
+
     def test_the_root_of_the_tree_leads_a_team_to_its_subtrees(self):
         _, access = self.enterContext(closed_server())
         browser = self.browser

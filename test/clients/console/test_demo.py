@@ -91,6 +91,22 @@ class Demo(BrowserCase):
         servers.wait_until(lambda: not processes_in(folder), "the end of the killed commands", 10)
         self.assertFalse(os.path.exists(folder))
 
+    def repair_the_failed_run(self, port):
+        browser = self.browser
+        browser.open(port, "recipes/tasks/job/etl/k-first")
+        browser.wait(lambda: "failed" in browser.text(".stats"), "the failure", 90)
+        browser.click("Overview")
+        browser.see("needs attention", "The queue mail has 3 dead letters.", "Failed runs")
+        browser.screenshot("demo-overview")
+        browser.open(port, "recipes/tasks/failed")
+        browser.see("partner-export", "503 Service Unavailable")
+        browser.screenshot("demo-failed-runs")
+        browser.click("Rerun", row="503 Service Unavailable")
+        browser.confirm("Rerun")
+        browser.open(port, "recipes/tasks/job/etl/k-first")
+        # The repair waits for its turn if a scheduled run has started.
+        browser.wait(lambda: "12 of 12" in browser.text(".stats"), "the repair", 90)
+
     def test_every_page_has_data_and_a_second_run_works(self):
         demo, port, folder = self.start()
         self.browser.open(port)
@@ -98,6 +114,7 @@ class Demo(BrowserCase):
             self.browser.script("location.hash = arguments[0]", f"#/recipes/{view}")
             self.browser.see(*texts, within="main")
             self.browser.screenshot("demo-" + re.sub(r"\W+", "-", view))
+        self.repair_the_failed_run(port)
         self.interrupt(demo, folder)
         demo, _, folder = self.start()
         self.interrupt(demo, folder)

@@ -52,14 +52,14 @@ class JobRepairs(BrowserCase):
 
     def see_jobs(self, count, *first):
         def matches():
-            names = self.browser.texts("tbody td:first-child")
+            names = self.browser.texts("main > :last-child tbody td:first-child")
             return len(names) == count and names[:len(first)] == list(first)
         self.browser.wait(matches, f"{count} jobs that begin with {first}")
 
     def test_failed_jobs_come_first_and_have_a_filter(self):
         browser = self.serve()
         self.open("failed")
-        browser.see("No failed jobs")
+        browser.see("No failed runs")
         for name in [f"job-{number:03}" for number in range(101)] + ["warehouse"]:
             self.call("define_job", job=chain(name, "only"))
         for job, key, state in (("job-000", "a", "failed"), ("job-000", "b", "succeeded"),
@@ -82,6 +82,52 @@ class JobRepairs(BrowserCase):
         self.see_jobs(1, "job-050")
         browser.driver.refresh()
         self.see_jobs(1, "job-050")
+
+    def see_failed_runs(self, *runs):
+        self.browser.wait(lambda: self.browser.texts("td[data-heading='Run']") == list(runs),
+                          f"the runs {runs}")
+
+    def test_a_failed_run_is_listed_after_a_later_success(self):
+        browser = self.serve()
+        for job in ("etl", "mail"):
+            self.call("define_job", job=chain(job, "load"))
+        for job, key, state in (("etl", "a", "failed"), ("mail", "b", "failed"),
+                                ("etl", "c", "succeeded"), ("mail", "d", "succeeded")):
+            self.run_job(job, key, load=state)
+        self.open("failed")
+        self.see_failed_runs("k-b", "k-a")
+        browser.see("connection refused", within="table")
+        browser.fill(search="ET")
+        self.see_failed_runs("k-a")
+        browser.click("etl")
+        browser.see("Runs to repair", "connection refused", "Latest runs")
+        browser.screenshot("job-with-failed-run")
+
+        browser.click("Overview")
+        browser.see("needs attention", "Jobs", within=".verdict")
+        browser.click("Failed runs: 2")
+        browser.click("Rerun", row="k-a")
+        browser.confirm("Rerun")
+        self.finish("load")
+        self.see_failed_runs("k-b")
+        browser.click("Delete")
+        browser.confirm("Delete")
+        browser.see("No failed runs")
+
+    def test_a_task_that_occupies_the_only_worker_is_cancelled(self):
+        browser = self.serve()
+        for job in ("hung", "mail"):
+            self.call("define_job", job=chain(job, "only"))
+        self.run_job("hung", "a")
+        self.open("workers")
+        browser.see("hung › only")
+        self.run_job("mail", "a")
+        browser.see("Tasks that wait for a worker", "mail")
+        browser.screenshot("workers-occupied")
+        browser.click("Cancel task")
+        browser.confirm("Cancel task")
+        task, = self.call("describe_run", job="hung", run="k-a")["tasks"]
+        self.assertIn(task["state"], ("cancelling", "cancelled"))
 
     def test_reruns(self):
         browser = self.serve()
@@ -177,6 +223,9 @@ class JobRepairs(BrowserCase):
         browser.see("It cannot be repaired", "Task load")
         self.assertEqual(browser.texts("main button"), [])
         browser.screenshot("run-archived")
+        for skip, runs in ((False, ["k-new", "k-old"]), (True, ["k-new"])):
+            listed = self.call("list_runs", skip_history=skip)["runs"]
+            self.assertEqual([run["run"] for run in listed], runs)
 
     def test_backfill_takes_dates_in_the_zone_of_the_job(self):
         browser = self.serve()
@@ -220,9 +269,12 @@ class JobRepairs(BrowserCase):
         run_troupe("backup", "restore", backup, "--replace",
                    "--data-dir", str(self.server.data_dir))
         self.server.start()
-        wait_until(lambda: run_troupe("tasks", "dismiss", "etl", "--server", native,
-                                      code=None).returncode == 0, "a held fire time")
         self.open("job/etl")
+        browser.see("may have run before a restore")
+        browser.screenshot("job-held")
+        browser.click("Dismiss")
+        browser.confirm("Dismiss")
+        browser.see_no("may have run before a restore")
         browser.click("Backfill")
         browser.fill(**{"from": "2025-01-01", "until": "2099-01-01"})
         browser.click("Start")

@@ -315,7 +315,12 @@ class RecipePages(BrowserCase):
             "return [...document.querySelectorAll('.series')].some(line => line.getBBox().height)"),
             "a rate above zero")
         browser.screenshot("queue-in-flight")
-        browser.click("Consumers")
+        browser.click("Queues")
+        browser.fill(search="orders")
+        browser.wait(lambda: browser.texts("[data-heading=Consumers]") == ["1"], "one consumer")
+        for heading in ("Put", "Acknowledged"):
+            browser.see("0.", within=f"[data-heading={heading}]")
+        browser.click("1", row="orders")
         browser.see("Last call", within="table")
         self.assertEqual(browser.texts("tbody td")[1:4], ["3", "1", "0"])
         browser.screenshot("queue-consumers")
@@ -337,7 +342,7 @@ class RecipePages(BrowserCase):
         self.act("Purge pending", confirm="Purge")
         browser.see("Events purged: 1")
         browser.click("Triggers")
-        browser.see("paused", "active, with failures", "Last error: ", within="table")
+        browser.see("paused", "active, with failures", "Last error: ", "Redrive", within="table")
         browser.screenshot("triggers")
 
         browser.click("broken")

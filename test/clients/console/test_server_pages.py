@@ -374,7 +374,7 @@ class Differences(BrowserCase):
                                      + f'  extra: {{ type: recipe.sync, mount: "/{HOSTILE}" }}\n')
         ensemble.start_all()
         self.browser.open(ensemble.http(1).port, "overview")
-        self.browser.see("the members differ in 2 points")
+        self.browser.see("members differ in 2 points")
         self.browser.click("Compare the members")
         self.browser.see(HOSTILE, "not mounted on members 1, 2", "recipe.sync on member 3",
                          "timeout.max of session.replicated", "50s on member 3", "/troupe/locks")

@@ -4,13 +4,26 @@ import { json } from "./api";
 import { h, redraw } from "./toolkit/dom";
 import { notice } from "./toolkit/widgets";
 
+export interface FindingObject {
+  name: string;
+  path: string;
+  /** A whole sentence. */
+  text: string;
+}
+
 export interface Finding {
   name: string;
+  /** "recipe" for an application's trouble. */
+  check: string;
   severity: string;
   message: string;
   advice: string;
   /** Empty if the finding concerns the whole ensemble. */
   members?: number[];
+  /** Only findings of recipes have these three, and not on a member of release 0.5.0. */
+  mount?: string;
+  objects?: FindingObject[];
+  more_objects?: number;
 }
 
 /** The evidence of a server that follows a ZooKeeper ensemble. */

@@ -79,7 +79,7 @@ async function render(current: Visit): Promise<Child> {
   }
   switch (current.section) {
   case "overview":
-    return overviewView(current, user);
+    return overviewView(current, user, () => recipes);
   case "ensemble":
     return ensembleView(current);
   case "quarantines":

@@ -66,20 +66,26 @@ function recipeTitle({ module, component }: Recipe): string {
   return module?.title ?? component.charAt(0).toUpperCase() + component.slice(1);
 }
 
+/** Returns the recipes in the order of the navigation, each with an icon and a unique title. */
+export function recipeEntries(recipes: Recipe[]) {
+  const ordered = [...recipes].sort((a, b) =>
+    Number(!a.module) - Number(!b.module) || recipeTitle(a).localeCompare(recipeTitle(b)));
+  return ordered.map(recipe => {
+    const title = recipeTitle(recipe);
+    const isUnique = recipes.filter(other => recipeTitle(other) === title).length === 1;
+    return { recipe, title: isUnique ? title : `${title} (${recipe.component})`,
+             iconPath: recipe.module?.icon ?? icons.recipe };
+  });
+}
+
 export function updateSidebar(visit: Visit, identity: Identity | undefined, recipes: Recipe[],
                               signOut: () => void): void {
   const entry = (title: string, path: string, ...route: string[]): Child => {
     const current = route[0] === visit.section && (route.length < 2 || route[1] === visit.route[0]);
     return h("a", { href: href(...route), "aria-current": current && "page" }, icon(path), title);
   };
-  const recipeEntry = (recipe: Recipe): Child => {
-    const title = recipeTitle(recipe);
-    const isUnique = recipes.filter(other => recipeTitle(other) === title).length === 1;
-    return entry(isUnique ? title : `${title} (${recipe.component})`,
-      recipe.module?.icon ?? icons.recipe, "recipes", recipe.component);
-  };
-  const ordered = [...recipes].sort((a, b) =>
-    Number(!a.module) - Number(!b.module) || recipeTitle(a).localeCompare(recipeTitle(b)));
+  const recipeLinks = recipeEntries(recipes).map(({ recipe, title, iconPath }) =>
+    entry(title, iconPath, "recipes", recipe.component));
   redraw(links, [
     h("nav", { "aria-label": "Views" }, identity && identity.login !== "required" && [
       h("h2", null, "Server"),
@@ -92,7 +98,7 @@ export function updateSidebar(visit: Visit, identity: Identity | undefined, reci
       identity.admin && entry("Top clients", icons.top, "top"),
       identity.admin && entry("Access", icons.access, "access"),
       recipes.length > 0 && [
-        h("h2", null, "Recipes"), ordered.map(recipeEntry), entry("All methods", icons.api, "api")],
+        h("h2", null, "Recipes"), recipeLinks, entry("All methods", icons.api, "api")],
     ]),
     h("div", { class: "account" },
       h("span", { class: "muted" }, identity?.name ?? "Not signed in"),

@@ -6,10 +6,10 @@ import { chart } from "./chart";
 import { h, svg } from "./dom";
 import { format, time } from "./format";
 import { graph } from "./graph";
-import { list } from "./list";
+import { collect, list } from "./list";
 import * as widgets from "./widgets";
 
 export const ui: Toolkit = {
-  ...widgets, h, svg, graph, chart, list, button, confirm, form, show, toast, time, format,
-  isError,
+  ...widgets, h, svg, graph, chart, list, collect, button, confirm, form, show, toast, time,
+  format, isError,
 };

@@ -6,6 +6,19 @@ import { format } from "./format";
 import { card, empty, muted, notice, pages, table } from "./widgets";
 
 const maxRows = 2000;
+const maxCollectedPages = 10;
+
+export async function collect<Row>(context: Context, method: string, field: string, params = {}) {
+  const rows: Row[] = [];
+  let after = "";
+  for (let count = 0; count < maxCollectedPages; count++) {
+    const page = await context.call<Record<string, unknown>>(method, { ...params, after });
+    rows.push(...page[field] as Row[]);
+    after = page.next as string;
+    if (!after || context.signal.aborted) break;
+  }
+  return { rows, partial: Boolean(after) };
+}
 
 async function loadRows<Row>({ signal }: Context, source: List<Row>, after: string) {
   const rows: Row[] = [];

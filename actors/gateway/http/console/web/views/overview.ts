@@ -1,12 +1,14 @@
-// The members and findings of the ensemble, and the health and load of this server.
+// The applications' work, the members of the ensemble, and the health and load of this server.
 import type { Child, Tone } from "troupe/console";
 import { json } from "../api";
-import { Finding, Health, Trial, loadHealth } from "../health";
+import { Health, Trial, loadHealth } from "../health";
 import { Identity } from "../identity";
+import { Recipe } from "../recipes";
 import { ui } from "../toolkit/index";
 import { mono, muted } from "../toolkit/widgets";
-import { Visit, href } from "../visit";
+import { Visit } from "../visit";
 import { Measure, Sample, loadSample, meanMs, perSecond } from "./metrics";
+import { workSummary } from "./work";
 
 interface Member {
   id: number;
@@ -36,19 +38,6 @@ function current(name: string): number | undefined {
   return samples[samples.length - 1].values.get(name);
 }
 
-function toneOf({ severity }: Finding): Tone {
-  return severity === "critical" ? "bad" : "warn";
-}
-
-function findingNotice(finding: Finding, isAlone: boolean): Child {
-  const { name, message, advice, members = [] } = finding;
-  const subject = isAlone || members.length === 0 ? ""
-    : ` ${members.length > 1 ? "members" : "member"} ${members.join(", ")}:`;
-  return ui.notice(toneOf(finding), h("strong", null, `${name}:`), `${subject} ${message}. `,
-    name === "members_differ" ? ui.link(href("ensemble"), "Compare the members")
-      : muted(`To do: ${advice}.`));
-}
-
 function trialCard(trial: Trial): Child {
   return ui.card("Trial beside ZooKeeper", [
     ui.stats([
@@ -66,9 +55,7 @@ function summary(health: Health): Child {
   const serving = health.status === "serving";
   const starting = health.trial ? "no copy" : "no quorum";
   const started = 1000 * (current("process_start_time_seconds") ?? 0);
-  const findings = health.ensemble_findings ?? health.findings;
   return [
-    findings.map(finding => findingNotice(finding, health.mode === "standalone")),
     ui.stats([
       ["Health", health.status === "starting" ? starting : health.status.replace("_", "-"),
         serving ? "good" : "bad"],
@@ -149,9 +136,16 @@ function membersTable(members: Member[], identity: Identity): Child {
     "."]);
 }
 
-export function overviewView(visit: Visit, identity: Identity): Child {
+export function overviewView(visit: Visit, identity: Identity,
+                             recipes: () => Recipe[] | undefined): Child {
   const { signal } = visit;
-  let health: Health | undefined;
+  let health: Health | null | undefined;
+  const updateHealth = (): Promise<Health> => loadHealth(signal).then(
+    loaded => (health = loaded),
+    error => {
+      health = null;
+      throw error;
+    });
   // Both live elements share one request for each sample.
   let sampling: Promise<number> | undefined;
   const sample = (): Promise<number> => (sampling ??= addSample(signal).finally(() => {
@@ -161,8 +155,8 @@ export function overviewView(visit: Visit, identity: Identity): Child {
     : (await json<{ members: Member[] }>("/v1/members", { signal })).members);
   return [
     ui.header("Overview", { subtitle: `The server at ${location.host}` }),
-    visit.live(() => Promise.all([loadHealth(signal), sample()]),
-      ([loaded]) => summary((health = loaded)), 1000),
+    workSummary(visit, identity.admin, () => health, recipes),
+    visit.live(() => Promise.all([updateHealth(), sample()]), ([loaded]) => summary(loaded), 1000),
     ui.card("Members", visit.live(loadMembers, members => membersTable(members, identity), 1000)),
     visit.live(sample, charts, 1000),
   ];
