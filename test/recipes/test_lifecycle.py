@@ -20,8 +20,8 @@ from support import servers
 from support.case import Worker, main
 from support.ensemble import Ensemble
 from support.lifecycle_subjects import (ConsumerGroup, DrainedInstance, Election, Holder, Instance,
-                                        Job, Key, Member, Queue, Run, Service, Standby, TaskLog,
-                                        Topic, Views, Znode, ZnodeWithoutData)
+                                        Job, Key, Member, MissingKey, Queue, Run, Service, Standby,
+                                        TaskLog, Topic, Views, Znode, ZnodeWithoutData)
 from support.python_package import PACKAGE, troupe
 
 SESSION_S = 6
@@ -74,7 +74,7 @@ ROWS = [
     Row("member-once", Member, "group join NAME m --wait 1m -- SERVICE",
         ends_in_outage=(4, "troupe: ")),
     Row("lock", Holder, "lock NAME -- SERVICE", on_sigterm="", ends_in_outage=(4, "troupe: ")),
-    Row("config", Key, "config watch NAME --subscriber s -- JOB"),
+    Row("config", MissingKey, "config watch NAME --subscriber s -- JOB"),
     Row("service-watch", Service, "service watch NAME", **FOLLOWER),
     Row("views", Views, "group views NAME --after 0 --follow", **FOLLOWER),
     Row("observe", Election, "observe NAME", **FOLLOWER),

@@ -47,9 +47,9 @@ class Consume(MessagingCase):
         self.assertEqual((self.ready(), self.queue.stats().in_flight), ([], 0))
 
     def test_a_command_over_its_time_limit_fails_and_the_next_one_runs(self) -> None:
-        self.queue.put_many(["800", "0"])
+        self.queue.put_many(["tail -f /dev/null", "true"])
         done = self.troupe("queue", "consume", self.name, "--time-limit", "2s", "--retry-delay",
-                           "1h", "-n", "2", "--", "sh", "-c", 'trap "exit 0" TERM; sleep $(cat)')
+                           "1h", "-n", "2", "--", "sh", "-c", 'trap "exit 0" TERM; $(cat)')
         self.assertIn("exceeded --time-limit", done.stderr)
         stats = self.queue.stats()
         self.assertEqual((stats.delayed, stats.ready, stats.in_flight), (1, 0, 0))

@@ -34,7 +34,7 @@ class Commands(TopicCase):
     def test_a_command_over_its_time_limit_commits_nothing(self) -> None:
         self.run_topic("publish", "hangs")
         done = self.troupe("topic", "consume", self.name, "--group", "g", "--time-limit", "100ms",
-                           "--", "sleep", "800", code=124)
+                           "--", "tail", "-f", "/dev/null", code=124)
         self.assertIn("exceeded --time-limit for the offset 0", done.stderr)
         self.assertEqual(self.run_topic("consume", "--group", "g", "--time-limit", "1h", "-n", "1",
                                         "--", "cat").stdout, "hangs")

@@ -184,6 +184,11 @@ class Key(Subject):
         self.client.config().set(self.name, item)
 
 
+class MissingKey(Key):
+    def prepare(self, cleanup):
+        """The first item creates the key."""
+
+
 class Service(Subject):
     def offer(self, item):
         self.client.service(self.name).register("127.0.0.1", 80, instance_id=item, ttl=3600)
