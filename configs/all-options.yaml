@@ -491,7 +491,8 @@ components:
     max_leader_wait: 1500ms
     # Four-letter words that are enabled, or "*" for all. The default leaves out those that name
     # znodes, are expensive or change state: crst, dump, srst, stmk, wchc, wchp. The same list
-    # applies to their equivalents under /commands. (list of texts)
+    # applies to their equivalents under /commands, unless gateway.http has `all_commands`. (list
+    # of texts)
     four_letter_words: [ conf, cons, dirs, envi, gtmk, hash, isro, mntr, ruok, srvr, stat, wchs ]
     # Digest of the super user, who bypasses all ACLs: super:BASE64(SHA1("super:password")).
     # (text; reloadable)
@@ -681,6 +682,9 @@ components:
     # privileges, such as taking a backup. Root and the server's user always may. Do not list the
     # user of a proxy. (list of texts; reloadable)
     local_admins: []
+    # Serve all of /commands, as ZooKeeper's AdminServer does, even those that `four_letter_words`
+    # leaves out. (true or false)
+    all_commands: false
     # Serve /status, /commands, the pages of recipes and the API's administrative routes. This
     # option does not affect /health, /metrics or the rest of the API. (true or false)
     admin_routes: true
@@ -1209,6 +1213,8 @@ components:
 #        # Lets every team use the receiver, and not only the one of its name. (true or false;
 #        # members must agree)
 #        shared: false
+#        # Connects to the receiver without the proxy. (true or false)
+#        direct: false
     # The HTTP proxy for all receivers and webhooks. The URL may have a user and a password.
     # (text)
     # proxy: http://proxy:3128
