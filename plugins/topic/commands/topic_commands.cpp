@@ -66,28 +66,19 @@ int show_stats(recipe_client& client, const arguments& given) {
                                                                           "missed", "consumer"})));
 }
 
-json_value with_given_limits(json_value limits, const arguments& given) {
-  limits["topic"] = given.topic;
-  if (given.max_messages) limits["max_messages"] = *given.max_messages;
-  if (given.max_bytes) limits["max_bytes"] = *given.max_bytes;
-  if (given.max_age_ms) limits["max_age_ms"] = *given.max_age_ms;
-  return limits;
-}
-
-/// A limit that the command line does not name keeps its value, and becomes the topic's own. That
-/// ends the early deletion of consumed messages, for a new topic as for an existing one.
+/// A limit that the command line does not name stays as it is.
 int configure_topic(recipe_client& client, const arguments& given) {
-  const json_value subject{{"topic", given.topic}};
-  json_value stats;
+  auto params = json_value::object();
   try {
-    stats = client.call("stats", subject);
+    params = client.call("stats", {{"topic", given.topic}}).at("retention");
   } catch (const cli::recipe_refusal& refusal) {
     if (refusal.error != troupe::error_code::no_node) throw;
-    client.call("configure", with_given_limits(subject, given));
-    stats = client.call("stats", subject);
   }
-  return client.print(client.call("configure", with_given_limits(stats.at("retention"), given)),
-                      "");
+  params["topic"] = given.topic;
+  if (given.max_messages) params["max_messages"] = *given.max_messages;
+  if (given.max_bytes) params["max_bytes"] = *given.max_bytes;
+  if (given.max_age_ms) params["max_age_ms"] = *given.max_age_ms;
+  return client.print(client.call("configure", params), "");
 }
 
 int list_topics(recipe_client& client, const arguments& /*given*/) {

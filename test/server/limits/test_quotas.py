@@ -387,11 +387,11 @@ class Teams(QuotaCase):
         late = self.call("topics", "join", topic="shop-log", group="late", **{"from": "earliest"})
         self.assertEqual(late["offset"], 0)
 
-    def test_a_topic_that_the_command_configures_keeps_consumed_messages(self) -> None:
+    def test_a_topic_that_is_created_with_an_age_still_makes_room(self) -> None:
         self.access.troupe("topic", "configure", "shop-log", "--max-age", "1h")
         self.call("topics", "publish", topic="shop-log", messages=[{"data": "x" * 8000}] * 7)
         self.consume("shop-log", "g")
-        self.assertEqual(self.call("topics", "stats", topic="shop-log")["messages"], 7)
+        wait_until(lambda: self.call("topics", "stats", topic="shop-log")["messages"] < 7, "room")
 
     def test_a_quota_deletes_no_unread_message(self):
         def kept():
