@@ -174,6 +174,8 @@ void for_each_record(F f) {
   delayed.indexed_waiting = 14;
   delayed.stops = {{"job", "attempt", 15}};
   f("trigger-5", delayed);
+  delayed.incidents = {16, 17, 18};
+  f("trigger-6", delayed);
   f("dropped-3",
     dropped_record{{{1, 2, 3, drop_reason::missed, "", false, false, 0, false, "", true, true}}});
   f("dropped-2",
