@@ -158,7 +158,7 @@ class SmallSite(ReceiverCase):
         driver.execute_cdp_cmd("Network.setExtraHTTPHeaders", {
             "headers": {"Authorization": f"Bearer {team['TROUPE_AUTH_TOKEN']}"}})
         driver.get(f"https://{HOSTS[0]}:2180/ui/")
-        self.browser.see("scheduler_runs_failed", "no worker", job, member)
+        self.browser.see("scheduler_runs_failed", "no worker", job, member.capitalize())
         self.browser.screenshot("alerts-follower")
 
         self.background("run", self.site / dead / "troupe.yaml")
