@@ -1,5 +1,5 @@
 // Package troupe is a client of Troupe's HTTP API: the tree, watches, locks, elections, queues,
-// jobs, workers and service instances. The package api has typed calls for all other methods.
+// topics, jobs, workers and services. The package api has typed calls for all other methods.
 //
 // A Client uses one member until that fails, and repeats an interrupted write with an idempotency
 // key, so the write takes effect once. Goroutines may share a Client.

@@ -33,7 +33,7 @@ var (
 	ErrNotEmpty   = &Error{Code: "not_empty"}
 	ErrNoAuth     = &Error{Code: "no_auth"}     // An ACL or a missing grant forbids the request.
 	ErrAuthFailed = &Error{Code: "auth_failed"} // The credentials are invalid or revoked.
-	ErrFenced     = &Error{Code: "fenced"}      // A lock's token or a message's receipt is stale.
+	ErrFenced     = &Error{Code: "fenced"}      // A fencing token or a message's receipt is stale.
 	ErrBusy       = &Error{Code: "busy"}        // The lock is held, and the call was not to wait.
 	ErrOverrun    = &Error{Code: "overrun"}     // The server no longer has a watch's next changes.
 
@@ -42,6 +42,9 @@ var (
 	// ErrOutcomeUnknown matches every error after which the request may have taken effect, also if
 	// its Code names the cause, such as session_expired.
 	ErrOutcomeUnknown = &Error{Code: "outcome_unknown"}
+
+	// ErrMessagesMissed means that a topic's retention deleted messages before the group read them.
+	ErrMessagesMissed = &Error{Code: "messages_missed"}
 
 	ErrSessionExpired = &Error{Code: "session_expired"}
 	ErrLockLost       = &Error{Code: "lock_lost"}

@@ -134,6 +134,16 @@ class Manual(PythonCase):
         stats = self.client.queue("mail").stats()
         self.assertEqual((stats.ready, stats.in_flight, stats.delayed), (0, 0, 0))
 
+    def check_bill(self):
+        with self.running("bill") as output:
+            wait_until(lambda: "0: order 17 paid" in output(), "the message")
+        self.assertEqual(self.client.topic("orders").stats().groups["billing"].offset, 1)
+
+    def check_route(self):
+        self.client.service("api").register("127.0.0.1", 9000)
+        self.assertEqual(run("./functions", "route", self.url, cwd=self.project),
+                         "127.0.0.1:9000\nerror: <nil>\n")
+
     def check_work(self):
         tasks = self.client.recipe("tasks")
         tasks.define_job(job={"name": "shout", "tasks": [

@@ -152,6 +152,19 @@ class Java(PythonCase):
         self.assertEqual(program.wait(DEADLINE_S), 128 + signal.SIGTERM)
         self.assertEqual((queue.stats().ready, queue.stats().in_flight), (0, 0))
 
+    def test_billing(self):
+        program = self.start("Billing")
+        self.assertEqual(self.line(program), "0: order 17 paid")
+        program.terminate()
+        self.assertEqual(program.wait(DEADLINE_S), 128 + signal.SIGTERM)
+        self.assertEqual(self.client.topic("orders").stats().groups["billing"].offset, 1)
+
+    def test_router(self):
+        self.client.service("api").register("127.0.0.1", 9000)
+        program = self.start("Router")
+        self.assertEqual(self.line(program), "127.0.0.1:9000")
+        self.assertEqual(program.wait(DEADLINE_S), 0)
+
     def test_shouter(self):
         tasks = self.client.recipe("tasks")
         tasks.define_job(job={"name": "shout", "tasks": [

@@ -21,6 +21,7 @@ class Command:
         self.id = command_id
         self.held = None
         self.attempt = None
+        self.balancer = None
         self.copy = None
         self.stopping = asyncio.Event()
         self.on_stop = self.stopping.set
@@ -187,6 +188,18 @@ class Command:
         if fail:
             raise RuntimeError(data)
         return data
+
+    async def balance(self, service):
+        with await self.client.service(service).balancer() as self.balancer:
+            self.emit("ready")
+            await self.stopping.wait()
+
+    async def pick(self, target, picks):
+        return [commands[target].balancer.pick(**options).id for options in picks]
+
+    async def instances(self, target):
+        return [f"{instance.id} {instance.endpoint} {instance.state}"
+                for instance in commands[target].balancer.instances()]
 
     async def register(self, service, address, port):
         instance = await self.client.service(service).register(address, port)

@@ -40,10 +40,20 @@ type command struct {
 	VisibilityMs                time.Duration  `json:"visibility_ms"`
 	RetryDelayMs                *time.Duration `json:"retry_delay_ms"`
 
+	Group            string
+	Latest, Takeover bool
+	SkipMissed       bool `json:"skip_missed"`
+	Picks            []struct {
+		troupe.PickOptions
+		Canary  string `json:"canary_tag"`
+		Percent int    `json:"canary_percent"`
+	}
+
 	target   *command
 	stop     context.CancelFunc
 	lock     atomic.Pointer[troupe.Lock]
 	copy     atomic.Pointer[troupe.Mirror]
+	balancer atomic.Pointer[troupe.Balancer]
 	task     atomic.Pointer[troupe.Task]
 	finishes sync.Map // Channels by the data of each handler, and by "" for the newest one.
 }
@@ -174,6 +184,21 @@ func (c *command) run(ctx context.Context) (any, error) {
 				}
 				return result, err
 			})
+	case "append":
+		return client.Topic(c.Topic).Publish(ctx, data)
+	case "subscribe":
+		return nil, c.subscribe(ctx, client.Topic(c.Topic))
+	case "balance":
+		return nil, c.balance(ctx, client.Service(c.Service))
+	case "pick":
+		return c.pick(c.target.balancer.Load())
+	case "instances":
+		instances, err := c.target.balancer.Load().Instances()
+		lines := []string{}
+		for _, instance := range instances {
+			lines = append(lines, fmt.Sprint(instance.ID, " ", instance.Endpoint(), " ", instance.State))
+		}
+		return lines, err
 	case "register":
 		instance := troupe.Instance{Address: c.Address, Port: c.Port}
 		registration, err := client.Service(c.Service).Register(ctx, instance)
@@ -185,6 +210,42 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return nil, registration.Deregister()
 	}
 	return nil, fmt.Errorf("unknown op %q", c.Op)
+}
+
+func (c *command) subscribe(ctx context.Context, topic *troupe.Topic) error {
+	options := troupe.TopicConsumerOptions{FromLatest: c.Latest, Takeover: c.Takeover, SkipMissed: c.SkipMissed}
+	return topic.Consume(ctx, c.Group, options, func(ctx context.Context, record troupe.Record) error {
+		_, err := c.handle(ctx, "record",
+			fields{"data": string(record.Data), "offset": record.Offset, "token": fmt.Sprint(record.Token)})
+		if err != nil {
+			return &troupe.Error{Code: "handler_failed"}
+		}
+		return nil
+	})
+}
+
+func (c *command) balance(ctx context.Context, service *troupe.Service) error {
+	balancer, err := service.Balancer(ctx)
+	if err != nil {
+		return err
+	}
+	defer balancer.Close()
+	c.balancer.Store(balancer)
+	c.emit("ready", fields{})
+	<-ctx.Done()
+	return nil
+}
+
+func (c *command) pick(balancer *troupe.Balancer) (ids []string, _ error) {
+	for _, pick := range c.Picks {
+		pick.CanaryTag, pick.CanaryPercent = pick.Canary, pick.Percent
+		instance, err := balancer.Pick(pick.PickOptions)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, instance.ID)
+	}
+	return ids, nil
 }
 
 func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {

@@ -17,6 +17,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
+import troupe.Balancer;
 import troupe.Client;
 import troupe.JobHandle;
 import troupe.Lock;
@@ -44,6 +45,7 @@ public final class Driver {
   private final Map<String, BlockingQueue<Driver>> finishes = new ConcurrentHashMap<>();
   private volatile Lock held;
   private volatile Mirror copy;
+  private volatile Balancer balancer;
   private volatile Task task;
 
   private Driver(JsonNode command) {
@@ -114,6 +116,20 @@ public final class Driver {
       case "wait", "result", "results" -> {
         return awaitRun();
       }
+      case "append" -> {
+        return client.topic(text("topic")).publish(text("data"));
+      }
+      case "pick" -> {
+        var ids = new ArrayList<String>();
+        command.get("picks").forEach(pick -> ids.add(target().pick(pick).id()));
+        return ids;
+      }
+      case "instances" -> {
+        return target().balancer.instances().stream().map(each -> each.id() + " " + each.endpoint()
+            + " " + each.state().name().toLowerCase(Locale.ROOT)).toList();
+      }
+      case "subscribe" -> subscribe();
+      case "balance" -> balance();
       case "cancel" -> client.job(text("job")).run(text("key")).cancel();
       case "connect" -> connect();
       case "publish" -> new Topics(client).publish(new Topics.PublishParams().topic(text("topic"))
@@ -234,6 +250,34 @@ public final class Driver {
     if (command.has("prefetch")) consumer.prefetch((int) number("prefetch"));
     if (command.has("retry_delay_ms")) consumer.retryDelay(duration("retry_delay_ms"));
     loop(consumer);
+  }
+
+  private void subscribe() throws InterruptedException {
+    var consumer = client.topic(text("topic")).consumer(text("group"), message -> handle("record",
+        "data", message.text(), "offset", message.offset(), "token",
+        Long.toString(message.token())));
+    if (command.path("latest").asBoolean()) consumer.fromLatest();
+    if (command.path("takeover").asBoolean()) consumer.takeover();
+    if (command.path("skip_missed").asBoolean()) consumer.skipMissed();
+    loop(consumer);
+  }
+
+  private void balance() {
+    try (var opened = client.balancer(text("service"))) {
+      balancer = opened;
+      emit("ready");
+      stopping.join();
+    }
+  }
+
+  private Balancer.Instance pick(JsonNode fields) {
+    var exclude = new ArrayList<String>();
+    fields.path("exclude").forEach(id -> exclude.add(id.asText()));
+    String strategy = fields.path("strategy").asText("weighted").toUpperCase(Locale.ROOT);
+    return balancer.pick(new Balancer.PickOptions().strategy(Balancer.Strategy.valueOf(strategy))
+        .key(fields.path("key").asText()).zone(fields.path("zone").asText())
+        .tag(fields.path("tag").asText()).exclude(exclude)
+        .canary(fields.path("canary_tag").asText(), fields.path("canary_percent").asInt()));
   }
 
   private void work() throws InterruptedException {

@@ -23,6 +23,7 @@ class Command:
         self.id = command_id
         self.held = None
         self.attempt = None
+        self.balancer = None
         self.copy = None
         self.stopping = threading.Event()
         self.on_stop = self.stopping.set
@@ -183,6 +184,31 @@ class Command:
                 raise RuntimeError(data)
             return data
         return self.emit("cancelled")
+
+    def append(self, topic, data):
+        return self.client.topic(topic).publish(data)
+
+    def subscribe(self, topic, group, latest=False, **options):
+        with self.client.topic(topic).consumer(group, start="latest" if latest else "earliest",
+                                               stop=self.stopping, **options) as records:
+            for record in records:
+                try:
+                    self._handle(threading.Event(), "record", data=record.data.decode(),
+                                 offset=record.offset, token=str(records.token))
+                except RuntimeError as error:
+                    raise troupe.Error(str(error), {"code": "handler_failed"}) from error
+
+    def balance(self, service):
+        with self.client.service(service).balancer() as self.balancer:
+            self.emit("ready")
+            self.stopping.wait()
+
+    def pick(self, target, picks):
+        return [commands[target].balancer.pick(**options).id for options in picks]
+
+    def instances(self, target):
+        return [f"{instance.id} {instance.endpoint} {instance.state}"
+                for instance in commands[target].balancer.instances()]
 
     def register(self, service, address, port):
         instance = self.client.service(service).register(address, port)

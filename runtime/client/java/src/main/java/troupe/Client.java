@@ -251,6 +251,16 @@ public final class Client implements Caller, AutoCloseable {
     return new WorkQueue(this, sessions, component, name);
   }
 
+  /** Returns a topic of the default component. It sends no request. */
+  public TopicHandle topic(String name) {
+    return topic(null, name);
+  }
+
+  /** Returns a topic of another component. */
+  public TopicHandle topic(String component, String name) {
+    return new TopicHandle(this, sessions, component, name);
+  }
+
   /** Returns a job of the default scheduler. It sends no request. */
   public JobHandle job(String name) {
     return job(null, name);
@@ -264,6 +274,16 @@ public final class Client implements Caller, AutoCloseable {
   /** Returns a worker of the scheduler, which starts with {@link Worker#run}. */
   public Worker worker(Worker.Handler handler) {
     return new Worker(sessions, handler);
+  }
+
+  /** Reads the instances of a service, and follows them in the background, for local picks. */
+  public Balancer balancer(String service) {
+    return balancer(null, service);
+  }
+
+  /** Returns a balancer for a service of another component. */
+  public Balancer balancer(String component, String service) {
+    return new Balancer(transport, shared, component, service);
   }
 
   /** Registers an instance of a service with the default component. */

@@ -5,7 +5,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A consumer, a worker or a candidate. It runs once, outlasts outages, and drains on a stop. */
-public abstract sealed class Loop implements AutoCloseable permits Candidate, QueueConsumer, Worker {
+public abstract sealed class Loop implements AutoCloseable
+    permits Candidate, QueueConsumer, TopicConsumer, Worker {
   /** Whether the current thread runs a handler, for which a drain would wait. */
   final ThreadLocal<Boolean> isHandlerThread = ThreadLocal.withInitial(() -> false);
   private final AtomicBoolean hasStarted = new AtomicBoolean();

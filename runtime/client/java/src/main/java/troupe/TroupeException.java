@@ -94,7 +94,7 @@ public class TroupeException extends RuntimeException {
     AuthFailed(String code, String detail) { super(code, detail); }
   }
 
-  /** A lock's token or a message's receipt is stale. */
+  /** A fencing token or a message's receipt is stale. */
   public static final class Fenced extends TroupeException {
     Fenced(String code, String detail) { super(code, detail); }
   }
@@ -127,6 +127,19 @@ public class TroupeException extends RuntimeException {
   /** The lock was lost before it was closed. */
   public static final class LockLost extends TroupeException {
     LockLost(String detail) { super("lock_lost", detail); }
+  }
+
+  /** A topic's retention has deleted messages before the group consumed them. */
+  public static final class MessagesMissed extends TroupeException {
+    MessagesMissed(String detail) { super("messages_missed", detail); }
+  }
+
+  /** The handler of a topic's consumer has thrown the cause. Its message is not committed. */
+  public static final class HandlerFailed extends TroupeException {
+    HandlerFailed(String detail, Exception cause) {
+      super("handler_failed", detail);
+      initCause(cause);
+    }
   }
 
   /** The wait for a run has timed out. The run continues. */

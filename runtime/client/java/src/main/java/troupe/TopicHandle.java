@@ -1,0 +1,38 @@
+package troupe;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.List;
+import troupe.api.Caller;
+import troupe.api.Topics;
+
+/** An ordered log with consumer groups. {@link Topics} has its other methods. */
+public final class TopicHandle {
+  private final Topics topics;
+  private final Sessions sessions;
+  private final String component;
+  private final String name;
+
+  TopicHandle(Caller client, Sessions sessions, String component, String name) {
+    topics = new Topics(client, component);
+    this.sessions = sessions;
+    this.component = component;
+    this.name = name;
+  }
+
+  /** Appends a message in UTF-8, and returns its offset. */
+  public long publish(String text) {
+    return publish(text.getBytes(UTF_8));
+  }
+
+  /** Appends a message, and returns its offset. The client's retries never append it twice. */
+  public long publish(byte[] data) {
+    return topics.publish(new Topics.PublishParams().topic(name)
+        .messages(List.of(new Topics.NewMessage().data(data)))).offsets().get(0);
+  }
+
+  /** Returns a consumer of a group, which starts with {@link TopicConsumer#run}. */
+  public TopicConsumer consumer(String group, TopicConsumer.Handler handler) {
+    return new TopicConsumer(sessions, component, name, group, handler);
+  }
+}
