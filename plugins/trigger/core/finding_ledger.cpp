@@ -29,6 +29,12 @@ std::size_t episode_bytes(const std::string& path, const std::string& text) {
   return path.size() + text.size() + 80;
 }
 
+/// Leaves out numbers and plural endings, so that a growing count is no news.
+std::string wording_of(std::string sentence) {
+  std::erase_if(sentence, [](char c) { return (c >= '0' && c <= '9') || c == 's'; });
+  return sentence;
+}
+
 }  // namespace
 
 void finding_sightings::observe(std::int64_t now_ms, const std::vector<seen_finding>& findings) {
@@ -140,6 +146,7 @@ public:
   std::vector<finding_message> run() {
     begin_episodes();
     update();
+    update_objects();
     end_episodes();
     TROUPE_CHECK(messages_.empty() || (messages_.back().what != change::ended) == told_.is_open(),
                  "the last message about a finding contradicts the ledger");
@@ -197,6 +204,24 @@ private:
     send(change::changed, "Update: " + found_.text);
   }
 
+  /// Reports the objects whose trouble has changed, such as a topic with another stalled group.
+  void update_objects() {
+    paths changed;
+    for (const auto& [path, text] : found_.objects) {
+      const auto known = told_.episodes.find(path);
+      if (known == told_.episodes.end()) continue;
+      auto& told = known->second;
+      if (!told.is_open || told.sent_ms > seen_.now_ms() - min_update_interval_ms ||
+          used_bytes_ >= max_episode_bytes || wording_of(text) == wording_of(told.text))
+        continue;
+      used_bytes_ += text.size();
+      told.text = text;
+      told.sent_ms = seen_.now_ms();
+      changed.push_back(path);
+    }
+    if (!changed.empty()) send(change::changed, "Update:" + listing(changed));
+  }
+
   [[nodiscard]] bool has_unnamed() const {
     return unrecorded_ > 0 || seen_.lasts(found_.key, unnamed_part);
   }
@@ -223,7 +248,10 @@ private:
     }
     if (ended.empty()) return;
     found_.advice.clear();
-    send(told_.is_open() ? change::changed : change::ended, "Resolved:" + listing(ended));
+    // An object whose ACL was closed has only lost its name.
+    const auto* const opening =
+        found_.more_objects > 0 ? "Resolved, or hidden by an ACL:" : "Resolved:";
+    send(told_.is_open() ? change::changed : change::ended, opening + listing(ended));
     std::erase(ended, unnamed_part);
     messages_.back().ended = std::move(ended);
   }

@@ -130,3 +130,20 @@ TEST_CASE("the ledger counts the objects for which it has no room") {
   rig.run(70);
   CHECK(rig.sent == "be");
 }
+
+TEST_CASE("new trouble of an object is announced, but a new count is not") {
+  ledger_rig rig;
+  auto found = failing_jobs("a");
+  for (const auto* const text : {"old has 1 item", "old has 20 items", "new and old have 20"}) {
+    found.objects["/a"] = text;
+    rig.run(1'000, {found});
+  }
+  CHECK(rig.chat == "Problem: old has 1 item;Update: new and old have 20;");
+}
+
+TEST_CASE("an object that may only have lost its name is not plainly resolved") {
+  ledger_rig rig;
+  rig.run(100, {failing_jobs("a")});
+  rig.run(200, {failing_jobs("", 1)});
+  CHECK_THAT(rig.chat, Catch::Contains("Resolved, or hidden by an ACL: a;"));
+}
