@@ -2,7 +2,7 @@
 # the standard library, which it then instantiates and optimises once for each module.
 
 # The first match in a source's path is its module. A target's other sources are one more module.
-set(TROUPE_MODULE_PATTERN "^(actors/gateway|actors|runtime|test/unit)/[^/]+/")
+set(TROUPE_MODULE_PATTERN "^(actors/gateway|actors|runtime/testing|runtime|test/unit)/[^/]+/")
 # With more edited sources than this, compiling the whole module is quicker.
 set(TROUPE_MAX_EDITED_SOURCES 6)
 

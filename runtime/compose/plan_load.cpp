@@ -13,6 +13,7 @@
 #include "runtime/config/pasted_secrets.hpp"
 #include "runtime/internal/classic_stream.hpp"
 #include <troupe/config/yaml_reader.hpp>
+#include <troupe/roles/recipe.hpp>
 
 namespace troupe::compose {
 
@@ -82,6 +83,42 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
   }
 }
 
+/// Whether a known component is wired to `unknown`, or lacks a role that `unknown` may give.
+bool is_needed(const config::component_entry& unknown, const config::deployment_file& file,
+               const sdk::catalog& known) {
+  const auto is_unmet = [&](const sdk::need& need) {
+    return !need.optional && std::ranges::none_of(file.components, [&](const auto& entry) {
+      const auto* const type = known.find(entry.type.text);
+      return type != nullptr && type->gives.name == need.role.name;
+    });
+  };
+  const auto names_it = [&](const auto& wire) { return wire.second.text == unknown.name.text; };
+  const bool is_recipe = unknown.type.text.starts_with(role::recipe::name);
+  return std::ranges::any_of(file.components, [&](const auto& user) {
+    const auto* const type = known.find(user.type.text);
+    return type != nullptr && (std::ranges::any_of(user.wires, names_it) ||
+                               (!is_recipe && std::ranges::any_of(type->needs, is_unmet)));
+  });
+}
+
+/// Removes the components of unknown types, but reports those that the others need.
+void leave_out_unknown(config::deployment_file& file, const sdk::catalog& known,
+                       config::report& errors) {
+  std::vector<config::component_entry> kept;
+  for (auto entry : file.components) {
+    if (!entry.type.text.empty() && known.find(entry.type.text) == nullptr) {
+      if (!is_needed(entry, file, known)) continue;
+      errors.error(entry.type.where,
+                   "this command finds no plugin with the type " + config::quoted(entry.type.text),
+                   "name the plugin's directory in TROUPE_PLUGIN_PATH; a restore writes only the "
+                   "files of storage.wal, so it also needs a component of that type");
+      entry.type = {};  // Avoids a second error.
+    }
+    kept.push_back(std::move(entry));
+  }
+  file.components = std::move(kept);
+}
+
 }  // namespace
 
 bool is_zoo_cfg(const std::string& text) {
@@ -136,10 +173,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
   }
   auto brought = load_plugins(file, name, where, types, errors, running);
   const auto& known = brought.types ? *brought.types : types;
-  if (missing == missing_code::leave_out) {
-    std::erase_if(file.components,
-                  [&](const auto& entry) { return known.find(entry.type.text) == nullptr; });
-  }
+  if (missing == missing_code::leave_out) leave_out_unknown(file, known, errors);
   report_missing_plugins(file, where, known, errors, running != nullptr);
   auto result = make_plan(file, known, errors);
   if (errors.empty()) check_files(result, file, files, errors);

@@ -111,6 +111,12 @@ std::optional<history_verdict> recovery_at_start(const restore_options& options,
 std::optional<failure> adopt_deployment(const compose::plan& deployment, restore_options& options) {
   const auto* const wal = deployment.find_type("storage.wal");
   if (wal == nullptr) {
+    for (const auto& component : deployment.components) {
+      if (component.type->gives.name != "storage") continue;
+      return failure{deployment.source + " keeps its data in " + component.type->name +
+                     ", but a restore writes only the files of storage.wal; restore a member "
+                     "that has that type, and let the other members copy its data"};
+    }
     return failure{deployment.source + " has no component of the type storage.wal, so its server "
                                        "would not read a restored directory; add one"};
   }

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include <troupe/sdk/fault_board.hpp>
-#include <troupe/testing/sim_deployment.hpp>
+
+#include "runtime/embed/builtins.hpp"
+#include "runtime/testing/merged_plan.hpp"
 
 namespace troupe::testing {
 
@@ -46,17 +48,20 @@ std::string deployment_of(std::uint32_t member, const sim_ensemble_options& opti
          "ping_interval: 100ms }\n"
          "  sessions: { type: session.replicated, tick: 100ms, timeout: { min: 1s, max: 40s } }\n"
          "  local: { type: gateway.local }\n" +
-         (options.host ? "  test_host: { type: testing.host }\n" : "") + options.components +
-         "  test_client: { type: testing.client, wires: { coordinator: local } }\n";
+         (options.host ? "  test_host: { type: testing.host }\n" : "");
 }
 
 }  // namespace
 
 struct sim_ensemble::state {
+  struct file {
+    sdk::catalog types;
+    compose::plan plan;
+  };
   /// One machine, and what is wrong with it.
   struct member {
     std::unique_ptr<sim_client> client;
-    std::vector<std::unique_ptr<sim_deployment>> files;  ///< A process may still use an older one.
+    std::vector<std::unique_ptr<file>> files;  ///< A process may still use an older one.
     sim_ensemble_options installed;
     sim_server* server = nullptr;
     bool isolated = false;
@@ -70,7 +75,7 @@ struct sim_ensemble::state {
       one.installed = options;
       one.client = std::make_unique<sim_client>(
           [this](const std::function<bool()>& done) { return run(done, settling_limit); });
-      write_file(one, deployment_of(i, options));
+      write_file(one, i, options);
       one.server = &world.add_server(host_of(i));
       members.push_back(std::move(one));
     }
@@ -82,12 +87,17 @@ struct sim_ensemble::state {
       if (one.server->running()) one.server->crash();
   }
 
-  void write_file(member& of, std::string yaml) {
-    of.files.push_back(std::make_unique<sim_deployment>(std::move(yaml), [&](sdk::catalog& types) {
-      types.add(of.client->type());
-      if (options.host) types.add(host.type());
-      if (of.installed.add) of.installed.add(types);
-    }));
+  void write_file(member& of, std::uint32_t number, const sim_ensemble_options& wanted) {
+    constexpr auto client =
+        "  test_client: { type: testing.client, wires: { coordinator: local } }";
+    auto made = std::make_unique<file>();
+    register_builtin_types(made->types);
+    made->types.add(of.client->type());
+    if (options.host) made->types.add(host.type());
+    if (of.installed.add) of.installed.add(made->types);
+    made->plan =
+        merged_plan(deployment_of(number, wanted), wanted.components + '\n' + client, made->types);
+    of.files.push_back(std::move(made));
   }
 
   member& at(std::uint32_t number) { return members.at(number - 1); }
@@ -108,7 +118,7 @@ struct sim_ensemble::state {
 
   void start(std::uint32_t number) {
     auto& one = at(number);
-    if (!one.server->running()) one.server->start(one.files.back()->plan());
+    if (!one.server->running()) one.server->start(one.files.back()->plan);
   }
 
   /// Everything that is wrong with this member is over.
@@ -242,10 +252,10 @@ std::optional<reload_report> sim_ensemble::reload(std::uint32_t member,
   auto edited = state_->at(member).installed;
   edited.components = components;
   auto& target = state_->at(member);
-  state_->write_file(target, deployment_of(member, edited));
+  state_->write_file(target, member, edited);
   if (!target.server->running()) return std::nullopt;
   const auto result = std::make_shared<std::optional<reload_report>>();
-  target.server->reload(target.files.back()->plan(), false,
+  target.server->reload(target.files.back()->plan, false,
                         [result](reload_report report) { *result = std::move(report); });
   (void)run_until([&] { return result->has_value() || !target.server->running(); });
   return *result;
@@ -256,7 +266,7 @@ void sim_ensemble::install(std::uint32_t member, const sim_ensemble_options& rel
   target.installed.components = release.components;
   target.installed.add = release.add;
   target.installed.plugins = release.plugins;
-  state_->write_file(target, deployment_of(member, target.installed));
+  state_->write_file(target, member, target.installed);
 }
 
 void sim_ensemble::crash(std::uint32_t member) { state_->at(member).server->crash(); }

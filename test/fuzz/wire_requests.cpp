@@ -8,7 +8,7 @@
 
 #include <troupe/base/membership.hpp>
 
-#include "test/support/wire.hpp"
+#include "runtime/testing/safety/wire.hpp"
 
 namespace troupe::fuzz {
 namespace {

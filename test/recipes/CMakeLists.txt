@@ -8,6 +8,8 @@ troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp
                           ../simulation/accidents/status_probe.cpp)
 troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
                    unstable/unstable.capnp)
+_troupe_embed_schemas(sdk_tests "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
+                      unstable/unstable.capnp)
 
 # The recipe contract, on the shipped recipes and on a recipe with planted faults.
 troupe_small_test_program(contract_tests contract contract/faulty_recipe_test.cpp

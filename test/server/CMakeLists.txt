@@ -1,6 +1,7 @@
 # Servers and ensembles as their operators meet them.
 
 troupe_small_test_program(audit_tests audit security/audit_test.cpp)
+troupe_small_test_program(role_tests roles roles/safety_test.cpp roles/storage_test.cpp)
 troupe_small_test_program(sasl_security_tests sasl security/sasl_test.cpp)
 target_link_libraries(sasl_security_tests PRIVATE troupe_cli)
 troupe_small_test_program(storage_security_tests storage_security security/storage/files_test.cpp

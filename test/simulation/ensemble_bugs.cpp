@@ -9,8 +9,8 @@
 #include <troupe/roles/tree.hpp>
 
 #include "actors/broadcast/codec/txn_origin.hpp"
+#include "runtime/testing/safety/proxy.hpp"
 #include "test/simulation/hasty_storage.hpp"
-#include "test/simulation/proxy.hpp"
 
 namespace troupe::test {
 namespace {

@@ -1,24 +1,19 @@
 #include <catch2/catch.hpp>
 
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <csignal>
-#include <functional>
 #include <iostream>
 
-#include <kj/io.h>
+#include <troupe/sdk/log.hpp>
 
+#include "runtime/testing/safety/ensemble_world.hpp"
 #include "test/simulation/ensemble_bugs.hpp"
-#include "test/simulation/ensemble_world.hpp"
+#include "test/simulation/in_child.hpp"
 #include "test/simulation/world.hpp"
 
 using namespace troupe;
 
 namespace {
 
-constexpr int planted_steps = 14;
 constexpr std::uint64_t within = 1000;
 
 /// The first of its violations that gives the bug away; empty if there is none.
@@ -30,30 +25,10 @@ std::string found(const test::ensemble_bug& bug, const std::vector<std::string>&
   return {};
 }
 
-/// Returns what `run` returns in a child process. A planted bug can also break an assertion of a
-/// member before the checkers see anything; the result is then empty.
-std::string in_child(const std::function<std::string()>& run) {
-  int ends[2];
-  REQUIRE(::pipe(ends) == 0);
-  const pid_t child = ::fork();
-  REQUIRE(child >= 0);
-  if (child == 0) {
-    std::signal(SIGABRT, SIG_DFL);
-    const auto text = run();
-    kj::FdOutputStream{ends[1]}.write(text.data(), text.size());
-    ::_exit(0);
-  }
-  ::close(ends[1]);
-  const auto text = kj::FdInputStream{kj::AutoCloseFd{ends[0]}}.readAllText();
-  int status = 0;
-  REQUIRE(::waitpid(child, &status, 0) == child);
-  REQUIRE((status == 0 || WTERMSIG(status) == SIGABRT));
-  return text.cStr();
-}
-
 }  // namespace
 
 TEST_CASE("simulation: bugs planted in ensembles are found", "[long]") {
+  sdk::log::set_level(test::only_seed() ? sdk::log::level::info : sdk::log::level::none);
   for (const auto& bug : test::ensemble_bugs()) {
     DYNAMIC_SECTION(bug.name) {
       std::uint64_t found_by = 0;
@@ -64,9 +39,9 @@ TEST_CASE("simulation: bugs planted in ensembles are found", "[long]") {
           types = test::catalog_with(part, types);
         // A full disk discards transactions. If a planted bug has reported them as durable, an
         // assertion of the member ends the run before the checkers see anything.
-        what = in_child([&] {
+        what = test::in_child([&] {
           test::ensemble_world world{seed, {.full_disks = false}, types};
-          return found(bug, world.run(planted_steps));
+          return found(bug, world.run().violations);
         });
         if (!what.empty()) found_by = seed;
       }

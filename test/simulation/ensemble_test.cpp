@@ -4,14 +4,16 @@
 
 #include <kj/common.h>
 
-#include "test/simulation/ensemble_world.hpp"
+#include <troupe/sdk/log.hpp>
+#include <troupe/testing/role_contract.hpp>
+
+#include "runtime/testing/safety/ensemble_world.hpp"
+#include "test/simulation/totals.hpp"
 #include "test/simulation/world.hpp"
 
 using namespace troupe;
 
 namespace {
-
-constexpr int steps = 14;
 
 /// Seeds that have found something, once. They run always, before the others.
 constexpr std::uint64_t kept_seeds[] = {
@@ -20,24 +22,27 @@ constexpr std::uint64_t kept_seeds[] = {
     10091,    10891,    13844,    10001029, 10002400,  10002717,  10005805, 10008777, 10011184,
     10011226, 10012345, 60005779, 70001138, 120002071, 120010658, 140009991, 502990};
 
+testing::safety_report check_built_in(std::uint64_t seed) {
+  if (std::ranges::count(kept_seeds, seed) == 0) return testing::check_safety({}, seed);
+  // A kept seed must keep the run in which it found something, so its members never change.
+  return test::ensemble_world{seed, test::options_of_seed(seed), test::builtin_catalog()}.run();
+}
+
 }  // namespace
 
 TEST_CASE("simulation: ensembles serve their clients, whatever happens to them") {
+  sdk::log::set_level(test::only_seed() ? sdk::log::level::info : sdk::log::level::none);
   test::run_totals totals;
   const auto at_the_end = kj::defer([&] { totals.print("ensembles"); });
   test::for_each_seed(
       150,
       [&](std::uint64_t seed) {
-        auto options = test::options_of_seed(seed);
-        // A kept seed must keep the run in which it found something.
-        if ((seed % 8 == 2 || seed % 8 == 7) && std::ranges::count(kept_seeds, seed) == 0) {
-          options.shape = test::ensemble_shape::three_and_two_observers;
-          options.reconfigures = true;
-        }
-        test::ensemble_world world{seed, options, test::builtin_catalog()};
-        auto violations = world.run(steps);
-        world.add_to(totals);
-        return violations;
+        const auto report = check_built_in(seed);
+        ++totals.seeds;
+        totals.simulated += report.simulated;
+        for (const auto& [what, count] : report.counts)
+          totals.counts[what] += count;
+        return report.violations;
       },
       kept_seeds);
   // A run in which nothing happens would find nothing.

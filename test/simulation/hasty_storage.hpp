@@ -3,7 +3,7 @@
 
 #include <troupe/roles/storage.hpp>
 
-#include "test/simulation/proxy.hpp"
+#include "runtime/testing/safety/proxy.hpp"
 
 namespace troupe::test {
 

@@ -1,4 +1,4 @@
-#include "test/simulation/linearizability.hpp"
+#include "runtime/testing/safety/linearizability.hpp"
 
 #include <catch2/catch.hpp>
 

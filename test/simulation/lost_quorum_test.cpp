@@ -10,8 +10,8 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/sim_ensemble.hpp>
 
+#include "runtime/testing/safety/wire.hpp"
 #include "test/simulation/world.hpp"
-#include "test/support/wire.hpp"
 
 namespace troupe::test::lost_quorum {
 namespace {

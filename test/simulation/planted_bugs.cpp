@@ -10,9 +10,9 @@
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
 
+#include "runtime/testing/safety/proxy.hpp"
 #include "test/simulation/hasty_storage.hpp"
 #include "test/simulation/lying_disk.hpp"
-#include "test/simulation/proxy.hpp"
 #include "test/simulation/world.hpp"
 
 namespace troupe::test {

@@ -9,8 +9,8 @@
 
 #include "runtime/compose/plan_load.hpp"
 #include "runtime/embed/builtins.hpp"
-#include "test/simulation/clock_step.hpp"
-#include "test/simulation/final_state.hpp"
+#include "runtime/testing/safety/clock_step.hpp"
+#include "runtime/testing/safety/final_state.hpp"
 
 namespace troupe::test {
 

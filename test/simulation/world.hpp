@@ -13,7 +13,7 @@
 #include <troupe/testing/simulation.hpp>
 
 #include "runtime/compose/plan.hpp"
-#include "test/simulation/workload.hpp"
+#include "runtime/testing/safety/workload.hpp"
 
 namespace troupe::test {
 

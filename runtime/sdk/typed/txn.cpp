@@ -6,6 +6,7 @@
 #include <kj/encoding.h>
 #include <openssl/sha.h>
 
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/sdk/typed/private_znodes.hpp"
@@ -85,6 +86,13 @@ std::optional<tree_view::node_facts> txn::find(const znode& node) {
   auto found = tree_.node(node.path());
   if (found) note_payload(node.path(), found->data);
   return found;
+}
+
+std::uint64_t txn::token_floor() {
+  // `find` would count as a use outside the mount, for which the caller needs a permission.
+  const auto listed = tree_.node(std::string{restores_path});
+  const auto restores = decode_restores(listed ? listed->data.view() : "");
+  return restores.empty() ? 0 : restores.back().token_floor();
 }
 
 void txn::note_payload(const std::string& path, const blob& data) {

@@ -6,6 +6,7 @@
 #include <span>
 #include <stdexcept>
 #include <utility>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -27,13 +28,70 @@ public:
     world_.restore(half);
     probe(samples.subspan(samples.size() / 2));
     world_.restore(empty);
-    play(samples);
+    tokens_.clear();
+    const auto checkpoints = play_with_backups();
     for (const auto& token : contract_.tokens)
       require_growth(token, lost);
+    for (const auto& saved : checkpoints)
+      require_new_tokens(saved);
   }
 
 private:
   using token_values = std::map<std::string, std::set<std::uint64_t>>;
+  struct checkpoint {
+    sim_backup backup;
+    token_values issued;  ///< Before the backup. A call may return these again.
+  };
+
+  [[nodiscard]] static bool writes(const sample_call& sample) {
+    return sample.effect != call_effect::reads && sample.effect != call_effect::waits;
+  }
+
+  [[nodiscard]] bool issues_token(const sample_call& sample) const {
+    return writes(sample) && std::ranges::any_of(contract_.tokens, [&](const auto& token) {
+             return token.starts_with(sample.method + "/");
+           });
+  }
+
+  /// Takes a backup after each write, from the first token on.
+  std::vector<checkpoint> play_with_backups() {
+    std::vector<checkpoint> checkpoints;
+    for (const auto& sample : contract_.samples) {
+      play({&sample, 1});
+      if (checkpoints.empty() ? issues_token(sample) : writes(sample))
+        checkpoints.push_back({world_.ensemble().backup(), tokens_});
+    }
+    return checkpoints;
+  }
+
+  /// Restores the backup, and returns for each sample the new tokens that it gets then.
+  std::vector<token_values> tokens_after(const checkpoint& saved) {
+    world_.restore(saved.backup);
+    std::vector<token_values> by_sample;
+    for (const auto& sample : contract_.samples) {
+      if (!issues_token(sample)) continue;
+      tokens_.clear();
+      probe({&sample, 1});
+      std::erase_if(tokens_, [&](const auto& entry) {
+        if (entry.second.contains(0)) return true;  // A restored session still holds the object.
+        const auto old = saved.issued.find(entry.first);
+        return old != saved.issued.end() && std::ranges::includes(old->second, entry.second);
+      });
+      by_sample.push_back(tokens_);
+    }
+    return by_sample;
+  }
+
+  /// Checks the objects inside a backup: its second restore loses the tokens after the first.
+  void require_new_tokens(const checkpoint& saved) {
+    const auto lost = tokens_after(saved);
+    const auto next = tokens_after(saved);
+    for (std::size_t i = 0; i < lost.size(); ++i) {
+      tokens_ = next[i];
+      for (const auto& token : contract_.tokens)
+        if (lost[i].contains(token) && tokens_.contains(token)) require_growth(token, lost[i]);
+    }
+  }
 
   void play(std::span<const sample_call> samples) {
     for (const auto& sample : samples) {
@@ -57,6 +115,7 @@ private:
         const auto reply = world_.send(world_.resolve(sample));
         if (reply.error == error_code::decision_failed || reply.error == error_code::system_error)
           throw std::runtime_error{"the handler throws after a restore: " + reply.text};
+        if (reply.succeeded) note_tokens(nlohmann::json::parse(reply.text));
       } catch (const missing_placeholder&) {
         continue;  // A later sample has replaced the results that this one needs.
       }
@@ -83,7 +142,7 @@ private:
     if (next > highest) return;
     throw std::runtime_error{"the token " + token + " goes from " + std::to_string(highest) +
                              " to " + std::to_string(next) +
-                             "; use txn.id(), or raise it in on_restore"};
+                             "; use txn.id(), or continue above txn.token_floor()"};
   }
 
   const recipe_contract& contract_;

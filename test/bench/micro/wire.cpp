@@ -7,7 +7,7 @@
 #include "actors/gateway/zookeeper/codec/requests.hpp"
 #include "actors/gateway/zookeeper/core/frame_splitter.hpp"
 #include "harness.hpp"
-#include "test/support/wire.hpp"
+#include "runtime/testing/safety/wire.hpp"
 
 namespace micro {
 

@@ -4,10 +4,10 @@
 
 #include <troupe/base/check.hpp>
 
+#include "runtime/testing/safety/wire.hpp"
 #include "test/fuzz/client_world.hpp"
 #include "test/fuzz/script.hpp"
 #include "test/fuzz/targets.hpp"
-#include "test/support/wire.hpp"
 
 namespace troupe::fuzz {
 namespace {

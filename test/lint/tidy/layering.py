@@ -24,6 +24,8 @@ LEARNER_MODULES = ("actors/tree/core/state/", "actors/tree/codec/",
 # The offline tools work on stored data, so they also use storage and the learner's readers.
 OFFLINE_MODULES = ("actors/storage/", "actors/tree/", "actors/gateway/zookeeper/codec/",
                    "actors/learner/readers/")
+# The simulator's safety checks read transactions, and corrupt the files of storage.wal.
+SAFETY_MODULES = ("actors/storage/", "actors/broadcast/codec/")
 # The one module that the gateways share.
 SESSION_CORE = "actors/gateway/sessions/"
 INTERNAL = "runtime/internal/"
@@ -128,6 +130,8 @@ def runtime_knows_no_room(file, name):
     if file.path.startswith(KNOWS_BUILT_INS):
         return None
     if file.path.startswith("runtime/offline/") and name.startswith(OFFLINE_MODULES):
+        return None
+    if file.path.startswith("runtime/testing/safety/") and name.startswith(SAFETY_MODULES):
         return None
     return f"runtime includes {name}; the frame knows no room"
 

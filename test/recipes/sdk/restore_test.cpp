@@ -1,6 +1,7 @@
 /// The restore hook, on three simulated servers.
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <array>
 #include <fstream>
 #include <iterator>
@@ -8,6 +9,7 @@
 
 #include <troupe/testing/recipe_fixture.hpp>
 
+#include "runtime/testing/contract/restore_check.hpp"
 #include "schemas/mailbox.capnp.h"
 #include "test/simulation/accidents/status_probe.hpp"
 
@@ -63,6 +65,44 @@ struct journal_world : recipe_fixture {
     return call(&journal_calls::purgeRequest, {.mount = "/sender"}, [](auto) {}).error;
   }
 };
+
+/// The objects whose tickets continue above the floor.
+enum class raised : std::uint8_t { all, restored_only, new_only };
+
+template <raised Which>
+void define_tickets(sdk::recipe& recipe) {
+  recipe.serve(&journal_calls::countRequest, [](sdk::txn& txn, auto params, auto results) {
+    const auto node = txn.mount() / params.getName();
+    const auto found = txn.find(node);
+    std::uint64_t last = found ? std::stoull(std::string{found->data.view()}) : 0;
+    if (Which != (found ? raised::new_only : raised::restored_only))
+      last = std::max(last, txn.token_floor());
+    txn.put(node, std::to_string(last + 1));
+    results.setValue(last + 1);
+  });
+}
+
+void check_tickets(void (*define)(sdk::recipe&)) {
+  const auto add = [define](sdk::catalog& types) {
+    types.add(
+        sdk::recipe_type({.name = "recipe.tickets", .summary = "Tickets.", .define = define}));
+  };
+  const recipe_contract contract{.add_types = add,
+                                 .mount = "/tickets",
+                                 .component = "type: recipe.tickets",
+                                 .samples = {{"count", call_effect::adds, R"({"name": "a"})"}},
+                                 .tokens = {"count/value"}};
+  contract_world world{contract, 1};
+  std::string method;
+  check_restores(contract, world, method);
+}
+
+TEST_CASE("the contract needs new tokens for the objects inside and outside a backup") {
+  using Catch::Contains;
+  CHECK_NOTHROW(check_tickets(define_tickets<raised::all>));
+  CHECK_THROWS_WITH(check_tickets(define_tickets<raised::restored_only>), Contains("from 1 to 1"));
+  CHECK_THROWS_WITH(check_tickets(define_tickets<raised::new_only>), Contains("goes from"));
+}
 
 TEST_CASE("each step of the restore hook commits once, before calls and timers") {
   for (std::uint64_t seed = 1; seed <= seed_count(30); ++seed) {

@@ -30,12 +30,12 @@ def first_block(page, language):
     return re.search(rf"^```{language}\n(.*?)^```$", (GUIDES / page).read_text(), re.S | re.M)[1]
 
 
-def install_plugin(folder, name, source):
+def install_plugin(folder, name, source, more_cmake=""):
     """Installs Troupe and the plugin below `folder`, and returns the program."""
     prefix = folder / "prefix"
     (folder / f"{name}.cpp").write_text(source)
     (folder / "CMakeLists.txt").write_text(
-        first_block("writing-a-plugin.md", "cmake").replace("presence", name))
+        first_block("writing-a-plugin.md", "cmake").replace("presence", name) + more_cmake)
     for words in (["--install", BUILD, "--prefix", prefix],
                   ["-S", ".", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}"],
                   ["--build", "build"], ["--install", "build", "--prefix", prefix]):
@@ -83,7 +83,10 @@ class PreferredLeader(unittest.TestCase):
         folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         adding = "void add_types(sdk::catalog& types) {"
         source = first_block("core-roles.md", "cpp").replace(adding, adding + STORAGE_PROXY)
-        cls.program = install_plugin(folder, "prefer", source)
+        (folder / "check.cpp").write_text(first_block("role-contracts.md", "cpp"))
+        cls.program = install_plugin(folder, "prefer", source,
+                                     first_block("role-contracts.md", "cmake"))
+        cls.safety_check = folder / "build" / "check"
 
     def setUp(self):
         self.ensemble = Ensemble()
@@ -112,6 +115,9 @@ class PreferredLeader(unittest.TestCase):
         self.api(leader).put("/tree/missed", b"by member 1").ok()
         self.assertEqual(self.restart(1, 2, patience="200ms"), 2)
         self.assertEqual(self.api(1).get("/tree/missed").body, b"by member 1")
+
+    def test_the_policy_passes_the_safety_checks(self):
+        subprocess.run([self.safety_check], check=True)
 
     def check(self, *arguments):
         done = subprocess.run(

@@ -135,7 +135,11 @@ class BackupSource(BackupCase):
         (self.home / "memory.yaml").write_text(
             pathlib.Path(config).read_text().replace("storage.wal", "storage.memory"))
         done = self.troupe("backup", "restore", "b", "--config", "memory.yaml", code=1)
-        self.assertIn("storage.wal", done.stderr)
+        self.assertIn("keeps its data in storage.memory", done.stderr)
+        done = self.troupe("backup", "restore", "b", "--config", config,
+                           "--set", "log.type=storage.sqlite", code=2)
+        self.assertRegex(done.stderr, "(?s)no plugin with the type .storage.sqlite.*storage.wal")
+        self.assertNotIn("which no component gives", done.stderr)
         for flags in ([], ["--config", config, "--data-dir", "x"], ["--config", "missing.yaml"],
                       ["--data-dir", "x", "--set", "node.id=2"]):
             self.troupe("backup", "restore", "b", *flags, code=2)

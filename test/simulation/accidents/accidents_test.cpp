@@ -7,8 +7,8 @@
 #include <troupe/roles/peer.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/testing/safety/proxy.hpp"
 #include "test/simulation/accidents/scenarios.hpp"
-#include "test/simulation/proxy.hpp"
 #include "test/simulation/world.hpp"
 
 namespace troupe::test::accidents {

@@ -8,9 +8,9 @@
 #include <troupe/testing/sim_network.hpp>
 
 #include "actors/storage/core/file_names.hpp"
+#include "runtime/testing/safety/foreign_directory.hpp"
 #include "test/simulation/accidents/operator.hpp"
 #include "test/simulation/accidents/zookeeper_files.hpp"
-#include "test/simulation/foreign_directory.hpp"
 
 namespace troupe::test::accidents {
 

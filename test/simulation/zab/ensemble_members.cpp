@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "actors/broadcast/core/member_rules.hpp"
-#include "test/simulation/member_operator.hpp"
+#include "runtime/testing/safety/member_operator.hpp"
 #include "test/simulation/zab/ensemble.hpp"
 
 namespace troupe::test::zab {

@@ -11,7 +11,7 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/sim_ensemble.hpp>
 
-#include "test/simulation/proxy.hpp"
+#include "runtime/testing/safety/proxy.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

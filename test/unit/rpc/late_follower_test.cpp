@@ -12,7 +12,7 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/log.hpp>
 
-#include "test/simulation/proxy.hpp"
+#include "runtime/testing/safety/proxy.hpp"
 #include "test/unit/rpc/roaming_client.hpp"
 #include "test/unit/rpc/tickets.hpp"
 

@@ -10,7 +10,7 @@
 
 #include <troupe/sdk/log.hpp>
 
-#include "test/support/wire.hpp"
+#include "runtime/testing/safety/wire.hpp"
 #include "test/unit/rpc/roaming_client.hpp"
 
 using namespace troupe;

@@ -108,6 +108,9 @@ public:
   }
   /// The zxid that this transaction gets if it changes something. It can serve as a fencing token.
   [[nodiscard]] zxid id() const { return tree_.next_zxid(); }
+  /// The `restore_info::token_floor` of the newest restore, or 0 if there was none. A counter that
+  /// continues above it repeats no number of a lost history.
+  [[nodiscard]] std::uint64_t token_floor();
   /// Whether the handler must write the layout of this `recipe::data_version`. While that version's
   /// upgrade runs, it still finds records of the previous layout.
   [[nodiscard]] bool has_data_version(std::uint32_t version);

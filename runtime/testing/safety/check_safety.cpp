@@ -1,0 +1,22 @@
+#include <troupe/testing/role_contract.hpp>
+
+#include "runtime/embed/builtins.hpp"
+#include "runtime/testing/safety/ensemble_world.hpp"
+
+namespace troupe::testing {
+
+safety_report check_safety(const composition& servers, std::uint64_t seed) {
+  sdk::catalog types;
+  register_builtin_types(types);
+  if (servers.add) servers.add(types);
+  auto options = test::options_of_seed(seed);
+  options.components = servers.components;
+  options.plugins = servers.plugins;
+  if ((seed % 8 == 2 || seed % 8 == 7) && test::can_reconfigure(options, types)) {
+    options.shape = test::ensemble_shape::three_and_two_observers;
+    options.reconfigures = true;
+  }
+  return test::ensemble_world{seed, options, types}.run();
+}
+
+}  // namespace troupe::testing
