@@ -5,7 +5,7 @@ troupe: 1
 
 node:
   id: 1
-  data_dir: ./data        # required by the format; this deployment writes nothing there
+  data_dir: ./data        # optional: relative paths start here; this deployment writes nothing
 
 components:
   log:       { type: storage.memory }

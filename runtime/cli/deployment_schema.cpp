@@ -156,7 +156,9 @@ schema_json node_schema() {
            .between(1, 254)
            .not_required(),
        option_spec::text("data_dir",
-                         "The data directory. A relative path starts at the working directory."),
+                         "The data directory. A relative path starts at the working directory. "
+                         "Required, except with storage.memory.")
+           .not_required(),
        option_spec::text("zookeeper_data_dir", "ZooKeeper's dataDir, imported at the first start.")
            .not_required(),
        option_spec::text("zookeeper_log_dir", "ZooKeeper's dataLogDir, if it has one.")

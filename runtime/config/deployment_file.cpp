@@ -15,6 +15,10 @@ using shape = located_value::shape;
 
 constexpr std::size_t max_name = 64;
 
+/// The data directory of a server that names none. No process can create it, so the server touches
+/// no other server's files, and the error for a relative path shows the cause.
+constexpr const char* absent_data_dir = "/proc/self/node.data_dir-is-not-set";
+
 /// Reads the parts of a deployment one by one.
 class frame_reader {
 public:
@@ -62,6 +66,15 @@ private:
                   "the key " + quoted(key) + " is missing", std::move(hint));
   }
 
+  [[nodiscard]] bool has_component(const char* type) const {
+    const auto* components = root_.find("components");
+    return components != nullptr &&
+           std::ranges::any_of(components->value.entries, [&](const auto& component) {
+             const auto* given = component.value.find("type");
+             return given != nullptr && given->value.text == type;
+           });
+  }
+
   void read_node() {
     const auto* node = root_.find("node");
     if (node == nullptr) {
@@ -83,7 +96,9 @@ private:
     } else {
       file_.node_id = read_integer(id->value, "node.id", 1, 254, 1, errors_);
     }
-    if (data_dir == nullptr) {
+    if (data_dir == nullptr && has_component("storage.memory") && !has_component("storage.wal")) {
+      file_.data_dir = absent_data_dir;
+    } else if (data_dir == nullptr) {
       errors_.error(node->key.where, "node has no data_dir",
                     "write node: { data_dir: ./data, ... }");
     } else if (expect_shape(data_dir->value, shape::scalar, "node.data_dir", errors_)) {
