@@ -69,8 +69,8 @@ target_link_libraries(troupe PUBLIC troupe_client CAF::core $<BUILD_INTERFACE:tr
 sources_below(sources compose config plugin)
 # A start can restore its data directory. The offline tools and the simulator share that code.
 set(directory_sources backup_file.cpp history_swap.cpp machine_ports.cpp new_directory.cpp
-                      restore.cpp restore_at_start.cpp restore_source.cpp stored_history.cpp
-                      stored_tree.cpp)
+                      pending_file.cpp restore.cpp restore_at_start.cpp restore_source.cpp
+                      stored_history.cpp stored_tree.cpp)
 list(TRANSFORM directory_sources PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/offline/")
 add_library(troupe_startup OBJECT ${sources} ${directory_sources})
 add_custom_target(troupe_sdk_abi DEPENDS "${sdk_abi_header}")

@@ -1,9 +1,20 @@
 #include <troupe/adapter/actors.hpp>
 
+#include <cxxabi.h>
+
+#include <cstdlib>
+#include <memory>
 #include <utility>
 
 #include <caf/actor_system_config.hpp>
+#include <caf/detail/stringification_inspector.hpp>
 #include <caf/message.hpp>
+
+#if CAF_MAJOR_VERSION == 0
+void caf::detail::troupe_name_printer::print(const std::type_info& type) const {
+  inspector(meta::type_name(troupe::adapter::message_name(type).c_str()));
+}
+#endif
 
 namespace troupe::adapter {
 namespace {
@@ -64,6 +75,12 @@ void set_idle_scheduler(caf::actor_system_config& config) {
   config.set("caf.scheduler.policy", "sharing");
 #endif
   set_scheduler_threads(config, 1);
+}
+
+std::string message_name(const std::type_info& type) {
+  const std::unique_ptr<char, void (*)(void*)> name{
+      abi::__cxa_demangle(type.name(), nullptr, nullptr, nullptr), std::free};
+  return name ? name.get() : type.name();
 }
 
 std::string error_text(const caf::error& error) {

@@ -57,7 +57,7 @@ std::uint32_t any_envelope::type_token() const noexcept {
   return caf::make_type_token<any_envelope>();  // that of all types which CAF does not number
 }
 
-std::string any_envelope::stringify(std::size_t) const { return type_.name(); }
+std::string any_envelope::stringify(std::size_t) const { return adapter::message_name(type_); }
 
 caf::type_erased_value_ptr any_envelope::copy(std::size_t) const { refuse_copy(type_); }
 

@@ -8,6 +8,7 @@
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
+#include <troupe/roles/tree.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -46,6 +47,10 @@ bool is_broadcast(const compose::planned_component& what) {
   return what.type->gives == sdk::role_ref{role::broadcast::name, role::broadcast::version};
 }
 
+bool is_tree(const compose::planned_component& what) {
+  return what.type->gives.name == role::tree::name;
+}
+
 bool is_coordinator(const compose::planned_component& what) {
   return what.type->gives.name == role::coordinator::name &&
          what.type->gives.version == role::coordinator::version;
@@ -71,6 +76,7 @@ public:
     caf::anon_send_exit(owner_.monitor_.pointer(), deployment_ended);
     owner_.monitor_.reset();
     owner_.broadcast_.reset();
+    owner_.tree_ = nullptr;
     owner_.coordinators_.clear();
     owner_.recipe_hosts_.clear();
     for (const auto& one : owner_.guests_) {
@@ -210,6 +216,10 @@ void engine::component_made(const compose::planned_component& what,
   if (what.type->name == "gateway.rpc") {
     const std::lock_guard guard{mutex_};
     recipe_hosts_[what.name] = role::recipe::local_host{actor};
+  }
+  if (is_tree(what)) {
+    const std::lock_guard guard{mutex_};
+    if (!tree_) tree_ = caf::actor_cast<caf::actor>(actor);  // Any later one is a proxy.
   }
   const auto first = std::ranges::find_if(plan_.components, is_broadcast);
   if (first != plan_.components.end() && first->name == what.name) {
@@ -354,6 +364,12 @@ std::future<metrics_report> engine::query_metrics() {
 role::broadcast::actor engine::main_broadcast() const {
   const std::lock_guard guard{mutex_};
   return broadcast_;
+}
+
+engine::backup_route engine::route_for_backup() const {
+  made_future_.wait();
+  const std::lock_guard guard{mutex_};
+  return {tree_, coordinator_names_.empty() ? "" : coordinator_names_.front()};
 }
 
 std::string engine::coordinator_named(const std::string& name) const {

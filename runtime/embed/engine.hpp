@@ -70,6 +70,13 @@ public:
   /// The plan's first component of that role, whose state is the server's. May be empty.
   [[nodiscard]] role::broadcast::actor main_broadcast() const;
 
+  struct backup_route {
+    caf::actor tree;          ///< Null if the deployment has ended.
+    std::string coordinator;  ///< Empty if there is none.
+  };
+  /// Waits until the components exist.
+  [[nodiscard]] backup_route route_for_backup() const;
+
   role::coordinator::actor coordinator(const std::string& name);
   /// Returns the host of the recipe `component`, or why there is none.
   result<role::recipe::local_host> host_of(const std::string& component);
@@ -147,6 +154,7 @@ private:
   host* host_ = nullptr;
   state_monitor::actor monitor_;
   role::broadcast::actor broadcast_;
+  caf::actor tree_;
   bool stop_wanted_ = false;
   std::map<std::string, role::coordinator::actor> coordinators_;
   std::map<std::string, role::recipe::local_host> recipe_hosts_;  ///< by the host's name

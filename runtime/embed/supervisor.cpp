@@ -35,7 +35,7 @@ caf::behavior supervisor::make_behavior() {
     if (message.reason) begin_stop(message.reason);
   });
   set_down_handler([this](const caf::down_msg& message) {
-    if (children_.erase(message.source) == 0) return;
+    if (children_.erase(message.source) == 0) return on_monitored_end(message.source);
     on_child_end(message.source, message.reason);
     quit_if_done();
   });

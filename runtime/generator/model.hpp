@@ -46,6 +46,7 @@ struct method_model {
   std::uint16_t ordinal = 0;
   std::optional<std::uint16_t> options_pointer = {};
   std::string unique_member = {};  ///< The member that `$Recipe.uniqueByDefault` names, if any.
+  bool needs_session = false;
 };
 
 struct plugin_model {

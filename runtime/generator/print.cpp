@@ -93,6 +93,7 @@ private:
          << ", " << string_literal(defaults.mount) << ", "
          << (options ? "std::uint16_t{" + std::to_string(*options) + "}" : "std::nullopt") << ", "
          << string_literal(defaults.name) << ", " << string_literal(defaults.type) << "};\n"
+         << (method.needs_session ? "  static constexpr bool needs_session = true;\n" : "")
          << "  static call_result<encoded_call> encode(const " << request << "&);\n"
          << "  static call_result<result_type> decode(const blob&);\n};\n"
          << "template <>\nstruct result_traits<" << scope_ << method.result.name << "> {\n"

@@ -118,6 +118,15 @@ std::string schema_set::member_doc(capnp::Schema owner, std::size_t index) const
   return found->second.members[index];
 }
 
+bool needs_session(schema_method method) {
+  const auto proto = method.getProto();
+  // A supported method has no other obstacle than a capability.
+  const bool returns_capability =
+      obstacle_search{false}.in_struct(method.getResultType()).has_value();
+  return sdk::json::annotation(proto, sdk::json::needs_session_id) ||
+         (returns_capability && !sdk::json::annotation(proto, sdk::json::stands_id));
+}
+
 std::optional<std::string> unsupported_part(schema_method method) {
   if (auto obstacle = obstacle_search{false}.in_struct(method.getParamType())) return obstacle;
   return obstacle_search{true}.in_struct(method.getResultType());

@@ -40,6 +40,9 @@ private:
   std::map<std::uint64_t, docs> docs_;
 };
 
+/// Whether the method is useful only in a session that outlives the call.
+bool needs_session(schema_method method);
+
 /// Returns why plain structs cannot express this method, or nothing if they can.
 std::optional<std::string> unsupported_part(schema_method method);
 

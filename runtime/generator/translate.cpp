@@ -145,6 +145,7 @@ private:
     const auto interface = method.getContainingInterface();
     into.interface_id = interface.getProto().getId();
     into.ordinal = method.getOrdinal();
+    into.needs_session = needs_session(method);
     for (const auto field : method.getParamType().getNonUnionFields())
       if (!into.options_pointer && json::is_call_options(field.getType()))
         into.options_pointer = static_cast<std::uint16_t>(field.getProto().getSlot().getOffset());

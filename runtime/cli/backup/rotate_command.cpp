@@ -13,11 +13,11 @@
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/backup/download.hpp"
-#include "runtime/cli/backup/pending_file.hpp"
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/security/new_files.hpp"
 #include "runtime/internal/backup_record.hpp"
 #include "runtime/offline/backup_file.hpp"
+#include "runtime/offline/pending_file.hpp"
 
 namespace troupe::cli::backup {
 namespace {
@@ -83,7 +83,7 @@ int record_backup(workplace& at, std::int64_t warn_after_ms) {
 int rotate_backups(const rotate_request& request, workplace& at) {
   const auto lock = security::lock_directory(request.directory);
   const auto file = free_backup_name(fs::absolute(request.directory));
-  pending_file output{file};
+  offline::pending_file output{file, harmless(file.string())};
   const int code = download_backup(at, [&](std::string_view bytes) { output.append(bytes); });
   if (code != exit_ok) return code;
   json summary{{"file", file.string()}, {"server", connected_server(at)}};

@@ -10,10 +10,10 @@
 
 #include "runtime/cli/backup/commands.hpp"
 #include "runtime/cli/backup/download.hpp"
-#include "runtime/cli/backup/pending_file.hpp"
 #include "runtime/cli/backup/support.hpp"
 #include "runtime/cli/history/remote_history.hpp"
 #include "runtime/offline/backup_file.hpp"
+#include "runtime/offline/pending_file.hpp"
 #include "runtime/offline/restore_source.hpp"
 
 namespace troupe::cli::backup {
@@ -95,8 +95,8 @@ std::string keep_old_backup(const fs::path& target, const offline::backup_info& 
 }
 
 /// Checks `output`, gives it the name `target`, and returns the summary.
-json commit_backup(const save_request& request, const fs::path& target, pending_file& output,
-                   std::ostream& err) {
+json commit_backup(const save_request& request, const fs::path& target,
+                   offline::pending_file& output, std::ostream& err) {
   const auto info = offline::verify_backup_checksums(output.readable_path());
   if (!info) {
     throw_failure({"cannot verify the new backup: " + info.error().message + ". " + request.file +
@@ -111,7 +111,7 @@ json commit_backup(const save_request& request, const fs::path& target, pending_
 
 int save_to_file(const save_request& request, workplace& at) {
   const auto target = fs::weakly_canonical(fs::absolute(request.file));
-  pending_file output{target};
+  offline::pending_file output{target, harmless(target.string())};
   const int code = request.point.empty()
                        ? download_backup(at, [&](std::string_view bytes) { output.append(bytes); })
                        : rebuild_backup(at, request, output.readable_path());
@@ -127,7 +127,7 @@ int save_directory(const save_request& request, standalone_workplace& at) {
   auto source = value_or_throw(offline::load_directory_source(request.directory, request.key_file));
   const auto keys = value_or_throw(offline::read_keys(request.key_file));
   const auto target = fs::weakly_canonical(fs::absolute(request.file));
-  pending_file output{target};
+  offline::pending_file output{target, harmless(target.string())};
   if (const auto bad = offline::write_backup(source.tree, source.info.source, keys,
                                              output.readable_path(), [](std::uint64_t) {}))
     throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
@@ -143,7 +143,7 @@ int save_to_stdout(const save_request& request, workplace& at) {
     header.append(bytes.substr(0, storage::snapshot_header_size - header.size()));
     size += bytes.size();
     try {
-      write_fully(STDOUT_FILENO, bytes, "the backup to standard output");
+      offline::write_fully(STDOUT_FILENO, bytes, "the backup to standard output");
     } catch (const std::system_error& error) {
       throw_failure(
           {std::string{error.what()} + "; check the pipe or the file's disk, and save again"});
@@ -152,7 +152,8 @@ int save_to_stdout(const save_request& request, workplace& at) {
   if (request.point.empty()) {
     if (const int code = download_backup(at, write); code != exit_ok) return code;
   } else {
-    const pending_file rebuilt{fs::temp_directory_path() / "troupe-backup"};
+    const offline::pending_file rebuilt{fs::temp_directory_path() / "troupe-backup",
+                                        harmless(fs::temp_directory_path().string())};
     if (const int code = rebuild_backup(at, request, rebuilt.readable_path()); code != exit_ok)
       return code;
     std::ifstream input{rebuilt.readable_path(), std::ios::binary};

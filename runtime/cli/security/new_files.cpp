@@ -12,7 +12,9 @@
 #include <string_view>
 #include <system_error>
 
-#include "runtime/cli/backup/pending_file.hpp"
+#include <troupe/commands/printer.hpp>
+
+#include "runtime/offline/pending_file.hpp"
 
 namespace troupe::cli::security {
 namespace {
@@ -101,7 +103,8 @@ void replace_file(const path& directory, const new_file& file) {
 
 void replace_by_copy(const path& target, const path& source) {
   ensure_directory(target.parent_path());
-  backup::pending_file copy{std::filesystem::absolute(target)};
+  offline::pending_file copy{std::filesystem::absolute(target),
+                             harmless(std::filesystem::absolute(target).string())};
   read_in_chunks(source, [&](std::string_view chunk) { copy.append(chunk); });
   copy.commit();
 }

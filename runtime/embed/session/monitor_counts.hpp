@@ -1,4 +1,4 @@
-/// The monitors of one session.
+/// The monitors of one session or client.
 #pragma once
 
 #include <cstddef>
@@ -7,8 +7,7 @@
 
 #include <caf/actor.hpp>
 #include <caf/actor_addr.hpp>
-
-#include <troupe/sdk/actor.hpp>
+#include <caf/event_based_actor.hpp>
 
 namespace troupe::actor_api {
 
@@ -17,7 +16,7 @@ namespace troupe::actor_api {
 class monitor_counts {
 public:
   /// @param owner the session's owner, which `self` monitors already.
-  monitor_counts(sdk::pinned_actor& self, caf::actor_addr owner)
+  monitor_counts(caf::event_based_actor& self, caf::actor_addr owner)
       : self_(self), owner_(std::move(owner)) {}
 
   void add(const caf::actor& actor) {
@@ -32,7 +31,7 @@ public:
   }
 
 private:
-  sdk::pinned_actor& self_;
+  caf::event_based_actor& self_;
   const caf::actor_addr owner_;
   std::map<caf::actor_addr, std::size_t> counts_;  ///< The owner is not among them.
 };

@@ -10,6 +10,7 @@
 #include <caf/system_messages.hpp>
 
 #include "runtime/embed/engine.hpp"
+#include "runtime/embed/session/relayed_requests.hpp"
 #include "runtime/embed/session/request_registry.hpp"
 
 namespace troupe::actor_api {
@@ -17,6 +18,14 @@ namespace {
 
 /// A close waits so long for requests without a wait, such as a last acknowledgement.
 constexpr std::chrono::seconds max_drain_time{5};
+
+std::optional<std::uint64_t> relayed_id(const adapter::unmatched_message& message) {
+  if (*message.type == typeid(relayed<tree_call>))
+    return static_cast<const relayed<tree_call>*>(message.value)->id;
+  if (*message.type == typeid(relayed<encoded_call>))
+    return static_cast<const relayed<encoded_call>*>(message.value)->id;
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -30,7 +39,17 @@ session_actor::session_actor(caf::actor_config& config, sdk::reactor_unit& home,
 caf::behavior session_actor::make_behavior() {
   keep_alive_ = caf::actor_cast<caf::strong_actor_ptr>(this);
   transport_ = std::exchange(make_transport_, nullptr)(*this, *this);
-  subscriptions_.emplace(*this, timers_, *transport_, monitors_, [this] { return next_id_++; });
+  subscriptions_.emplace(
+      *this, monitors_,
+      subscription_table::services{
+          .next_id = [this] { return next_id_++; },
+          .call = [this](std::uint64_t id,
+                         encoded_call&& call) { transport_->call(id, std::move(call)); },
+          .cancel = [this](std::uint64_t id) { transport_->cancel(id); },
+          .after =
+              [this](milliseconds delay, std::function<void()> action) {
+                return timers_.after(delay, std::move(action));
+              }});
   adapter::set_fallback(*this, [this](const auto& message) { return on_request(message); });
   set_exception_handler([this](std::exception_ptr&) {
     const auto reason = session_lost_error(
@@ -58,6 +77,10 @@ caf::behavior session_actor::make_behavior() {
       [this](const unsubscribe& request) {
         subscriptions_->remove(request.id);
         return unsubscribe_result{};
+      },
+      [this](const cancel_relayed& cancel) {
+        transport_->cancel(cancel.id);
+        on_call_answer(cancel.id, call_error{.message = "cancelled"});
       },
       [this](run_native_call& request) { on_native_call(std::move(request.call)); },
       [this](const cancel_native_calls& cancel) {
@@ -97,7 +120,7 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
                            "a Troupe session takes request structs, not " + message.describe());
   }
   if (auto error = refusal()) return error;
-  const auto id = next_id_++;
+  const auto id = relayed_id(message).value_or(next_id_++);
   if (const auto* const tree = std::get_if<tree_codec>(codec)) {
     auto call = tree->encode(message.value);
     requests_.emplace_hint(requests_.end(), id, pending_request{make_response_promise(), codec});

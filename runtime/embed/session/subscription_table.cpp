@@ -31,11 +31,9 @@ auto catching(Function function) -> decltype(function()) {
 
 }  // namespace
 
-subscription_table::subscription_table(sdk::pinned_actor& self, sdk::timers& timers,
-                                       transport& calls, monitor_counts& monitors,
-                                       std::function<std::uint64_t()> next_id)
-    : self_(self), timers_(timers), transport_(calls), monitors_(monitors),
-      next_id_(std::move(next_id)) {}
+subscription_table::subscription_table(caf::event_based_actor& self, monitor_counts& monitors,
+                                       services actor)
+    : self_(self), monitors_(monitors), actor_(std::move(actor)) {}
 
 subscription_table::~subscription_table() {
   while (!entries_.empty())
@@ -53,7 +51,7 @@ void subscription_table::remove(std::uint64_t id) {
   const auto removed = entries_.extract(id);
   if (!removed) return;
   const auto call_id = removed.mapped().call_id;
-  if (ids_by_call_.erase(call_id) > 0) transport_.cancel(call_id);
+  if (ids_by_call_.erase(call_id) > 0) actor_.cancel(call_id);
   monitors_.remove(removed.mapped().subscriber.address());
 }
 
@@ -78,15 +76,16 @@ void subscription_table::make_call(std::uint64_t id) {
   auto& active = entries_.at(id);
   auto call = catching([&] { return active.logic->next_call(); });
   if (!call) return fail(id, call.error());
-  active.call_id = next_id_();
+  active.call_id = actor_.next_id();
   ids_by_call_.emplace(active.call_id, id);
-  transport_.call(active.call_id, *std::move(call));
+  actor_.call(active.call_id, *std::move(call));
 }
 
 void subscription_table::schedule_call(std::uint64_t id, milliseconds pause) {
   if (pause.count() <= 0) return make_call(id);
   auto& active = entries_.at(id);
-  active.timer = timers_.after(pause, [this, id] {
+  active.timer = actor_.after(pause, [this, id] {
+    if (!entries_.contains(id)) return;
     const auto running = std::move(entries_.at(id).timer);  // The call may remove the entry.
     make_call(id);
   });

@@ -1,4 +1,4 @@
-/// The subscriptions of one session.
+/// The subscriptions of one session or client.
 #pragma once
 
 #include <cstddef>
@@ -9,11 +9,9 @@
 #include <typeinfo>
 
 #include <troupe/embed/session.hpp>
-#include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/ports.hpp>
 
 #include "runtime/embed/session/monitor_counts.hpp"
-#include "runtime/embed/session/transport.hpp"
 
 namespace troupe::actor_api {
 
@@ -21,9 +19,16 @@ namespace troupe::actor_api {
 /// their responses, so a slow subscriber has at most one call's messages in its mailbox.
 class subscription_table {
 public:
-  /// @param next_id returns an unused request id of the session.
-  subscription_table(sdk::pinned_actor& self, sdk::timers& timers, transport& calls,
-                     monitor_counts& monitors, std::function<std::uint64_t()> next_id);
+  /// What the table needs of its actor.
+  struct services {
+    std::function<std::uint64_t()> next_id;  ///< Returns an unused request id.
+    std::function<void(std::uint64_t id, encoded_call&&)> call;
+    std::function<void(std::uint64_t id)> cancel;
+    /// May return null, if the timer ends with the actor.
+    std::function<sdk::timer(milliseconds, std::function<void()>)> after;
+  };
+
+  subscription_table(caf::event_based_actor& self, monitor_counts& monitors, services actor);
   ~subscription_table();
   subscription_table(const subscription_table&) = delete;
   subscription_table& operator=(const subscription_table&) = delete;
@@ -58,11 +63,9 @@ private:
   void fail(std::uint64_t id, const call_error& error);
   void remove_if(const std::function<bool(const entry&)>& matches);
 
-  sdk::pinned_actor& self_;
-  sdk::timers& timers_;
-  transport& transport_;
+  caf::event_based_actor& self_;
   monitor_counts& monitors_;
-  const std::function<std::uint64_t()> next_id_;
+  const services actor_;
   std::map<std::uint64_t, entry> entries_;
   std::map<std::uint64_t, std::uint64_t> ids_by_call_;
 };

@@ -15,6 +15,13 @@
 #include <caf/mailbox_element.hpp>
 #include <caf/type_nr.hpp>
 
+namespace troupe::adapter {
+
+/// Returns the name of a type as in source code, such as "troupe::session_lost".
+std::string message_name(const std::type_info& type);
+
+}  // namespace troupe::adapter
+
 namespace troupe {
 
 /// An element of a mailbox with one struct in it, without what depends on its type. CAF's own

@@ -52,6 +52,30 @@ template <class T>
   requires troupe::adapter::is_copyable_message<T>::value
 struct caf::allowed_unsafe_message_type<T> : std::true_type {};
 
+#if CAF_MAJOR_VERSION == 0
+namespace caf::detail {
+
+class stringification_inspector;
+
+/// The conversion to this type ranks the function below after an application's own `inspect`.
+struct troupe_name_printer {
+  troupe_name_printer(stringification_inspector& target) : inspector(target) {}
+  void print(const std::type_info& type) const;
+
+  stringification_inspector& inspector;
+};
+
+/// Prints a declared message as its name. Its members may be secrets, so they stay out.
+template <class T>
+  requires troupe::adapter::is_copyable_message<T>::value ||
+           troupe::adapter::is_unique_message<T>::value
+void inspect(troupe_name_printer printer, const T& /*message*/) {
+  printer.print(typeid(T));
+}
+
+}  // namespace caf::detail
+#endif
+
 namespace troupe::adapter {
 
 /// Wraps a struct for a mailbox, without a sender. It allocates once on CAF 0.17 and twice on 1.1.

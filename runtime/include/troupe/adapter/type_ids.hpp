@@ -28,6 +28,9 @@
 
 namespace troupe::adapter {
 
+/// Returns the name of a type as in source code, such as "troupe::session_lost".
+std::string message_name(const std::type_info& type);
+
 template <class T>
 concept has_runtime_id =
     is_unique_message<T>::value || is_copyable_message<T>::value || is_error_code<T>::value;
@@ -69,7 +72,7 @@ caf::detail::meta_object operations_of() {
     if constexpr (is_error_code<T>::value)
       text += to_string(*static_cast<const T*>(value));
     else
-      text += typeid(T).name();
+      text += message_name(typeid(T));
   };
   return operations;
 }

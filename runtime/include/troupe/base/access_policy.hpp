@@ -135,9 +135,10 @@ struct caller_grants {
   std::span<const path_alias> aliases = {};
 
   /// Whether the caller has one of the permissions `wanted` at `path`. If a role's grant decides,
-  /// and `used` is not null, that grant is stored there.
-  [[nodiscard]] bool allow(std::int32_t wanted, std::string_view path,
-                           const access_grant** used = nullptr) const;
+  /// and `used` is not null, that grant is stored there. The parentheses keep the macro `allow`
+  /// of caf/test/dsl.hpp from expanding.
+  [[nodiscard]] bool(allow)(std::int32_t wanted, std::string_view path,
+                            const access_grant** used = nullptr) const;
   /// Whether a role gives one of the permissions `wanted` strictly below `path`.
   [[nodiscard]] bool allow_below(std::int32_t wanted, std::string_view path) const;
 };
@@ -178,7 +179,7 @@ public:
   /// The result of `grants` with the mode `on`.
   [[nodiscard]] bool would_grant(const identities& caller, std::int32_t wanted,
                                  std::string_view path) const {
-    return grants_of(caller).allow(wanted, path);
+    return (grants_of(caller).allow)(wanted, path);
   }
   [[nodiscard]] caller_grants grants_of(const identities& caller) const;
   [[nodiscard]] match find_grant(const identities& caller, std::int32_t wanted,

@@ -11,17 +11,16 @@
 #include <utility>
 #include <vector>
 
+#include <caf/actor.hpp>
+#include <caf/actor_cast.hpp>
+#include <caf/fwd.hpp>
+
 #include <troupe/base/reload_report.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/embed/operation.hpp>
 #include <troupe/roles/coordinator.hpp>
 #include <troupe/sdk/component_type.hpp>
-
-namespace caf {
-class actor;
-class actor_system;
-}  // namespace caf
 
 namespace troupe {
 class endpoint;
@@ -159,6 +158,16 @@ public:
   /// Sends `subscriber` a `role_changed` and a `health_report`, and further ones after each change.
   /// The deployment keeps the actor alive until one of the two ends.
   void subscribe(const caf::actor& subscriber) const;
+  template <class... Signatures>
+  void subscribe(const caf::typed_actor<Signatures...>& subscriber) const {
+    subscribe(caf::actor_cast<caf::actor>(subscriber));
+  }
+
+  /// Saves a backup of the running server (docs/operate/backup.md), and returns its zxid. It has
+  /// every write that any member has acknowledged before the call. The call blocks, and needs a
+  /// `gateway.local` and a leader, but no port. `file` appears only when it is complete and
+  /// durable, and replaces nothing but an earlier backup of the same history.
+  [[nodiscard]] result<zxid> save_backup(const std::string& file) const;
 
   /// Asks it to stop, and returns at once; `on_ended` and `ended` tell the rest.
   void request_stop();

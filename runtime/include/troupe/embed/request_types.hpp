@@ -47,7 +47,8 @@ public:
 };
 
 /// Specialised for a struct that requests a subscription, with `using type = ...`: a subclass of
-/// `subscription` that is constructible from the struct.
+/// `subscription` that is constructible from the struct. If it cannot continue in another session,
+/// add `static constexpr bool needs_session = true`.
 template <class Request>
 struct subscription_traits {};
 
@@ -64,33 +65,56 @@ struct tree_codec {
 struct recipe_codec {
   call_result<encoded_call> (*encode)(const void* request);
   call_result<caf::message> (*decode)(const blob& results);
+  bool (*needs_session)(const void* request) = nullptr;
 };
 struct subscription_factory {
   std::unique_ptr<subscription> (*create)(const void* request);
+  bool needs_session = false;
 };
 using request_codec = std::variant<tree_codec, recipe_codec, subscription_factory>;
 
 /// Thread-safe. Returns true. The first registration of a type stays.
 bool register_request(const std::type_info& type, request_codec codec);
 
+template <class Traits>
+concept session_bound = Traits::needs_session;
+
+/// Whether a recipe request ties state to its session, or uses such state. The schema says so for
+/// a method, except where a parameter decides it.
+template <recipe_request Request>
+bool request_needs_session(const void* erased) {
+  [[maybe_unused]] const auto& request = *static_cast<const Request*>(erased);
+  if constexpr (requires { request.release_with_session == true; }) {
+    if (request.release_with_session == true) return true;
+  } else if constexpr (requires { request.ttl.count(); }) {
+    constexpr const auto& method = request_traits<Request>::method;
+    if (method.name == "services::register_") return request.ttl.count() == 0;
+  }
+  return session_bound<request_traits<Request>>;
+}
+
 template <class Request>
 request_codec codec_for() {
   if constexpr (subscription_request<Request>) {
-    return subscription_factory{[](const void* request) -> std::unique_ptr<subscription> {
-      using implementation = typename subscription_traits<Request>::type;
-      return std::make_unique<implementation>(*static_cast<const Request*>(request));
-    }};
+    return subscription_factory{
+        [](const void* request) -> std::unique_ptr<subscription> {
+          using implementation = typename subscription_traits<Request>::type;
+          return std::make_unique<implementation>(*static_cast<const Request*>(request));
+        },
+        session_bound<subscription_traits<Request>>};
   } else {
     using traits = request_traits<Request>;
     using codec = std::conditional_t<tree_request<Request>, tree_codec, recipe_codec>;
     using answer = std::conditional_t<tree_request<Request>, client::answer, blob>;
-    return codec{
+    codec functions{
         [](const void* request) { return traits::encode(*static_cast<const Request*>(request)); },
         [](const answer& received) -> call_result<caf::message> {
           auto decoded = traits::decode(received);
           if (!decoded) return decoded.error();
           return caf::make_message(*std::move(decoded));
         }};
+    if constexpr (recipe_request<Request>) functions.needs_session = request_needs_session<Request>;
+    return functions;
   }
 }
 

@@ -22,6 +22,7 @@
 #include <caf/actor.hpp>
 #include <caf/actor_addr.hpp>
 #include <caf/error.hpp>
+#include <caf/fwd.hpp>
 
 #include <troupe/client/settings.hpp>
 #include <troupe/client/znodes.hpp>
@@ -79,6 +80,19 @@ private:
 /// @throws std::invalid_argument if the endpoint names no server, or no coordinator that exists.
 caf::actor spawn_session(caf::abstract_actor* owner, const endpoint& servers,
                          std::optional<milliseconds> timeout = {});
+
+/// Starts an actor that answers the same requests as a session, but replaces a lost session. Any
+/// number of actors may share it. It ends by `send_exit`, with its embedded deployment, or when the
+/// servers reject its credentials.
+///
+/// It refuses a request that would tie state to a session, such as a lock, an ephemeral znode or a
+/// watch, with `bad_arguments`. Subscriptions continue in the next session. A request that is under
+/// way when a session is lost fails with `connection_lost`, and may have taken effect.
+///
+/// @param timeout the session timeout, as above. Between two sessions, a request without
+/// `wait_forever` fails with `not_tried` after this time, by default after 10 seconds.
+caf::actor spawn_client(caf::actor_system& system, endpoint servers,
+                        std::optional<milliseconds> timeout = {});
 
 /// Returns the details of a session's error, as in `to_call_error(error).is(fault::no_node)`. A
 /// request to a session that has ended gives `session_lost`.

@@ -41,6 +41,8 @@ protected:
   /// The supervisor is to stop. The subclass calls `finish` when its children may be stopped.
   virtual void on_stop() = 0;
   virtual void on_child_end(const caf::actor_addr& child, const caf::error& reason) = 0;
+  /// An actor has ended that the subclass monitors, and that is no child.
+  virtual void on_monitored_end(const caf::actor_addr& /*actor*/) {}
 
   /// Null between two sessions.
   [[nodiscard]] const caf::actor& session() const { return session_; }
@@ -69,6 +71,7 @@ protected:
   void retry(const call_error& error, std::function<void()> action);
   /// Logs `error`, unless it repeats the last one within a minute.
   void warn(const call_error& error);
+  [[nodiscard]] const std::string& last_warning() const { return last_warning_; }
   void after(milliseconds delay, std::function<void()> action);
   /// Closes the session, and opens another one after a pause.
   void replace_session();

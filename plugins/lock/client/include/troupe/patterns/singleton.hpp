@@ -6,10 +6,12 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <caf/actor.hpp>
 #include <caf/fwd.hpp>
 
+#include <troupe/embed/detail/typed_factory.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/recipes/lock.hpp>
 
@@ -41,5 +43,13 @@ struct term {
 /// instance, and only then lets the next candidate lead.
 caf::actor spawn_singleton(caf::actor_system& system, endpoint servers, singleton_options options,
                            std::function<caf::actor(const term&)> spawn_instance);
+
+/// The same for a function that returns a typed actor.
+template <actor_api::typed_factory<const term&> Function>
+caf::actor spawn_singleton(caf::actor_system& system, endpoint servers, singleton_options options,
+                           Function spawn_instance) {
+  return spawn_singleton(system, std::move(servers), std::move(options),
+                         actor_api::untyped(std::move(spawn_instance)));
+}
 
 }  // namespace troupe::locks

@@ -107,4 +107,5 @@ private:
 template <>
 struct troupe::subscription_traits<troupe::locks::monitor> {
   using type = locks::monitor_subscription;
+  static constexpr bool needs_session = true;
 };

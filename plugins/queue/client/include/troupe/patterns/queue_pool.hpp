@@ -5,10 +5,12 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <caf/actor.hpp>
 #include <caf/fwd.hpp>
 
+#include <troupe/embed/detail/typed_factory.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/recipes/queue.hpp>
 
@@ -48,6 +50,14 @@ struct handled {};
 /// positive, or if `concurrency` and `size` contradict each other.
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker);
+
+/// The same for a function that returns a typed actor.
+template <actor_api::typed_factory Function>
+caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
+                      Function spawn_worker) {
+  return spawn_pool(system, std::move(servers), std::move(options),
+                    actor_api::untyped(std::move(spawn_worker)));
+}
 
 }  // namespace troupe::queues
 

@@ -8,11 +8,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <caf/actor.hpp>
 #include <caf/fwd.hpp>
 
+#include <troupe/embed/detail/typed_factory.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/recipes/scheduler.hpp>
 
@@ -76,6 +78,14 @@ struct work_result {
 /// @throws std::invalid_argument if `size` is zero.
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker);
+
+/// The same for a function that returns a typed actor.
+template <actor_api::typed_factory Function>
+caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
+                      Function spawn_worker) {
+  return spawn_pool(system, std::move(servers), std::move(options),
+                    actor_api::untyped(std::move(spawn_worker)));
+}
 
 }  // namespace troupe::tasks
 

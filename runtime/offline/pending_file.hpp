@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace troupe::cli::backup {
+namespace troupe::offline {
 
 /// @throws std::system_error, whose text says that `name` cannot be written.
 void write_fully(int descriptor, std::string_view bytes, const std::string& name);
@@ -16,7 +16,8 @@ void write_fully(int descriptor, std::string_view bytes, const std::string& name
 /// Every function throws std::system_error on an I/O error.
 class pending_file {
 public:
-  explicit pending_file(std::filesystem::path target);
+  /// @param label stands for the file in errors.
+  pending_file(std::filesystem::path target, std::string label);
   ~pending_file();
   pending_file(const pending_file&) = delete;
   pending_file& operator=(const pending_file&) = delete;
@@ -31,9 +32,10 @@ private:
   [[noreturn]] void throw_errno() const;
 
   const std::filesystem::path target_;  ///< Absolute.
-  std::string temporary_name_;          ///< Empty while the file has no temporary name.
+  const std::string label_;
+  std::string temporary_name_;  ///< Empty while the file has no temporary name.
   int fd_ = -1;
   std::uint64_t size_ = 0;
 };
 
-}  // namespace troupe::cli::backup
+}  // namespace troupe::offline

@@ -1,4 +1,4 @@
-#include "runtime/cli/backup/pending_file.hpp"
+#include "runtime/offline/pending_file.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,22 +9,20 @@
 #include <system_error>
 #include <utility>
 
-#include <troupe/commands/printer.hpp>
-
-namespace troupe::cli::backup {
+namespace troupe::offline {
 
 void write_fully(int descriptor, std::string_view bytes, const std::string& name) {
   while (!bytes.empty()) {
     const auto written = ::write(descriptor, bytes.data(), bytes.size());
     const int code = written < 0 ? errno : 0;
     if (code == EINTR) continue;
-    if (code != 0)
-      throw std::system_error(code, std::generic_category(), "cannot write " + harmless(name));
+    if (code != 0) throw std::system_error(code, std::generic_category(), "cannot write " + name);
     bytes.remove_prefix(static_cast<std::size_t>(written));
   }
 }
 
-pending_file::pending_file(std::filesystem::path target) : target_(std::move(target)) {
+pending_file::pending_file(std::filesystem::path target, std::string label)
+    : target_(std::move(target)), label_(std::move(label)) {
   fd_ = ::open(target_.parent_path().c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   if (fd_ >= 0) return;
   auto name = target_.string() + ".tmp-XXXXXX";
@@ -40,13 +38,12 @@ pending_file::~pending_file() {
 
 void pending_file::throw_errno() const {
   const int code = errno;
-  throw std::system_error(code, std::generic_category(),
-                          "cannot write " + harmless(target_.string()));
+  throw std::system_error(code, std::generic_category(), "cannot write " + label_);
 }
 
 void pending_file::append(std::string_view bytes) {
   const auto begin = size_;
-  write_fully(fd_, bytes, target_.string());
+  write_fully(fd_, bytes, label_);
   size_ += bytes.size();
   // One large sync at the end would delay the log of a server on the same disk. This call is only
   // a hint: `commit` reports any error.
@@ -74,4 +71,4 @@ void pending_file::commit() {
   if (fd_ < 0 || ::fsync(fd_) != 0) throw_errno();
 }
 
-}  // namespace troupe::cli::backup
+}  // namespace troupe::offline
