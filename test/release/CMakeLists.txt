@@ -32,6 +32,12 @@ function(troupe_example_test name case)
 endfunction()
 troupe_example_test(orders Orders)
 troupe_example_test(singleton Singleton)
+if(TARGET reception)
+  troupe_do_not_optimise(reception reception_test)
+  # The precompiled header would put Troupe's headers before the macros of caf/test/dsl.hpp.
+  set_target_properties(reception_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+  troupe_example_test(reception Reception NEEDS reception reception_test)
+endif()
 
 if(TARGET plugin_barrier_static AND TARGET plugin_sync_static)
   add_subdirectory(embedded/application)

@@ -107,6 +107,30 @@ class Orders(ExampleCase):
         self.check_orders(PROGRAMS / "orders")
 
 
+class Reception(ExampleCase):
+
+    def test_the_manual_shows_the_whole_example(self):
+        page = (ROOT / "docs/use/embedding.md").read_text("utf-8")
+        for name in ("reception.hpp", "reception.cpp", "reception_test.cpp"):
+            self.assertIn((EXAMPLES / name).read_text("utf-8"), page)
+
+    def test_another_process_orders_through_the_middleman(self):
+        server = f"127.0.0.1:{free_port()}"
+        text = (EXAMPLES / "orders.yaml").read_text("utf-8")
+        (self.folder / "orders.yaml").write_text(text.replace("127.0.0.1:2190", server), "utf-8")
+        command = [PROGRAMS / "reception", f"--port={free_port()}"]
+        wait_until(Application(self, "reception", command).lines, "the port", DEADLINE_S)
+        self.assertRegex(run(*command, "--order=two chairs"), r"^order \S+\n$")
+        self.assertIn("two chairs",
+                      run(troupe_program(), "--server", server, "queue", "peek", "orders"))
+
+    def test_the_unit_test_passes_and_writes_no_file(self):
+        test = Application(self, "test", [PROGRAMS / "reception_test", "-n"])
+        self.assertEqual(test.process.wait(DEADLINE_S), 0, test.log_tail())
+        self.assertRegex("\n".join(test.lines()) + test.log_tail(), r"checks: +2")
+        self.assertEqual(sorted(os.listdir(self.folder)), ["test.log", "test.out"])
+
+
 class Installed(ExampleCase):
 
     def test_the_examples_build_against_the_installed_package(self):
