@@ -165,6 +165,15 @@ if(plugin_tests)
 endif()
 troupe_test_program(unit_tests unit unit)
 target_link_libraries(unit_tests PRIVATE troupe_cli)
+# The only test program that links Troupe::entities.
+troupe_small_test_program(entity_tests patterns recipes/patterns/entities_test.cpp
+                          recipes/patterns/entity_router_test.cpp)
+target_link_libraries(entity_tests PRIVATE Troupe::entities)
+target_compile_definitions(
+  entity_tests PRIVATE "ENTITY_KEYS=\"${PROJECT_SOURCE_DIR}/test/frozen/entity-keys.txt\"")
+if(NOT TROUPE_TEST_OBJECTS)
+  add_dependencies(entity_tests plugin_group)
+endif()
 # The tests of the client library's locks and of the shipped configurations load the real plugins.
 if(NOT TROUPE_TEST_OBJECTS)
   add_dependencies(unit_tests program_and_plugins)

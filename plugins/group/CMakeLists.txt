@@ -11,10 +11,15 @@ troupe_publish_schema(group.capnp schema)
 troupe_add_plugin(
   group
   DEFAULT_COMPONENT "groups: { type: recipe.group, mount: /troupe/groups }"
-  SOURCES component.cpp methods.cpp group_store.cpp view_history.cpp core/assignment.cpp
+  SOURCES component.cpp methods.cpp group_reader.cpp group_store.cpp view_history.cpp
+          core/assignment.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::groups
   CONSOLE_PAGE console/page.ts
   COMMANDS commands/group_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/group_test.cpp)
+
+if(TROUPE_PLUGIN_SHIPPED)
+  add_subdirectory(client)
+endif()

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/fencing.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
@@ -216,10 +217,12 @@ void define(sdk::recipe& recipe) {
 }  // namespace
 
 void register_types(sdk::catalog& types) {
-  types.add(sdk::recipe_type({.name = "recipe.group",
-                              .summary = "Group membership with views and fenced partitions.",
-                              .options = option_specs(),
-                              .define = define}));
+  types.add(
+      sdk::fencing_recipe_type({.name = "recipe.group",
+                                .summary = "Group membership with views and fenced partitions.",
+                                .options = option_specs(),
+                                .define = define},
+                               is_holder));
 }
 
 }  // namespace groups

@@ -89,10 +89,14 @@ interface Groups {
   # Group membership with numbered views, and a fenced assignment of partitions to the members.
 
   join @0 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
-           member :Text $Recipe.jsonRequired, data :Data, weight :UInt32 = 1)
-       -> (joined :Bool, incarnation :UInt64) $Recipe.needsSession;
+           member :Text $Recipe.jsonRequired, data :Data, weight :UInt32 = 1,
+           fixedPartitions :UInt32 $Recipe.addedIn(6))
+       -> (joined :Bool, incarnation :UInt64, guardPrefix :Text $Recipe.addedIn(6))
+       $Recipe.needsSession;
   # Makes the caller a member until `leave` or the end of its session, and creates a missing group.
   # It waits while the name `member` is taken; `joined` is false if the wait is over first.
+  # The first `fixedPartitions` sets the number of partitions for good, and each later member with a
+  # weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
 
   leave @1 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
             incarnation :UInt64) -> () $Recipe.needsSession;
@@ -107,10 +111,12 @@ interface Groups {
 
   assignment @3 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
                  member :Text $Recipe.jsonRequired, incarnation :UInt64 $Recipe.jsonRequired,
-                 etag :Text)
-             -> (assignment :Assignment $Recipe.jsonInline, etag :Text) $Recipe.sessionless;
+                 etag :Text, withMembers :Bool $Recipe.addedIn(6))
+             -> (assignment :Assignment $Recipe.jsonInline, etag :Text,
+                 members :List(MemberStatus) $Recipe.addedIn(6)) $Recipe.sessionless;
   # Returns a member's partitions. With the `etag` of an earlier result, it waits until they differ.
   # Fails with `fenced` if this incarnation is no longer a member.
+  # `withMembers` adds the members as in `describe`, and ends the wait at each change of the group.
 
   release @4 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
               incarnation :UInt64 $Recipe.jsonRequired, grants :List(Grant))
@@ -170,4 +176,6 @@ struct StoredGroup {
   members @3 :List(StoredMember);
   joins @4 :List(StoredMember);
   partitions @5 :List(StoredPartition);
+  isFixed @6 :Bool;
+  # The number of partitions cannot change. It is set only from feature level 6 on.
 }

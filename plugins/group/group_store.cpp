@@ -25,23 +25,6 @@ member_index position_in(const std::vector<group_member>& sorted, std::string_vi
   return static_cast<member_index>(found - sorted.begin());
 }
 
-/// A binary search, which reads only a few of the members.
-member_index stored_index(capnp::List<api::StoredMember>::Reader sorted, std::string_view name,
-                          std::uint64_t incarnation) {
-  for (unsigned low = 0, high = sorted.size(); low < high;) {
-    const auto middle = low + (high - low) / 2;
-    const auto member = sorted[middle].getMember();
-    const auto order = sdk::view_of(member.getMember()).compare(name);
-    if (order == 0)
-      return member.getIncarnation() == incarnation ? static_cast<member_index>(middle) : no_member;
-    if (order < 0)
-      low = middle + 1;
-    else
-      high = middle;
-  }
-  return no_member;
-}
-
 std::vector<group_member> read_members(capnp::List<api::StoredMember>::Reader stored) {
   std::vector<group_member> members;
   for (const auto entry : stored) {
@@ -60,18 +43,6 @@ void write_members(const std::vector<group_member>& members,
     stored[i].setNative(members[i].native);
     stored[i].setState(members[i].state);
     stored[i].setDepartedMs(members[i].departed_ms);
-  }
-}
-
-/// Passes the record in a znode, if that exists, to `read`. Returns false if it is corrupt.
-template <class Read>
-bool read_header(sdk::txn& txn, const sdk::znode& header, Read read) {
-  const auto found = txn.find(header);
-  if (!found) return true;
-  try {
-    return found->data.size() > 0 && sdk::read_params<api::StoredGroup>(found->data, read);
-  } catch (const sdk::bad_call&) {
-    return false;
   }
 }
 
@@ -104,58 +75,11 @@ void write_member(const group_member& member, api::Member::Builder out) {
   out.setWeight(member.weight);
 }
 
-// ---------------------------------------------------------------- single facts
-
-group_reader::group_reader(sdk::txn& txn, std::string_view name)
-    : txn_(txn), name_(name), root_(txn.mount() / name), header_(group_headers(txn) / name),
-      views_(txn.private_data() / "views" / name) {}
-
-void group_reader::refuse_corrupt() const {
-  sdk::txn::refuse(troupe::error_code::marshalling_error,
-                   header_.path() + " holds no valid record; delete the group " + name_);
-}
-
-std::optional<troupe::tree_view::node_facts>
-group_reader::znode_of(std::string_view member, std::uint64_t incarnation) const {
-  auto found = txn_.find(root_ / member);
-  if (found && found->stat.czxid.value != incarnation) found.reset();
-  return found;
-}
-
-std::int64_t group_reader::stored_view() const {
-  std::int64_t view = 0;
-  const auto read = [&](api::StoredGroup::Reader stored) {
-    view = stored.getView();
-    return view >= 0;
-  };
-  if (!read_header(txn_, header_, read)) refuse_corrupt();
-  return view;
-}
-
-std::vector<owned_partition> group_reader::stored_partitions(std::string_view member,
-                                                             std::uint64_t incarnation) const {
-  std::vector<owned_partition> owned;
-  const auto read = [&](api::StoredGroup::Reader stored) {
-    const auto index = stored_index(stored.getMembers(), member, incarnation);
-    if (index == no_member) return true;
-    std::uint32_t number = 0;
-    for (const auto partition : stored.getPartitions()) {
-      if (partition.getOwner() == index)
-        owned.push_back({number, partition.getToken(), partition.getAssignee() != index});
-      ++number;
-    }
-    return true;
-  };
-  if (!read_header(txn_, header_, read)) refuse_corrupt();
-  return owned;
-}
-
 // ---------------------------------------------------------------- reading
 
 group_store::group_store(sdk::txn& txn, const settings& options, std::string_view name)
     : group_reader(txn, name), options_(options) {
-  corrupt_ =
-      !read_header(txn, header_, [this](api::StoredGroup::Reader stored) { return load(stored); });
+  corrupt_ = !read_header([this](api::StoredGroup::Reader stored) { return load(stored); });
   if (!exists_ && !corrupt_) view_ = sdk::next_number(txn, root_) - 1;
 }
 
@@ -177,6 +101,7 @@ bool group_store::load(api::StoredGroup::Reader stored) {
     return false;
   timer_ = stored.getTimer();
   exists_ = true;
+  is_fixed_ = stored.getIsFixed();
   view_ = stored.getView();
   settle_ms_ = stored.getSettleMs();
   members_ = std::move(members);
@@ -266,6 +191,12 @@ void group_store::release(member_index owner, capnp::List<api::Grant>::Reader gr
 
 void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
   require_slot();
+  if (is_fixed_ && partitions != partitions_.size())
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     "the " + std::to_string(partitions_.size()) + " partitions of the group " +
+                         name_ +
+                         " are fixed, because a change would give a key two owners; stop its "
+                         "members and delete the group first");
   if (!exists_ || partitions > partitions_.size()) txn_.require_room();
   txn_.ensure(root_);
   mark_departures();
@@ -479,6 +410,7 @@ void group_store::save() {
     record.setView(view_);
     record.setSettleMs(settle_ms_);
     record.setTimer(timer_);
+    record.setIsFixed(is_fixed_);
     write_members(members_, record.initMembers(static_cast<unsigned>(members_.size())));
     write_members(joins_, record.initJoins(static_cast<unsigned>(joins_.size())));
     auto partitions = record.initPartitions(static_cast<unsigned>(partitions_.size()));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -97,9 +98,13 @@ public:
   [[nodiscard]] std::int64_t stored_view() const;
   [[nodiscard]] std::vector<owned_partition> stored_partitions(std::string_view member,
                                                                std::uint64_t incarnation) const;
+  /// Whether `token` is that of the partition's owner. False if the header is corrupt.
+  [[nodiscard]] bool is_owner(std::uint32_t partition, std::uint64_t token) const;
 
 protected:
   [[noreturn]] void refuse_corrupt() const;
+  /// Passes the header's record, if it exists, to `read`. Returns false if it is corrupt.
+  [[nodiscard]] bool read_header(const std::function<bool(api::StoredGroup::Reader)>& read) const;
 
   sdk::txn& txn_;
   const std::string name_;
@@ -118,6 +123,8 @@ public:
   [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   [[nodiscard]] std::int64_t view() const noexcept { return view_; }
   [[nodiscard]] std::int64_t settle_ms() const noexcept { return settle_ms_; }
+  /// Whether the number of partitions cannot change.
+  [[nodiscard]] bool is_fixed() const noexcept { return is_fixed_; }
   /// The members of the current view by name, including those that have departed since.
   [[nodiscard]] const std::vector<group_member>& members() const noexcept { return members_; }
   [[nodiscard]] const std::vector<group_partition>& partitions() const noexcept {
@@ -142,6 +149,12 @@ public:
   void release(member_index owner, capnp::List<api::Grant>::Reader grants);
   /// Also ends a settle period.
   void configure(std::size_t partitions, std::int64_t settle_ms);
+  /// Sets the number of partitions for good.
+  void fix_partitions(std::size_t partitions) {
+    configure(partitions, settle_ms_);
+    is_fixed_ = dirty_ = true;
+    save();
+  }
   /// Catches up with the members' znodes. A new view follows at once, or after the settle period.
   void refresh();
   /// Publishes the collected changes, and starts another period if a departed member may return.
@@ -170,7 +183,7 @@ private:
   void save();
 
   const settings& options_;
-  bool exists_ = false, corrupt_ = false;
+  bool exists_ = false, corrupt_ = false, is_fixed_ = false;
   bool dirty_ = false;  ///< The fields below differ from the header.
   std::int64_t view_ = 0, settle_ms_ = 0;
   std::string timer_;  ///< Set during a settle period.

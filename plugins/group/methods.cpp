@@ -1,8 +1,10 @@
 #include "methods.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <vector>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
 #include "view_history.hpp"
@@ -52,6 +54,32 @@ troupe::stat require_member(const group_reader& group, Params params) {
                                            "; stop the work on its partitions, and join again");
 }
 
+std::string guard_prefix(const group_reader& group) { return group.root().path() + "/partitions/"; }
+
+/// Members that hash keys to partitions must agree on their number, and own all of them.
+void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_store& group,
+                            Groups::JoinParams::Reader params) {
+  const auto wanted = params.getFixedPartitions();
+  const auto current = group.partitions().size();
+  const auto refuse = [&](const std::string& reason) {
+    sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " " + reason);
+  };
+  if (wanted == 0) {
+    if (group.is_fixed() && params.getWeight() > 0)
+      refuse("has fixed partitions for entities; join with the weight 0, or join another group");
+    return;
+  }
+  txn.require_level(troupe::feature_level::v0_6, "a group of entities");
+  if (current != 0 && current != wanted)
+    refuse("has " + std::to_string(current) + " partitions, not " + std::to_string(wanted) +
+           "; use that number, or stop its members and delete the group");
+  if (group.is_fixed()) return;
+  txn.require(group.root(), troupe::permission_admin);
+  sdk::txn::check_limit("max_partitions", wanted, options.max_partitions, group.root());
+  if (txn.child_count(group.root()) > 0)
+    refuse("has members that run no entities; stop them, or choose another group");
+}
+
 void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader params,
           Groups::JoinResults::Builder results) {
   auto group = open_group(txn, options, params.getGroup(), troupe::permission_create);
@@ -59,10 +87,14 @@ void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader par
   sdk::txn::check_limit("the maximum size of a member's data", params.getData().size(),
                         max_data_bytes, node);
   sdk::txn::check_limit("the maximum weight", params.getWeight(), max_weight, node);
+  check_fixed_partitions(txn, options, group, params);
   if (txn.find(node)) return txn.wait_for(node);
+  if (params.getFixedPartitions() > 0 && !group.is_fixed())
+    group.fix_partitions(params.getFixedPartitions());
   group.join(view_of(params.getMember()), view_of(params.getData()), params.getWeight());
   results.setJoined(true);
   results.setIncarnation(txn.id().value);
+  if (txn.has_level(troupe::feature_level::v0_6)) results.setGuardPrefix(guard_prefix(group));
 }
 
 void leave(sdk::txn& txn, const settings& options, Groups::LeaveParams::Reader params,
@@ -131,13 +163,40 @@ std::string write_assignment(const std::vector<owned_partition>& partitions,
   return text;
 }
 
-void read_assignment(sdk::txn& txn, Groups::AssignmentParams::Reader params,
+template <class Results>
+void write_statuses(sdk::txn& txn, const group_store& group, Results results) {
+  auto members = group.members();
+  for (const auto& newcomer : group.newcomers())
+    members.emplace_back(newcomer).state = api::State::JOINING;
+  auto all = results.initMembers(static_cast<unsigned>(members.size()));
+  for (unsigned i = 0; i < all.size(); ++i) {
+    const auto& member = members[i];
+    write_member(member, all[i].initMember());
+    all[i].setState(member.state);
+    write_assignment(group.owned_by(static_cast<member_index>(i)), all[i].initAssignment());
+    const auto znode = group.znode_of(member.name, member.incarnation);
+    if (!znode) continue;
+    all[i].setDataBytes(static_cast<std::uint32_t>(znode->data.size()));
+    if (znode->data.size() <= max_data_bytes &&
+        txn.allows(group.root() / member.name, troupe::permission_read, txn.caller()))
+      all[i].setData(sdk::data_of(znode->data.view()));
+  }
+}
+
+void read_assignment(sdk::txn& txn, const settings& options,
+                     Groups::AssignmentParams::Reader params,
                      Groups::AssignmentResults::Builder results) {
   const group_reader group{txn, view_of(params.getGroup())};
   txn.require(group.root(), troupe::permission_read);
   require_member(group, params);
   const auto owned = group.stored_partitions(view_of(params.getMember()), params.getIncarnation());
-  const auto etag = sdk::hashed_name(write_assignment(owned, results.initAssignment()));
+  auto state = write_assignment(owned, results.initAssignment());
+  if (params.getWithMembers()) {
+    write_statuses(txn, {txn, options, group.name()}, results);
+    if (const auto header = txn.find(group.header()))
+      state += std::to_string(header->stat.mzxid.value);
+  }
+  const auto etag = sdk::hashed_name(state);
   results.setEtag(etag);
   if (etag == view_of(params.getEtag())) txn.wait_for(group.header());
 }
@@ -168,12 +227,7 @@ void verify(sdk::txn& txn, const settings& options, Groups::VerifyParams::Reader
   const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
   require_exists(txn, group);
   check_partition(group, params.getPartition());
-  const auto& partition = group.partitions()[params.getPartition()];
-  if (partition.owner != no_member && partition.token == params.getToken()) {
-    // The header may not have followed the end of the owner's session yet.
-    const auto& owner = group.members().at(static_cast<std::size_t>(partition.owner));
-    if (group.znode_of(owner.name, owner.incarnation)) return;
-  }
+  if (group.is_owner(params.getPartition(), params.getToken())) return;
   sdk::txn::refuse(error_code::fenced,
                    "the token " + std::to_string(params.getToken()) +
                        " does not own the partition " + std::to_string(params.getPartition()) +
@@ -221,22 +275,7 @@ void describe(sdk::txn& txn, const settings& options, Groups::DescribeParams::Re
   require_exists(txn, group);
   group.require_slot();
   write_summary(group, results.initSummary());
-  auto members = group.members();
-  for (const auto& newcomer : group.newcomers())
-    members.emplace_back(newcomer).state = api::State::JOINING;
-  auto all = results.initMembers(static_cast<unsigned>(members.size()));
-  for (unsigned i = 0; i < all.size(); ++i) {
-    const auto& member = members[i];
-    write_member(member, all[i].initMember());
-    all[i].setState(member.state);
-    write_assignment(group.owned_by(static_cast<member_index>(i)), all[i].initAssignment());
-    const auto znode = group.znode_of(member.name, member.incarnation);
-    if (!znode) continue;
-    all[i].setDataBytes(static_cast<std::uint32_t>(znode->data.size()));
-    if (znode->data.size() <= max_data_bytes &&
-        txn.allows(group.root() / member.name, troupe::permission_read, txn.caller()))
-      all[i].setData(sdk::data_of(znode->data.view()));
-  }
+  write_statuses(txn, group, results);
 }
 
 void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader params,
@@ -273,12 +312,26 @@ void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader 
 
 }  // namespace
 
+bool is_holder(sdk::txn& txn, std::string_view path, std::uint64_t token) {
+  // Below this level, the result would depend on the leader's release.
+  if (!txn.has_level(troupe::feature_level::v0_6)) return false;
+  const auto below = path.substr(std::min(path.size(), txn.mount().path().size() + 1));
+  const auto name = below.substr(0, below.find('/'));
+  if (name.empty() || !is_usable_name(name)) return false;
+  const group_reader group{txn, name};
+  const auto digits = troupe::base_name(path);
+  std::uint32_t partition = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), partition);
+  return path == guard_prefix(group) + std::to_string(partition) &&
+         group.is_owner(partition, token);
+}
+
 void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   using methods = Groups::Client;
   recipe.serve(&methods::joinRequest, options, join);
   recipe.serve(&methods::leaveRequest, options, leave);
   recipe.serve(&methods::viewsRequest, options, read_views);
-  recipe.serve(&methods::assignmentRequest, read_assignment);
+  recipe.serve(&methods::assignmentRequest, options, read_assignment);
   recipe.serve(&methods::releaseRequest, options, release);
   recipe.serve(&methods::verifyRequest, options, verify);
   recipe.serve(&methods::configureRequest, options, configure);

@@ -7,6 +7,9 @@
 
 namespace groups {
 
+/// Whether `path` is MOUNT/GROUP/partitions/NUMBER, and `token` owns that partition.
+[[nodiscard]] bool is_holder(sdk::txn& txn, std::string_view path, std::uint64_t token);
+
 void serve_methods(sdk::recipe& recipe, const shared_settings& options);
 
 }  // namespace groups

@@ -28,10 +28,11 @@ function(_troupe_install_structs target name)
           COMPONENT development)
 endfunction()
 
-# troupe_public_library(TARGET NAME [DEVELOPMENT]): installs the shared library TARGET as
+# troupe_public_library(TARGET NAME [DEVELOPMENT] [SEPARATE]): installs the shared library TARGET as
 # Troupe::NAME. Its file is named after TARGET, with hyphens. DEVELOPMENT: no server needs it.
+# SEPARATE: it is no part of Troupe::troupe.
 function(troupe_public_library target name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg DEVELOPMENT "" "")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "DEVELOPMENT;SEPARATE" "" "")
   add_library(Troupe::${name} ALIAS ${target})
   string(REPLACE "_" "-" file ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name} OUTPUT_NAME ${file}
@@ -42,7 +43,9 @@ function(troupe_public_library target name)
   target_link_options(${target} PRIVATE $<$<CONFIG:Release>:LINKER:-Bsymbolic-functions>)
   # A symbol of a library that this one does not link must fail the build, not the first call.
   target_link_options(${target} PRIVATE ${TROUPE_REQUIRE_SYMBOLS})
-  target_link_libraries(troupe_all INTERFACE ${target})
+  if(NOT arg_SEPARATE)
+    target_link_libraries(troupe_all INTERFACE ${target})
+  endif()
   add_dependencies(installed_files ${target})
   set(component runtime)
   if(arg_DEVELOPMENT)

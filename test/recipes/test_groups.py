@@ -32,6 +32,18 @@ class GroupCase(MessagingCase):
         return self.troupe("group", command, self.name, *words, **options)
 
 
+class FeatureLevel5(GroupCase):
+    options = {"broadcast.max_level": "5"}
+
+    def test_guards_and_fixed_partitions_need_level_6(self):
+        self.group.configure(partitions=1)
+        with self.group.member("ann") as ann, self.assertRaises(troupe.Fenced):
+            self.client.transaction(
+                {"op": "guard", "path": f"{self.path}/partitions/0", "token": ann.partitions()[0]})
+        with self.refused("unimplemented", "level 6"):
+            self.client.recipe("groups").join(group=self.name, member="bob", fixed_partitions=1)
+
+
 class Commands(GroupCase):
 
     def worker(self, name):
@@ -117,6 +129,23 @@ class Python(GroupCase):
             self.assertRaises(troupe.Fenced, ann.partitions)
         self.assertEqual([(view.number, view.missed) for view in self.group.views(0)],
                          [(2, 1), (3, 0), (4, 0), (5, 0)])
+
+    def test_a_guard_accepts_only_the_token_of_its_partition(self):
+        def guard(path, token):
+            self.client.transaction({"op": "guard", "path": f"{self.path}/{path}", "token": token})
+
+        self.group.configure(partitions=2)
+        with self.group.member("ann") as ann, self.group.member("bob") as bob:
+            status = self.group.members()[0]
+            token = status.assignment.revoked[1]
+            guard("partitions/1", token)
+            self.assertEqual(ann.partitions(), {0: token})
+            guard("partitions/0", token)
+            guard("partitions/1", bob.partitions(DEADLINE_S)[1])
+            guard("ann", status.incarnation)
+            for path in ("partitions/1", "partitions/2", "partitions/x", "partitions", "other/0"):
+                self.assertRaises(troupe.Fenced, guard, path, token)
+        self.assertRaises(troupe.Fenced, guard, "partitions/0", token)
 
     def test_a_settle_period_delays_the_view(self):
         self.group.configure(settle=600)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include <troupe/sdk/fencing.hpp>
 #include <troupe/sdk/findings.hpp>
 
 #include "runtime/sdk/typed/legacy_calls.hpp"
@@ -183,6 +184,12 @@ void read_findings(leader_context& context,
 }
 
 component_type recipe_type(recipe_description description, blob schema, blob console_page) {
+  return fencing_recipe_type(std::move(description), nullptr, std::move(schema),
+                             std::move(console_page));
+}
+
+component_type fencing_recipe_type(recipe_description description, holder_check is_holder,
+                                   blob schema, blob console_page) {
   component_type type;
   type.name = description.name;
   type.summary = description.summary;
@@ -216,9 +223,9 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   type.on_failure = failure_policy::dispensable;
   type.check = check_recipe_options;
   type.factory = [description = std::move(description), schema = std::move(schema),
-                  page = std::move(console_page)](component_context& context) {
-    return component_instance{spawn_pinned<typed::typed_actor>(context.unit, context, schema, page,
-                                                               handlers_of(description, context))};
+                  page = std::move(console_page), is_holder](component_context& context) {
+    return component_instance{spawn_pinned<typed::typed_actor>(
+        context.unit, context, schema, page, handlers_of(description, context), is_holder)};
   };
   return type;
 }

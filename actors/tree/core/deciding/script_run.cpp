@@ -296,7 +296,11 @@ error_code script_run::test(const guard_op& op) {
     return found->stat.czxid == op.token ? error_code::ok : error_code::bad_version;
   }
   if (!holds(op)) return error_code::fenced;
-  if (!may_read(op.path)) return error_code::no_auth;
+  // A recipe's token can hold a path that is no znode. The nearest ancestor's ACL then decides.
+  std::string_view node = op.path;
+  while (node != "/" && !in_.pending.exists(node))
+    node = parent_path(node);
+  if (!may_read(node)) return error_code::no_auth;
   passed_.push_back(op);
   return error_code::ok;
 }

@@ -23,7 +23,8 @@ func (c Groups) route(method string, needsSession bool) Call {
 }
 
 // Assignment: Returns a member's partitions. With the `etag` of an earlier result, it waits until
-// they differ. Fails with `fenced` if this incarnation is no longer a member.
+// they differ. Fails with `fenced` if this incarnation is no longer a member. `withMembers` adds
+// the members as in `describe`, and ends the wait at each change of the group.
 func (c Groups) Assignment(ctx context.Context, p GroupsAssignmentParams) (GroupsAssignmentResult, error) {
 	return Send[GroupsAssignmentResult](ctx, c.Caller, c.route("assignment", false), p)
 }
@@ -47,6 +48,8 @@ func (c Groups) Describe(ctx context.Context, p GroupsDescribeParams) (GroupsDes
 
 // Join: Makes the caller a member until `leave` or the end of its session, and creates a missing
 // group. It waits while the name `member` is taken; `joined` is false if the wait is over first.
+// The first `fixedPartitions` sets the number of partitions for good, and each later member with a
+// weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
 func (c Groups) Join(ctx context.Context, p GroupsJoinParams) (GroupsJoinResult, error) {
 	return Send[GroupsJoinResult](ctx, c.Caller, c.route("join", true), p)
 }
@@ -92,15 +95,33 @@ type GroupsAssignmentParams struct {
 	Incarnation uint64 `json:"incarnation"`
 	Member      string `json:"member"`
 	// How long the call may wait, in milliseconds. Default: 0.
-	WaitMs int64 `json:"wait_ms,omitempty"`
+	WaitMs      int64 `json:"wait_ms,omitempty"`
+	WithMembers *bool `json:"with_members,omitempty"`
 }
 
 type GroupsAssignmentResult struct {
-	Etag string `json:"etag"`
+	Etag    string               `json:"etag"`
+	Members []GroupsMemberStatus `json:"members"`
 	// The partitions that the member is to work on.
 	Owned []GroupsGrant `json:"owned"`
 	// The partitions that the member still owns, but must stop working on and then `release`.
 	Revoked []GroupsGrant `json:"revoked"`
+}
+
+type GroupsMemberStatus struct {
+	// The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read it.
+	Data      []byte `json:"data"`
+	DataBytes int64  `json:"data_bytes"`
+	// The czxid of the member's znode. It tells a restarted member from its predecessor.
+	Incarnation uint64 `json:"incarnation"`
+	Member      string `json:"member"`
+	// The partitions that the member is to work on.
+	Owned []GroupsGrant `json:"owned"`
+	// The partitions that the member still owns, but must stop working on and then `release`.
+	Revoked []GroupsGrant           `json:"revoked"`
+	State   GroupsMemberStatusState `json:"state"`
+	// The member's relative share of the partitions. Zero for a ZooKeeper client.
+	Weight int64 `json:"weight"`
 }
 
 type GroupsGrant struct {
@@ -145,26 +166,11 @@ type GroupsDescribeResult struct {
 	View int64 `json:"view"`
 }
 
-type GroupsMemberStatus struct {
-	// The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read it.
-	Data      []byte `json:"data"`
-	DataBytes int64  `json:"data_bytes"`
-	// The czxid of the member's znode. It tells a restarted member from its predecessor.
-	Incarnation uint64 `json:"incarnation"`
-	Member      string `json:"member"`
-	// The partitions that the member is to work on.
-	Owned []GroupsGrant `json:"owned"`
-	// The partitions that the member still owns, but must stop working on and then `release`.
-	Revoked []GroupsGrant           `json:"revoked"`
-	State   GroupsMemberStatusState `json:"state"`
-	// The member's relative share of the partitions. Zero for a ZooKeeper client.
-	Weight int64 `json:"weight"`
-}
-
 type GroupsJoinParams struct {
-	Data   []byte `json:"data,omitempty"`
-	Group  string `json:"group"`
-	Member string `json:"member"`
+	Data            []byte `json:"data,omitempty"`
+	FixedPartitions *int64 `json:"fixed_partitions,omitempty"`
+	Group           string `json:"group"`
+	Member          string `json:"member"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 	// Default: 1.
@@ -172,6 +178,7 @@ type GroupsJoinParams struct {
 }
 
 type GroupsJoinResult struct {
+	GuardPrefix string `json:"guard_prefix"`
 	Incarnation uint64 `json:"incarnation"`
 	Joined      bool   `json:"joined"`
 }

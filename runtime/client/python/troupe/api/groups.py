@@ -18,15 +18,17 @@ class Groups(_api.Calls[_api.CallerT]):
 
     @_api.method
     def assignment(self, *, etag: str | None = None, group: str, incarnation: int, member: str,
-                   wait_ms: int | None = None) -> _api.Request[AssignmentResult]:
+                   wait_ms: int | None = None,
+                   with_members: bool | None = None) -> _api.Request[AssignmentResult]:
         """Returns a member's partitions. With the `etag` of an earlier result, it waits until they
-        differ. Fails with `fenced` if this incarnation is no longer a member.
+        differ. Fails with `fenced` if this incarnation is no longer a member. `withMembers` adds
+        the members as in `describe`, and ends the wait at each change of the group.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "assignment", AssignmentResult, {
             "etag": etag, "group": group, "incarnation": incarnation, "member": member,
-            "wait_ms": wait_ms})
+            "wait_ms": wait_ms, "with_members": with_members})
 
     @_api.method
     def configure(self, *, group: str, partitions: int | None = None, settle_ms: int | None = None,
@@ -57,18 +59,21 @@ class Groups(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "describe", DescribeResult, {"group": group})
 
     @_api.method
-    def join(self, *, data: bytes | None = None, group: str, member: str,
-             wait_ms: int | None = None, weight: int | None = None) -> _api.Request[JoinResult]:
+    def join(self, *, data: bytes | None = None, fixed_partitions: int | None = None, group: str,
+             member: str, wait_ms: int | None = None,
+             weight: int | None = None) -> _api.Request[JoinResult]:
         """Makes the caller a member until `leave` or the end of its session, and creates a missing
         group. It waits while the name `member` is taken; `joined` is false if the wait is over
-        first.
+        first. The first `fixedPartitions` sets the number of partitions for good, and each later
+        member with a weight must pass the same. `guardPrefix` and a partition's number form the
+        path for a guard.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         weight: Default: 1.
         """
         return _api.recipe(self, "join", JoinResult, {
-            "data": data, "group": group, "member": member, "wait_ms": wait_ms,
-            "weight": weight}, needs_session=True)
+            "data": data, "fixed_partitions": fixed_partitions, "group": group, "member": member,
+            "wait_ms": wait_ms, "weight": weight}, needs_session=True)
 
     @_api.method
     def leave(self, *, group: str, incarnation: int | None = None,
@@ -136,8 +141,29 @@ class AssignmentResult:
     revoked: The partitions that the member still owns, but must stop working on and then `release`.
     """
     etag: str
+    members: list[MemberStatus]
     owned: list[Grant]
     revoked: list[Grant]
+
+
+@dataclass(frozen=True, kw_only=True)
+class MemberStatus:
+    """
+    data: The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read
+        it.
+    incarnation: The czxid of the member's znode. It tells a restarted member from its predecessor.
+    owned: The partitions that the member is to work on.
+    revoked: The partitions that the member still owns, but must stop working on and then `release`.
+    weight: The member's relative share of the partitions. Zero for a ZooKeeper client.
+    """
+    data: bytes
+    data_bytes: int
+    incarnation: int
+    member: str
+    owned: list[Grant]
+    revoked: list[Grant]
+    state: MemberStatusState
+    weight: int
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -170,27 +196,8 @@ class DescribeResult:
 
 
 @dataclass(frozen=True, kw_only=True)
-class MemberStatus:
-    """
-    data: The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read
-        it.
-    incarnation: The czxid of the member's znode. It tells a restarted member from its predecessor.
-    owned: The partitions that the member is to work on.
-    revoked: The partitions that the member still owns, but must stop working on and then `release`.
-    weight: The member's relative share of the partitions. Zero for a ZooKeeper client.
-    """
-    data: bytes
-    data_bytes: int
-    incarnation: int
-    member: str
-    owned: list[Grant]
-    revoked: list[Grant]
-    state: MemberStatusState
-    weight: int
-
-
-@dataclass(frozen=True, kw_only=True)
 class JoinResult:
+    guard_prefix: str
     incarnation: int
     joined: bool
 

@@ -23,7 +23,8 @@ public final class Groups {
 
   /**
    * Returns a member's partitions. With the `etag` of an earlier result, it waits until they
-   * differ. Fails with `fenced` if this incarnation is no longer a member.
+   * differ. Fails with `fenced` if this incarnation is no longer a member. `withMembers` adds the
+   * members as in `describe`, and ends the wait at each change of the group.
    */
   public AssignmentResult assignment(AssignmentParams params) {
     return route("assignment", false).send(caller, params, AssignmentResult.class);
@@ -51,7 +52,9 @@ public final class Groups {
 
   /**
    * Makes the caller a member until `leave` or the end of its session, and creates a missing group.
-   * It waits while the name `member` is taken; `joined` is false if the wait is over first.
+   * It waits while the name `member` is taken; `joined` is false if the wait is over first. The
+   * first `fixedPartitions` sets the number of partitions for good, and each later member with a
+   * weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
    */
   public JoinResult join(JoinParams params) {
     return route("join", true).send(caller, params, JoinResult.class);
@@ -106,6 +109,7 @@ public final class Groups {
     @Json(unsigned = true) private Long incarnation;
     private String member;
     private Long waitMs;
+    private Boolean withMembers;
     public AssignmentParams etag(String value) { etag = value; return this; }
     /** Required. */
     public AssignmentParams group(String value) { group = value; return this; }
@@ -115,6 +119,7 @@ public final class Groups {
     public AssignmentParams member(String value) { member = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public AssignmentParams waitMs(long value) { waitMs = value; return this; }
+    public AssignmentParams withMembers(boolean value) { withMembers = value; return this; }
   }
 
   /**
@@ -122,7 +127,22 @@ public final class Groups {
    * @param revoked The partitions that the member still owns, but must stop working on and then
    *   `release`.
    */
-  public record AssignmentResult(String etag, List<Grant> owned, List<Grant> revoked) {}
+  public record AssignmentResult(String etag, List<MemberStatus> members, List<Grant> owned,
+      List<Grant> revoked) {}
+
+  /**
+   * @param data The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may
+   *   not read it.
+   * @param incarnation The czxid of the member's znode. It tells a restarted member from its
+   *   predecessor.
+   * @param owned The partitions that the member is to work on.
+   * @param revoked The partitions that the member still owns, but must stop working on and then
+   *   `release`.
+   * @param weight The member's relative share of the partitions. Zero for a ZooKeeper client.
+   */
+  public record MemberStatus(byte[] data, long dataBytes, @Json(unsigned = true) long incarnation,
+      String member, List<Grant> owned, List<Grant> revoked, MemberStatusState state,
+      long weight) {}
 
   public static final class Grant {
     private Long partition;
@@ -174,27 +194,15 @@ public final class Groups {
   public record DescribeResult(long excluded, String group, List<MemberStatus> members,
       long partitions, long revoked, long settleMs, long size, long unowned, long view) {}
 
-  /**
-   * @param data The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may
-   *   not read it.
-   * @param incarnation The czxid of the member's znode. It tells a restarted member from its
-   *   predecessor.
-   * @param owned The partitions that the member is to work on.
-   * @param revoked The partitions that the member still owns, but must stop working on and then
-   *   `release`.
-   * @param weight The member's relative share of the partitions. Zero for a ZooKeeper client.
-   */
-  public record MemberStatus(byte[] data, long dataBytes, @Json(unsigned = true) long incarnation,
-      String member, List<Grant> owned, List<Grant> revoked, MemberStatusState state,
-      long weight) {}
-
   public static final class JoinParams {
     private byte[] data;
+    private Long fixedPartitions;
     private String group;
     private String member;
     private Long waitMs;
     private Long weight;
     public JoinParams data(byte[] value) { data = value; return this; }
+    public JoinParams fixedPartitions(long value) { fixedPartitions = value; return this; }
     /** Required. */
     public JoinParams group(String value) { group = value; return this; }
     /** Required. */
@@ -205,7 +213,8 @@ public final class Groups {
     public JoinParams weight(long value) { weight = value; return this; }
   }
 
-  public record JoinResult(@Json(unsigned = true) long incarnation, boolean joined) {}
+  public record JoinResult(String guardPrefix, @Json(unsigned = true) long incarnation,
+      boolean joined) {}
 
   public static final class LeaveParams {
     private String group;

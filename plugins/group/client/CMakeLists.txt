@@ -1,0 +1,8 @@
+# Troupe::entities: troupe/patterns/entities.hpp, one CAF actor for each key across many processes.
+add_library(troupe_entities SHARED core/router.cpp entities.cpp)
+target_link_libraries(troupe_entities PUBLIC Troupe::server plugin_group_structs)
+target_include_directories(troupe_entities
+                           PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")
+troupe_public_library(troupe_entities entities SEPARATE)
+
+install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)

@@ -1,0 +1,95 @@
+#include "group_store.hpp"
+
+namespace groups {
+namespace {
+
+/// A binary search, which reads only a few of the members.
+member_index stored_index(capnp::List<api::StoredMember>::Reader sorted, std::string_view name,
+                          std::uint64_t incarnation) {
+  for (unsigned low = 0, high = sorted.size(); low < high;) {
+    const auto middle = low + (high - low) / 2;
+    const auto member = sorted[middle].getMember();
+    const auto order = sdk::view_of(member.getMember()).compare(name);
+    if (order == 0)
+      return member.getIncarnation() == incarnation ? static_cast<member_index>(middle) : no_member;
+    if (order < 0)
+      low = middle + 1;
+    else
+      high = middle;
+  }
+  return no_member;
+}
+
+}  // namespace
+
+group_reader::group_reader(sdk::txn& txn, std::string_view name)
+    : txn_(txn), name_(name), root_(txn.mount() / name), header_(group_headers(txn) / name),
+      views_(txn.private_data() / "views" / name) {}
+
+void group_reader::refuse_corrupt() const {
+  sdk::txn::refuse(troupe::error_code::marshalling_error,
+                   header_.path() + " holds no valid record; delete the group " + name_);
+}
+
+std::optional<troupe::tree_view::node_facts>
+group_reader::znode_of(std::string_view member, std::uint64_t incarnation) const {
+  auto found = txn_.find(root_ / member);
+  if (found && found->stat.czxid.value != incarnation) found.reset();
+  return found;
+}
+
+std::int64_t group_reader::stored_view() const {
+  std::int64_t view = 0;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    view = stored.getView();
+    return view >= 0;
+  };
+  if (!read_header(read)) refuse_corrupt();
+  return view;
+}
+
+std::vector<owned_partition> group_reader::stored_partitions(std::string_view member,
+                                                             std::uint64_t incarnation) const {
+  std::vector<owned_partition> owned;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    const auto index = stored_index(stored.getMembers(), member, incarnation);
+    if (index == no_member) return true;
+    std::uint32_t number = 0;
+    for (const auto partition : stored.getPartitions()) {
+      if (partition.getOwner() == index)
+        owned.push_back({number, partition.getToken(), partition.getAssignee() != index});
+      ++number;
+    }
+    return true;
+  };
+  if (!read_header(read)) refuse_corrupt();
+  return owned;
+}
+
+bool group_reader::is_owner(std::uint32_t partition, std::uint64_t token) const {
+  bool owns = false;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    if (partition >= stored.getPartitions().size()) return true;
+    const auto grant = stored.getPartitions()[partition];
+    if (grant.getOwner() == no_member || grant.getToken() != token) return true;
+    const auto index = static_cast<unsigned>(grant.getOwner());
+    if (index >= stored.getMembers().size()) return false;
+    // The header may not have followed the end of the owner's session yet.
+    const auto owner = stored.getMembers()[index].getMember();
+    owns = znode_of(sdk::view_of(owner.getMember()), owner.getIncarnation()).has_value();
+    return true;
+  };
+  return read_header(read) && owns;
+}
+
+bool group_reader::read_header(const std::function<bool(api::StoredGroup::Reader)>& read) const {
+  const auto found = txn_.find(header_);
+  if (!found) return true;
+  try {
+    return found->data.size() > 0 && sdk::read_params<api::StoredGroup>(found->data, read);
+  } catch (const sdk::bad_call&) {
+    return false;
+  }
+}
+
+}  // namespace groups
