@@ -74,6 +74,14 @@ if(TARGET plugin_queue)
   add_dependencies(bench_programs embedded_bench pool_bench)
 endif()
 
+if(TARGET plugin_group AND CAF_VERSION VERSION_LESS 1)
+  find_library(CAF_IO_LIBRARY caf_io REQUIRED)
+  add_executable(entity_bench EXCLUDE_FROM_ALL embedded/entity_load.cpp)
+  target_link_libraries(entity_bench PRIVATE Troupe::entities ${CAF_IO_LIBRARY})
+  target_compile_definitions(entity_bench PRIVATE "TROUPE_PLUGINS=\"${TROUPE_PLUGIN_DIR}\"")
+  add_dependencies(bench_programs entity_bench)
+endif()
+
 # Adds ctest entry bench:NAME, which runs function test_NAME of test_mode.py.
 function(troupe_bench_test name timeout_s)
   troupe_process_test(bench:${name} test_mode.py ${timeout_s} TIER long

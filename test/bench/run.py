@@ -77,6 +77,7 @@ def arguments():
                "`run-crowd` measures a start beside 3,000 active runs; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "
+               "`entities` compares entities with plain remote actors; "
                "`close-ephemerals` closes a session with 400,000 ephemeral znodes; "
                "`neighbours`: a quiet client beside each heavy load in turn; "
                "`follow` measures a trial beside ZooKeeper; "

@@ -355,6 +355,8 @@ def test_embedded(folder):
         for call in embedded.CALLS:
             embedded.run_calls(folder, route, call, 8, 50)
     expect_refusal("usage", lambda: embedded.run_calls(folder, "embedded", "guess", 1, 1))
+    memory = embedded.entities(folder, None, [], requests=100)[-1]
+    expect(memory["holds"], f"an entity takes {memory['value']} bytes beyond its actor")
 
 
 def test_micro(_folder):

@@ -32,6 +32,11 @@ function(troupe_example_test name case)
 endfunction()
 troupe_example_test(orders Orders)
 troupe_example_test(singleton Singleton)
+if(TARGET carts)
+  troupe_do_not_optimise(carts)
+  troupe_process_test(embedded:carts embedded/test_carts.py 300 BUSY ARGUMENTS Small NEEDS carts
+                      ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+endif()
 if(TARGET reception)
   troupe_do_not_optimise(reception reception_test)
   # The precompiled header would put Troupe's headers before the macros of caf/test/dsl.hpp.
@@ -76,6 +81,10 @@ if(TROUPE_SANITIZE)
 endif()
 
 troupe_example_test(installed Installed TIER long)
+if(TARGET carts)
+  troupe_process_test(embedded:carts_installed embedded/test_carts.py 600 TIER long
+                      ARGUMENTS Installed ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+endif()
 troupe_process_test(embedded:second_release embedded/test_application.py 1200 TIER long
                     ARGUMENTS SecondRelease ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
 foreach(part headers example)

@@ -1,4 +1,4 @@
-"""Instructions per call of an actor's session, embedded and over the native port.
+"""Instructions per call of an actor's session, embedded and over the native port, and entities.
 
 Client and server share one process on both routes, so each count covers both of them.
 """
@@ -52,4 +52,23 @@ def embedded(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
     return figures
 
 
-EMBEDDED = {"embedded": embedded}
+def entities(folder: pathlib.Path, _timing: Timing | None, _kinds: list[str],
+             requests: int = 10_000, count: int = 100_000) -> Figures:
+    """A remote entity must have half the rate of a plain remote actor, and cost 300 bytes more."""
+    folder.mkdir(parents=True, exist_ok=True)
+    figures, sizes = [], []
+    for in_flight in IN_FLIGHT:
+        command = [binary("entity_bench"), str(folder), str(in_flight), str(requests), str(count)]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
+        if done.returncode != 0:
+            raise BenchError(f"{' '.join(command)} failed: {done.stderr[-500:]}")
+        plain, entity, size = map(float, done.stdout.split())
+        sizes.append(size)
+        figures += [figure(f"plain actor, {in_flight} in flight", plain, "requests/s"),
+                    figure(f"entity, {in_flight} in flight", entity, "requests/s"),
+                    figure(f"plain rate / entity rate, {in_flight} in flight", plain / entity,
+                           "times", 2)]
+    return [*figures, figure("an entity beyond its actor", max(sizes), "bytes", 300)]
+
+
+EMBEDDED = {"embedded": embedded, "entities": entities}
