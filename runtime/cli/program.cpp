@@ -299,7 +299,9 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
         around.err);
     declare_completion(app, around.out);
     if (!words.empty() && words.front() == completion_request) {
-      print_completions(commands, {words.begin() + 1, words.end()}, host.take, around.out);
+      const bool wants_names = around.variables(server_names_variable) == "1";
+      print_completions(commands, {words.begin() + 1, words.end()},
+                        wants_names ? host.take : take_job{}, around.out);
       return exit_ok;
     }
     const auto result = commands.parse(words);

@@ -16,6 +16,6 @@ _troupe() {
     # Other users choose the names, so the shell must not interpret them.
     printf -v candidate %q "${candidate#"$kept"}"
     COMPREPLY+=("$candidate")
-  done < <("${1/#\~\//$HOME/}" __complete "${words[@]:1}" 2>/dev/null)
+  done < <(TROUPE_COMPLETE_NAMES=1 "${1/#\~\//$HOME/}" __complete "${words[@]:1}" 2>/dev/null)
 }
 complete -o default -F _troupe troupe

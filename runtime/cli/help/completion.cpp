@@ -108,7 +108,7 @@ void print_completions(parser& commands, std::vector<std::string> typed,
   };
   print(complete_word(line, prefix, nullptr));
 
-  if (line.incomplete != nullptr || prefix.starts_with('-')) return;
+  if (!with_session || line.incomplete != nullptr || prefix.starts_with('-')) return;
   const bool is_znode = expects_znode(line, prefix);
   if (!is_znode && !expects_server_name(line)) return;
   // The typed line is incomplete, so a command without arguments carries its connection options.

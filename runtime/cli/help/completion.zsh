@@ -3,6 +3,7 @@
 # plugins are included. Without a candidate, zsh completes file names.
 _troupe() {
   local -a candidates
+  local -x TROUPE_COMPLETE_NAMES=1  # compadd quotes the names from the server.
   candidates=(${(f)"$(${~words[1]} __complete "${(@)words[2,CURRENT]}" 2>/dev/null)"})
   if [[ $candidates[1] == /* ]]; then
     compadd -S '' -a candidates  # A path can continue with a child.

@@ -39,6 +39,7 @@ class ThirdPartyCommands(CommandCase):
         self.assertIn('did you mean "greet"', self.troupe("greeet", code=2).stderr)
         self.assertIn("Usage: troupe greet PATH\nExample: troupe greet /name\n",
                       self.troupe("greet", code=2).stderr)
+        self.environment["TROUPE_COMPLETE_NAMES"] = "1"
         servers.wait_until(lambda: self.troupe("__complete", "greet", "su").stdout == "suggested\n",
                            "the plugin's candidate")
         self.expect_completion("gre", "greet")
