@@ -8,6 +8,8 @@ import time
 
 import troupe
 
+if len(sys.argv) != 3:
+    sys.exit(__doc__)
 servers, name = sys.argv[1:]
 
 

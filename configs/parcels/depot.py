@@ -5,6 +5,9 @@ import sys
 
 import troupe
 
+if len(sys.argv) != 2:
+    sys.exit(__doc__)
+
 with troupe.connect(sys.argv[1]) as client:
     client.recipe("tasks").define_job(job={
         "name": "deliver", "max_active": 3000, "worker_grace_ms": 1000,

@@ -128,6 +128,11 @@ class Depot(unittest.TestCase):
     def test_small(self) -> None:
         self.assertLess(sum(len((EXAMPLE / name).read_text().splitlines())
                             for name in ("depot.py", "centre.py")), 60)
+        for name in ("depot.py", "centre.py"):
+            done = subprocess.run([sys.executable, "-B", EXAMPLE / name], capture_output=True,
+                                  env=environment({"PYTHONPATH": str(PACKAGE)}), text=True,
+                                  timeout=60, check=False)
+            self.assertRegex(done.stderr, "^Usage: ")
         self.play(240)
 
     def test_full_size(self) -> None:

@@ -40,6 +40,8 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
       "\nAny write between " + since + " and " + utc_text(record.time.ms) +
       " is lost. As a result:\n"
       "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
+      "  - Runs that began since are unknown, so `overlap: forbid` cannot wait for them to stop.\n"
+      "    If they must not overlap with new runs, stop their workers first.\n"
       "  - A lock's holder from that time works on until it reconnects or its session times out.\n"
       "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
       "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n"

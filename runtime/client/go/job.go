@@ -177,7 +177,12 @@ func (r *Run) describe(ctx context.Context) (api.TasksDescribeRunResult, error) 
 		err = newError(ErrNoNode, "%s", strings.TrimSpace(found.Text))
 	}
 	if errors.Is(err, ErrNoNode) {
-		err = newError(ErrNoNode, "%v was deleted, has expired or was never started (%w)", r, err)
+		hint := ""
+		if strings.HasPrefix(r.key, "k-") {
+			hint = "; if " + r.key + " is the run's name, pass its key without `k-`"
+		}
+		err = newError(ErrNoNode, "%v was deleted, has expired, was lost in a restore or was never started (%w)%s",
+			r, err, hint)
 	}
 	return found, err
 }
@@ -269,7 +274,19 @@ func (r *Run) failure(ctx context.Context, ended api.TasksDescribeRunResult, wan
 		details.Error = dead.Attempts[len(dead.Attempts)-1].Error
 	}
 	return newError(ErrRunFailed, "task %s of %v has failed: %w", dead.Task, r,
-		&TaskFailure{dead.Task, orDefault(details.Error, dead.Reason)})
+		&TaskFailure{dead.Task, orDefault(details.Error, failureReason(dead))})
+}
+
+// failureReason explains a dead task that has no error message.
+func failureReason(dead api.TasksTaskFacts) string {
+	if len(dead.Attempts) == 0 {
+		return dead.Reason
+	}
+	last, verb := dead.Attempts[len(dead.Attempts)-1].Reason, "ended"
+	if strings.HasSuffix(last, "_timeout") {
+		verb = "timed out"
+	}
+	return fmt.Sprintf("%s; the last attempt %s (%s)", dead.Reason, verb, last)
 }
 
 func (r *Run) finalTask(ctx context.Context, ended api.TasksDescribeRunResult) (string, error) {

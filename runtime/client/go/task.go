@@ -112,15 +112,16 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	case <-ctx.Done():
 		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
 	}
+	w.turns.acquire(ctx, t)
 	reportedIn := w.session.Load()
 	if err = nil; ctx.Err() == nil {
 		err = t.report(w.ctx, w, api.TasksReport{State: "running"})
 	}
 	if ctx.Err() != nil {
-		<-w.slots
+		t.releaseSlot()
 		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
 	} else if err != nil {
-		<-w.slots
+		t.releaseSlot()
 		return err
 	}
 	w.unreported.Add(1)
@@ -140,10 +141,15 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	return err
 }
 
+func (t *Task) releaseSlot() {
+	t.worker.turns.release(t)
+	<-t.worker.slots
+}
+
 // execute calls the handler beside its heartbeats, and returns when the whole log is sent.
 func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Duration) (api.TasksReport, bool) {
 	if err := t.readInputs(); err != nil {
-		<-t.worker.slots
+		t.releaseSlot()
 		t.worker.client.options.Logf("troupe: task %s failed: %v", t.Name, err)
 		return t.failure(&TaskError{Class: "missing_secret", Err: err}), false
 	}
@@ -171,7 +177,7 @@ func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Dura
 	} else {
 		outcome = t.success(result)
 	}
-	<-t.worker.slots
+	t.releaseSlot()
 	stop()
 	<-logSent
 	return outcome, <-isGraceOver

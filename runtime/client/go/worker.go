@@ -70,6 +70,7 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 	// A lost session would keep the worker's name, and get new tasks, until it expires.
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
 		name:  fmt.Sprintf("%s-%d-%.6s", options.NamePrefix, os.Getpid(), randomID()),
+		turns: taskTurns{holders: map[string]*Task{}},
 		slots: make(chan struct{}, options.Slots), inbox: map[attemptKey]context.CancelFunc{}}
 	var cancel context.CancelFunc
 	w.ctx, cancel = join(detached{ctx}, c.ctx)
@@ -107,6 +108,7 @@ type worker struct {
 	load    loadMeter
 	own     *renewedSession
 	slots   chan struct{} // A cancelled handler keeps its slot until it returns.
+	turns   taskTurns
 
 	session    atomic.Pointer[Session] // In which the worker has last registered.
 	goroutines sync.WaitGroup

@@ -50,6 +50,11 @@ class Assignments(ProxiedCase):
             await_load(50)
             source.write_text("unknown")
             wait_until(lambda: "load stays 50" in driver.log_tail(), "the warning")
+            if driver.language != "go":  # Its load is an integer.
+                for fraction in (0.2, 0.8):
+                    source.write_text(str(fraction))
+                    await_load(round(fraction))
+                self.assertEqual(driver.log_tail().count("on the scale of tasks"), 1)
             source.write_text("7")
             await_load(7)
             source.unlink()

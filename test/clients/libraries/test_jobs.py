@@ -161,6 +161,15 @@ class Results:
             self.assertEqual(job.result(key, task="echo"), "kept")
         self.play(scenario)
 
+    def test_errors_name_their_causes(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(FAIL | {"command": "sleep 600", "total_timeout_ms": 3000})
+            job.fails("result", job.start(key="a"), "run_failed", "the last attempt timed out")
+            for op in ("wait", "cancel"):
+                job.fails(op, "b", "no_node", r"lost in a restore.*\)$")
+                job.fails(op, "k-a", "no_node", "pass its key without `k-`")
+        self.play(scenario)
+
     def test_timeout_cancellation_and_deletion(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO, paused=True)

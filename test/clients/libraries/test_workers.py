@@ -234,6 +234,50 @@ class Workers(ScenarioCase):
         worker.finish("once")
         self.assertEqual(client.outcome(run), (1, "once"))
 
+    def retry_beside_a_stubborn_handler(self, client):
+        """Returns the worker once a later task has overtaken the retry."""
+        def task():
+            return self.cluster.call("tasks", "describe_task", job=client.name, run=run,
+                                     task="stubborn")
+
+        def start(name, **keys):
+            self.cluster.call("tasks", "define_job", job={
+                "name": client.name, "cancel_grace_ms": 1,
+                "tasks": [{"name": name, "payload": name, "labels": [client.name], **keys}]})
+            return client.start_run()
+
+        client.connect_securely().result()
+        worker = client.send("work", label=client.name, secrets_dir="", concurrency=3)
+        run = start("stubborn", timeout_ms=2000, backoff_ms=1, max_attempts=2)
+        worker.next("ignoring")
+        wait_until(lambda: task()["attempt"] == 2, "the retry's assignment")
+        later = start("only")
+        self.assertEqual(worker.next("task")["data"], "only")
+        worker.finish()
+        client.outcome(later)
+        self.assertEqual(task()["state"], "assigned")
+        return worker
+
+    def test_a_retry_waits_for_the_earlier_attempt(self):
+        def scenario(client):
+            worker = self.retry_beside_a_stubborn_handler(client)
+            worker.finish(message="old")
+            self.assertEqual(worker.next("task")["attempt"], 2)
+            worker.finish()
+            self.assertNotIn("beside its earlier attempt", client.log_tail())
+
+        self.play(scenario)
+
+    def test_a_hung_handler_only_delays_its_retry(self):
+        def scenario(client):
+            worker = self.retry_beside_a_stubborn_handler(client)
+            self.assertEqual(worker.next("task")["attempt"], 2)
+            self.assertIn("beside its earlier attempt", client.log_tail())
+            worker.finish()
+            worker.finish(message="old")
+
+        self.play(scenario)
+
 
 if __name__ == "__main__":
     main()

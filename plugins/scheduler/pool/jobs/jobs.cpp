@@ -38,6 +38,24 @@ call_error run_refusal(run_error code, std::string message) {
 
 std::string title_of(const run_handle& run) { return "run " + run.name() + " of job " + run.job(); }
 
+call_error missing_run(const run_handle& run, const call_error& cause) {
+  return error_of(fault::no_node,
+                  title_of(run) +
+                      " was deleted, has expired, was lost in a restore or was never started (" +
+                      cause.message + ")" +
+                      (run.key().starts_with("k-")
+                           ? "; if " + run.key() + " is the run's name, pass its key without `k-`"
+                           : ""));
+}
+
+/// Explains a dead task that has no error message.
+std::string failure_reason(const task_facts& dead) {
+  if (dead.attempts.empty()) return dead.reason;
+  const auto& last = dead.attempts.back().reason;
+  return dead.reason + "; the last attempt " +
+         (last.ends_with("_timeout") ? "timed out" : "ended") + " (" + last + ")";
+}
+
 std::string random_run_key() {
   constexpr std::string_view digits = "0123456789abcdef";
   std::random_device source;
@@ -67,8 +85,7 @@ public:
     auto ended = client_.monitor.wait({.job = run_.job(), .run = run_.name()}, deadline_);
     if (!ended) return timed_out();
     if (ended->ok() || !ended->error().is(fault::no_node)) return *std::move(ended);
-    return error_of(fault::no_node, title_ + " was deleted, has expired or was never started (" +
-                                        ended->error().message + ")");
+    return missing_run(run_, ended->error());
   }
 
   /// Waits for the run's end, and returns the task or the reason why it has no result.
@@ -137,7 +154,7 @@ private:
     if (const auto details = read_task(dead->task)) message = details->error;
     return run_refusal(run_error::run_failed,
                        "task " + dead->task + " of " + title_ +
-                           " has failed: " + (message.empty() ? dead->reason : message));
+                           " has failed: " + (message.empty() ? failure_reason(*dead) : message));
   }
 
   call_result<std::string> final_task(const describe_run_result& ended) {
@@ -234,7 +251,8 @@ std::optional<call_error> run_handle::cancel() const {
   if (!done.error().is(fault::no_node)) return done.error();
   // The run is missing, or in the history.
   const auto found = session.call(describe_run{.job = job_, .run = name()});
-  return found ? std::nullopt : std::optional{found.error()};
+  if (found) return std::nullopt;
+  return found.error().is(fault::no_node) ? missing_run(*this, found.error()) : found.error();
 }
 
 call_result<run_handle> job_handle::start(const start_options& options) const {

@@ -122,22 +122,40 @@ class Run:
         try:
             await self._job._call("control", action="cancel_run", run=self.name)
         except NoNode:  # The run is missing, or in the history.
-            await self._job._call("describe_run", run=self.name)
+            try:
+                await self._job._call("describe_run", run=self.name)
+            except NoNode as error:
+                raise self._missing(error) from None
 
     async def _await_end(self, timeout: float | None) -> Json:
         try:
             found = await self._job._monitor().wait(self._job._component, self.job, self.name,
                                                     timeout)
         except NoNode as error:
-            raise NoNode(f"{self} was deleted, has expired or was never started ({error})",
-                         error.problem) from None
+            raise self._missing(error) from None
         if found is None:
             raise self._timed_out()
         return found
 
+    def _missing(self, cause: NoNode) -> NoNode:
+        text = (f"{self} was deleted, has expired, was lost in a restore or was never started "
+                f"({cause})")
+        if self.name.startswith("k-k-"):
+            text += f"; if {self.key} is the run's name, pass its key without `k-`"
+        return NoNode(text, cause.problem)
+
     def _timed_out(self) -> RunTimeout:
         return RunTimeout(f"the wait for {self} has timed out, which does not stop the run; wait "
                           "again, or cancel it")
+
+
+def _failure_reason(dead: Json) -> str:
+    """Explains a dead task that has no error message."""
+    if not dead["attempts"]:
+        return str(dead["reason"])
+    last = dead["attempts"][-1]["reason"]
+    verb = "timed out" if last.endswith("_timeout") else "ended"
+    return f"{dead['reason']}; the last attempt {verb} ({last})"
 
 
 class _ResultReader:
@@ -189,7 +207,7 @@ class _ResultReader:
         error = task["attempts"][-1]["error"] if task["attempts"] else ""
         with contextlib.suppress(NoNode):  # The history has only the start of the message.
             error = (await self.task(task["task"]))["error"]
-        error = error or task["reason"]
+        error = error or _failure_reason(task)
         raise RunFailed(f"task {task['task']} of {self._run} has failed: {error}",
                         {"task": task["task"], "error": error})
 

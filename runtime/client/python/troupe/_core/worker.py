@@ -25,6 +25,7 @@ from .port import Mutex
 from .runner import Runner
 from .session import Session, Sessions
 from .task_command import RETURNED_NOTE
+from .task_turns import TaskTurns
 from .worker_load import Load, check_load
 from .worker_registration import SESSION_CHECK_S, Registration
 
@@ -91,13 +92,15 @@ class _Attempt:
     """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
 
     def __init__(self, registration: Registration, assignment: Json, function: TaskFunction,
-                 slots: Mutex, details: Json | None, on_next: Callable[[list[Json]], None]) -> None:
+                 slots: Mutex, turns: TaskTurns, details: Json | None,
+                 on_next: Callable[[list[Json]], None]) -> None:
         self.task = Task(registration, assignment)
         #: The function runs, or its outcome is unreported. A drain then waits through an outage.
         self.has_work = False
         self._registration = registration
         self._function = function
         self._slots = slots
+        self._turns = turns
         self._details = details
         self._on_next = on_next
         self._has_slot = False
@@ -130,9 +133,13 @@ class _Attempt:
             grace_s = await self._read_details()
             if self._command_note == RETURNED_NOTE:
                 return None
-            if not self.task.cancelled.is_set():
-                self._obey(await self._report(state="running"))
-            return None if self.task.cancelled.is_set() else await self._execute(grace_s)
+            await self._turns.acquire(self._identity["name"], self.task.cancelled)
+            try:
+                if not self.task.cancelled.is_set():
+                    self._obey(await self._report(state="running"))
+                return None if self.task.cancelled.is_set() else await self._execute(grace_s)
+            finally:
+                self._turns.release(self._identity["name"], self.task.cancelled)
 
         try:
             # A cancelled function keeps its slot until it returns.
@@ -297,6 +304,7 @@ class _Attempts:
         self._registration = registration
         self._function = function
         self._slots = slots
+        self._turns = TaskTurns(registration.port)
         self._runner = runner
         self._mutex = PerProcess(threading.Lock)  # For the next two members.
         self._attempts: dict[_Key, _Attempt] = {}
@@ -335,7 +343,7 @@ class _Attempts:
     def _start(self, assignment: Json, details: Json | None) -> None:
         if (key := _key_of(assignment)) not in self._attempts:
             self._attempts[key] = _Attempt(
-                self._registration, assignment, self._function, self._slots, details,
+                self._registration, assignment, self._function, self._slots, self._turns, details,
                 lambda tasks: self._continue(key, tasks))
 
     def _withdraw(self, key: _Key) -> None:

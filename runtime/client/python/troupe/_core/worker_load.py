@@ -26,6 +26,7 @@ class LoadMeter:
         self._load = load
         self._closed = closed
         self._was_read = port.event()
+        self._has_warned = False
 
     async def start(self) -> None:
         """Waits briefly for the first value, so that a busy worker does not register as idle."""
@@ -33,14 +34,22 @@ class LoadMeter:
             self._port.spawn(self._follow(self._load), "troupe-worker-load")
             await self._port.wait(self._was_read, INTERVAL_S)
         else:
-            self.value = round(self._load)
+            self._set(self._load)
+
+    def _set(self, load: float) -> None:
+        self.value = round(min(max(load, 0), MAX_LOAD))
+        if 0 < load < 1 and not self._has_warned:
+            self._has_warned = True
+            log.warning("the worker's load %g counts as %d: a load is a whole number on the scale "
+                        "of tasks, so multiply a fraction by the slots", load, self.value)
 
     async def _follow(self, function: Callable[[], object]) -> None:
         is_failing = False
         while not self._closed.is_set():
             try:
                 value: Any = await self._port.complete(function(), self._closed)
-                self.value, is_failing = round(min(max(float(value), 0), MAX_LOAD)), False
+                self._set(float(value))
+                is_failing = False
             except Exception as error:
                 if not is_failing and not self._closed.is_set():
                     log.warning("the worker's load stays %d until its load function returns a "

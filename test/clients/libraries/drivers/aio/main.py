@@ -1,6 +1,7 @@
 """The conformance driver of troupe.aio."""
 
 import asyncio
+import contextlib
 import json
 import pathlib
 import sys
@@ -160,14 +161,18 @@ class Command:
         await self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                                stop=self.stopping, **delay, **options)
 
-    async def work(self, label, secrets_dir, load_file=""):
+    async def work(self, label, secrets_dir, load_file="", concurrency=1):
         async def load():
-            return int(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
+            return float(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
 
         @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team",
-                            resources={"vans": 3}, load=load if load_file else 0)
+                            resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
         async def worker(task):
             self.attempt = task
+            if task.name == "stubborn" and task.attempt == 1:
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.Future()
+                return await self._handle("ignoring", data="old")
             result = await self._handle("task", data=task.payload.decode(),
                                         attempt=task.attempt, env=task.env, secrets=task.secrets,
                                         fire_time=task.fire_time, date=task.date)

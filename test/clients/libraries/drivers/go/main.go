@@ -173,9 +173,13 @@ func (c *command) run(ctx context.Context) (any, error) {
 	case "work":
 		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label},
 			SecretsDir: c.SecretsDir, NamePrefix: "team", Resources: map[string]int64{"vans": 3},
-			LoadFunc: c.readLoad},
+			LoadFunc: c.readLoad, Slots: int(c.Concurrency)},
 			func(ctx context.Context, task *troupe.Task) ([]byte, error) {
 				c.task.Store(task)
+				if task.Task == "stubborn" && task.Attempt == 1 {
+					<-ctx.Done()
+					return c.handle(context.Background(), "ignoring", fields{"data": "old"})
+				}
 				result, err := c.handle(ctx, "task", fields{"data": string(task.Payload),
 					"attempt": task.Attempt, "env": task.Env, "secrets": task.Secrets,
 					"fire_time": task.FireTime, "date": task.Date})

@@ -284,14 +284,22 @@ public final class Driver {
     var worker = client.worker(started -> {
       task = started;
       var assignment = started.assignment();
+      if (assignment.task().equals("stubborn") && assignment.attempt() == 1) {
+        try {
+          Thread.currentThread().join(); // Only an interruption ends this.
+        } catch (InterruptedException cancellation) {
+          return handle("ignoring", "data", "old");
+        }
+      }
       byte[] result = handle("task", "data", started.text(), "attempt", assignment.attempt(),
           "env", started.env(), "secrets", started.secrets(), "fire_time", assignment.fireTime(),
           "date", assignment.date());
       if (result != null && assignment.task().equals("list")) started.setItems(List.of(result));
       return result;
     }).labels(text("label")).namePrefix("team").resources(Map.of("vans", 3));
+    worker.slots(command.path("concurrency").asInt(1));
     if (command.has("load_file")) {
-      worker.load(() -> Long.parseLong(Files.readString(Path.of(text("load_file")))));
+      worker.load(() -> Double.parseDouble(Files.readString(Path.of(text("load_file")))));
     }
     if (!text("secrets_dir").isEmpty()) worker.secretsDir(Path.of(text("secrets_dir")));
     loop(worker);

@@ -155,14 +155,17 @@ class Command:
         self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                          stop=self.stopping, **delay, **options)
 
-    def work(self, label, secrets_dir, load_file=""):
+    def work(self, label, secrets_dir, load_file="", concurrency=1):
         def load():
-            return int(pathlib.Path(load_file).read_bytes())
+            return float(pathlib.Path(load_file).read_bytes())
 
         @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team",
-                            resources={"vans": 3}, load=load if load_file else 0)
+                            resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
         def worker(task):
             self.attempt = task
+            if task.name == "stubborn" and task.attempt == 1:
+                task.cancelled.wait()
+                return self._handle(threading.Event(), "ignoring", data="old")
             result = self._handle(task.cancelled, "task", data=task.payload.decode(),
                                   attempt=task.attempt, env=task.env, secrets=task.secrets,
                                   fire_time=task.fire_time, date=task.date)

@@ -19,6 +19,7 @@ import troupe.api.Tasks.ReportState;
 /** Runs the handler for one assignment, and reports its start, heartbeats and outcome. */
 final class Attempt implements Runnable {
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration MAX_TURN_WAIT = Duration.ofSeconds(30);
   private static final String MASKED_NOTE = "masked a secret in the result";
 
   private final Worker worker;
@@ -93,6 +94,7 @@ final class Attempt implements Runnable {
     try {
       Duration grace = readDetails();
       if (commandNote.equals(CommandCheck.RETURNED_NOTE)) return false;
+      awaitTurn();
       Session reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
       if (task.isCancelled || !readSecrets()) return false;
@@ -108,8 +110,23 @@ final class Attempt implements Runnable {
       returned.await(Deadline.FOREVER);
       return true;
     } finally {
+      worker.turns.remove(assignment.name(), this);
       worker.freeSlots.release();
     }
+  }
+
+  /** Waits for the task's earlier attempt until a cancellation, or replaces it after the limit. */
+  private void awaitTurn() {
+    for (var limit = Deadline.after(MAX_TURN_WAIT); !limit.hasPassed(); ) {
+      Attempt earlier = worker.turns.putIfAbsent(assignment.name(), this);
+      if (earlier == null) return;
+      earlier.awaitEnd(Outage.PAUSE);
+      if (task.isCancelled) return;
+    }
+    Transport.LOG.log(WARNING, "task " + assignment.name() + " starts beside its earlier attempt, "
+        + "which has not stopped in " + MAX_TURN_WAIT.toSeconds()
+        + " s; make the handler return when it is interrupted");
+    worker.turns.put(assignment.name(), this);
   }
 
   /** A cancelled attempt stops waiting, because the scheduler waits for its report. */

@@ -32,11 +32,18 @@ final class LoadMeter {
 
   private void follow(Signal ended) {
     boolean isFailing = false;
+    boolean hasWarned = false;
     do {
       try {
         double load = function.call().doubleValue();
         if (Double.isNaN(load)) throw new ArithmeticException("the load is NaN");
         value = Math.min(Math.max(Math.round(load), 0), MAX_LOAD);
+        if (load > 0 && load < 1 && !hasWarned) {
+          hasWarned = true;
+          Transport.LOG.log(WARNING, "the worker's load " + load + " counts as " + value
+              + ": a load is a whole number on the scale of tasks, so multiply a fraction by the "
+              + "slots");
+        }
         isFailing = false;
       } catch (Exception error) {
         if (!isFailing) {

@@ -114,8 +114,18 @@ public final class RunHandle {
     } catch (TroupeException.NoNode missing) {
       reason = missing.getMessage();
     }
-    throw new TroupeException.NoNode("no_node",
-        this + " was deleted, has expired or was never started (" + reason + ")");
+    String hint =
+        key.startsWith("k-") ? "; if " + key + " is the run's name, pass its key without `k-`" : "";
+    throw new TroupeException.NoNode("no_node", this + " was deleted, has expired, was lost in a "
+        + "restore or was never started (" + reason + ")" + hint);
+  }
+
+  /** Explains a dead task that has no error message. */
+  private static String failureReason(Tasks.TaskFacts dead) {
+    if (dead.attempts().isEmpty()) return dead.reason();
+    String last = dead.attempts().get(dead.attempts().size() - 1).reason();
+    String verb = last.endsWith("_timeout") ? "timed out" : "ended";
+    return dead.reason() + "; the last attempt " + verb + " (" + last + ")";
   }
 
   private <T> T within(Duration timeout, Function<Reader, T> action) throws InterruptedException {
@@ -187,7 +197,7 @@ public final class RunHandle {
         var attempts = dead.attempts();
         error = attempts.isEmpty() ? "" : attempts.get(attempts.size() - 1).error();
       }
-      if (error.isEmpty()) error = dead.reason();
+      if (error.isEmpty()) error = failureReason(dead);
       throw new TroupeException.RunFailed(
           "task " + dead.task() + " of " + run + " has failed: " + error, dead.task(), error);
     }

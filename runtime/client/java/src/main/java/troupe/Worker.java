@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import troupe.api.Tasks;
@@ -26,6 +27,8 @@ public final class Worker extends Loop {
   final Handler handler;
   /** A cancelled handler keeps its slot until it returns. */
   Semaphore freeSlots = new Semaphore(1);
+  /** The attempt that executes each task, by the assignment's name. */
+  final Map<String, Attempt> turns = new ConcurrentHashMap<>();
   /** The session in which the worker has last registered. Null before the first registration. */
   volatile Session session;
   /** Null if the worker takes no task with secrets. */
