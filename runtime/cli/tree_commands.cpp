@@ -61,6 +61,7 @@ int with_printer(const tree_request& request, const surroundings& around,
                              around.variables("TERM").value_or("dumb") != "dumb";
   text_printer text{around.out, is_terminal, is_terminal && allows_colour};
   json_printer json{around.out};
+  this_invocation().prints_json = request.json;
   printer& show = request.json ? static_cast<printer&>(json) : text;
   try {
     return work(show);

@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <chrono>
+#include <iosfwd>
+#include <string_view>
 
 namespace troupe::cli {
 
@@ -12,6 +14,8 @@ struct invocation {
   std::atomic<bool> has_timeout_option = false;
   /// `troupe shell` reads its commands from stdin.
   std::atomic<bool> is_shell = false;
+  std::atomic<bool> prints_json = false;
+  std::atomic<bool> has_warned_of_newline = false;
   /// A session was opened. The `reconnector` explains later waits for a server.
   std::atomic<bool> has_connected = false;
   /// The running command has `--max-wait`, and has not created a `wait_notice` yet.
@@ -21,5 +25,8 @@ struct invocation {
 };
 
 invocation& this_invocation();
+
+/// Warns once if `data` is binary, and goes to a file or a pipe as a line of text.
+void warn_of_added_newline(std::string_view data, std::ostream& err);
 
 }  // namespace troupe::cli

@@ -125,6 +125,7 @@ int recipe_client::print_table(const std::string& name, const json_value& rows,
 
 int recipe_client::print_data(const json_value& message) {
   const auto data = data_in(message);
+  warn_of_added_newline(data, at.err);
   return print(message, (::isatty(STDOUT_FILENO) != 0 ? harmless(data) : data) + "\n");
 }
 

@@ -47,11 +47,37 @@ class NewestRun(RunCase):
         self.start("worker", "--shell", "--job", "etl")
         self.tasks("run etl --key good --wait")
         self.tasks("run etl --key bad --wait", code=1)
-        self.assertEqual(self.tasks("logs etl"), "==> k-bad load, attempt 1, failed <==\nloading\n")
+        self.assertRegex(self.tasks("logs etl"),
+                         r"^==> k-bad load, attempt 1, failed: .*1.* <==\nloading\n$")
         self.assertEqual(self.tasks("logs etl good"), "==> k-good read, attempt 1 <==\nrows\n\n"
                                                       "==> k-good load, attempt 1 <==\nloading\n")
         self.tasks("logs etl --attempt 1", code=2)
         self.tasks("logs etl absent", code=3)
+
+    def test_a_timeout_and_the_failed_run_are_named(self) -> None:
+        self.define("late", {"name": "a", "command": "sleep 60", "timeout": "100ms",
+                             "max_attempts": 1},
+                    {"name": "b", "command": "sleep 60", "total_timeout": "3s"})
+        self.assertEqual(self.troupe("tasks", "explain", "late").stderr, "")
+        self.start("worker", "--shell", "--slots", "2", "--job", "late")
+        servers.wait_until(lambda: "late" in self.troupe("call", "tasks", "list_workers").stdout,
+                           "the worker")
+        self.tasks("run late --key a --wait", code=1)
+        self.assertRegex(self.tasks("logs late"), " a, attempt 1, failed: .*timeout")
+        self.assertIn(" b, attempt 1, failed: timed out", self.tasks("logs late"))
+        self.assertIn("run k-a has failed", self.troupe("tasks", "explain", "late").stderr)
+
+    def test_logs_passes_over_waiting_runs(self) -> None:
+        self.define("turns", {"name": "a", "command": "echo one"},
+                    {"name": "b", "labels": ["absent"]}, overlap="queue", max_active=200)
+        self.start("worker", "--shell", "--job", "turns")
+        self.tasks("run turns --key first")
+        servers.wait_until(lambda: "one" in self.tasks("logs turns"), "the first run's output")
+        for count in (1, 110):  # A job's description has 100 runs.
+            started = self.troupe("shell", stdin="tasks run turns\n" * count)
+            self.assertEqual(started.stderr.count("waits its turn"), count)
+            self.assertIn("==> k-first a", self.tasks("logs turns"))
+        self.assertNotIn("run k-first", self.tasks("explain turns latest"))
 
     def test_follow_prints_later_tasks_until_the_run_ends(self) -> None:
         gate = self.home / "gate"

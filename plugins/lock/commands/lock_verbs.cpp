@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -146,7 +148,11 @@ int lock(const lock_wish& wish, lock_calls& door, workplace& at) {
   if (wish.force)
     at.err << "troupe: warning: --force has no effect without --revoke TOKEN; `troupe lock "
            << harmless(wish.path) << "` shows the holder's token\n";
-  return wish.command.empty() ? show_claims(wish, door, at) : hold(wish, door, at);
+  if (!wish.command.empty()) return hold(wish, door, at);
+  const int code = show_claims(wish, door, at);
+  if (code == exit_ok && ::isatty(STDERR_FILENO) != 0)
+    at.err << "troupe: no lock was acquired; to hold it while a command runs, add `-- COMMAND`\n";
+  return code;
 }
 
 int observe(const lock_wish& wish, lock_calls& first, workplace& at) {

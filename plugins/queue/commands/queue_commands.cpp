@@ -24,7 +24,7 @@ struct arguments {
   cli::value_source data;
   std::uint32_t priority = 100, count = 1;
   double delay_s = 0, ttl_s = 0, wait_s = 0, visibility_s = 0;
-  bool ack = false, dead = false;
+  bool ack = false, dead = false, raw = false;
   consumer_options consumer;
 };
 
@@ -51,11 +51,18 @@ int put_messages(recipe_client& client, const arguments& given) {
   return cli::exit_ok;
 }
 
+void print_message(recipe_client& client, const arguments& given, const json_value& message) {
+  if (given.raw)
+    client.print(message, cli::data_in(message));
+  else
+    client.print_data(message);
+}
+
 /// Waits until the reader of stdout has taken the message, or has closed the pipe.
-bool print_to_reader(recipe_client& client, const cli::json_value& message) {
+bool print_to_reader(recipe_client& client, const arguments& given, const json_value& message) {
   const cli::stdout_pipe pipe;
   if (pipe.is_closed()) return false;
-  client.print_data(message);
+  print_message(client, given, message);
   auto state = cli::stdout_pipe::state::unread;
   while (state == cli::stdout_pipe::state::unread)
     state = pipe.wait(std::chrono::minutes{1});
@@ -87,10 +94,10 @@ int take_messages(recipe_client& client, const arguments& given) {
   for (const auto& message : results.at("messages")) {
     const auto receipt = message.at("receipt").get<std::string>();
     if (!given.ack) {
-      client.print_data(message);
+      print_message(client, given, message);
       if (client.at.show.failed()) return cli::exit_failure;
       client.at.err << "receipt: " << cli::harmless(receipt) << '\n';
-    } else if (print_to_reader(client, message)) {
+    } else if (print_to_reader(client, given, message)) {
       client.call("ack", {{"queue", given.queue}, {"receipt", receipt}});
     } else {
       client.at.err << "troupe: cannot write to stdout; check for a full disk or a closed pipe. "
@@ -201,6 +208,7 @@ void add_take(const cli::recipe_commands& commands) {
   command.add_flag(
       "--ack", given.ack,
       "Acknowledge the message after printing it; otherwise the receipt goes to stderr");
+  command.add_flag("--raw", given.raw, "Print the exact bytes, and add no line break");
   command.add_option("-n,--count", given.count, "The maximum number of messages to take")
       ->between(1, 500);
 }

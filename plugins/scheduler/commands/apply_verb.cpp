@@ -322,7 +322,8 @@ void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& a
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   if (wish.paths.empty() && wish.crontab.empty())
-    throw usage_error("name a directory or job files, or pass --crontab FILE");
+    throw usage_error(std::string{"name a directory or job files, or pass --crontab FILE\n"} +
+                      job_file_sample);
   if (at.in_shell && (wish.crontab == "-" || std::ranges::count(wish.paths, "-") > 0))
     throw usage_error("the shell reads its commands from stdin; name a FILE instead of -");
   job_collector files{wish};
@@ -337,6 +338,8 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   }
   const auto& jobs = files.loaded.jobs;
   at.err << files.loaded.warnings;
+  if (jobs.empty() && wish.crontab.empty() && !files.loaded.errors.empty())
+    files.loaded.errors += std::string{job_file_sample} + '\n';
   const auto lines = files.crontab_jobs;
   if (!lines.empty() && files.loaded.errors.empty()) name_imported_jobs(lines, wish, door, at);
   if (const auto errors = files.loaded.errors + duplicate_job_errors(jobs); !errors.empty())

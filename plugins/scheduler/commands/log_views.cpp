@@ -125,7 +125,17 @@ struct logged_attempt {
   std::string task;
   std::uint32_t number = 0;
   bool has_failed = false;
+  std::string reason;  ///< How it ended.
+  std::string error;
 };
+
+/// A worker that enforces the timeout itself reports it as an error.
+std::string failure_heading(const std::string& reason, const std::string& error) {
+  if (reason.ends_with("_timeout")) return ", failed: timed out (" + harmless(reason) + ")";
+  constexpr std::size_t max_error_bytes = 200;
+  const auto text = utf8_prefix(error.empty() ? reason : error, max_error_bytes);
+  return ", failed: " + harmless(text.substr(0, text.find('\n')));
+}
 
 struct run_attempts {
   std::vector<logged_attempt> attempts;
@@ -152,7 +162,9 @@ void add_undescribed_attempts(const task_wish& options, const tasks::describe_ru
       continue;
     into.attempts.push_back({name, task.attempts.back().number,
                              task.state == scheduler::task_state::dead ||
-                                 task.state == scheduler::task_state::retry_wait});
+                                 task.state == scheduler::task_state::retry_wait,
+                             std::string{to_string(task.attempts.back().why)},
+                             task.attempts.back().error});
   }
 }
 
@@ -167,7 +179,8 @@ run_attempts read_run_attempts(const task_wish& options, workplace& at) {
   for (const auto& task : run.tasks)
     if (!task.attempts.empty())
       found.attempts.push_back({task.task, task.attempts.back().attempt,
-                                task.state == "dead" || task.state == "retry_wait"});
+                                task.state == "dead" || task.state == "retry_wait",
+                                task.attempts.back().reason, task.attempts.back().error});
   if (run.tasks.size() < run.summary->tasks) add_undescribed_attempts(options, run, found, at);
   return found;
 }
@@ -184,12 +197,12 @@ void print_run_logs(task_wish options, reconnector& sessions, task_door& door, w
   std::map<std::string, std::uint32_t> printed;
   std::string gap;
   for (;;) {
-    for (const auto& [task, number, has_failed] : run.attempts) {
+    for (const auto& [task, number, has_failed, reason, error] : run.attempts) {
       if (at.show.failed()) return;
       if (std::exchange(printed[task], number) == number) continue;
       at.show.record("", std::exchange(gap, "\n") + "==> " + harmless(options.on.run + ' ' + task) +
                              ", attempt " + std::to_string(number) +
-                             (has_failed ? ", failed <==\n" : " <==\n"));
+                             (has_failed ? failure_heading(reason, error) : "") + " <==\n");
       options.on.task = task;
       options.attempt = number;
       print_task_log(options, sessions, door, at);
@@ -207,7 +220,8 @@ void print_run_logs(task_wish options, reconnector& sessions, task_door& door, w
 int show_log(const task_wish& options, task_door& door, workplace& at) {
   reconnector sessions{at, options.max_outage_s};
   auto chosen = options;
-  if (chosen.on.run.empty()) chosen.on.run = newest_run_of(chosen.on.job, chosen.mount, door);
+  if (chosen.on.run.empty())
+    chosen.on.run = newest_run_of(chosen.on.job, chosen.mount, door, run_preference::not_waiting);
   if (chosen.on.task.empty())
     print_run_logs(std::move(chosen), sessions, door, at);
   else

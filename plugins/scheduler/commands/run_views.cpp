@@ -1,6 +1,7 @@
 /// The commands that follow one run: `explain`, `result` and `run --wait`.
 #include <unistd.h>
 
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -245,6 +246,24 @@ void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door
   }
 }
 
+void report_failed_run(const task_wish& wish, task_door& door, workplace& at) try {
+  const auto& name = wish.on.job;
+  const auto described =
+      door.call_if_supported(tasks::describe_job{.job = name, .mount = wish.mount});
+  if (!described) return;
+  const auto job = described->summary.value_or(tasks::job_facts{});
+  if (!job.failing) return;
+  const auto failed = std::ranges::find(job.runs, tasks::state::failed, &tasks::run_facts::state);
+  at.err << "troupe: the job is failing";
+  if (failed == job.runs.end())
+    at.err << "; see `troupe tasks runs " << name << " --state failed`\n";
+  else
+    at.err << ": its run " << harmless(failed->run) << " has failed; see `troupe tasks explain "
+           << name << ' ' << harmless(failed->run) << "`\n";
+} catch (const std::runtime_error& error) {
+  at.err << "troupe: cannot tell whether the job is failing: " << harmless(error.what()) << '\n';
+}
+
 }  // namespace
 
 int explain_run(const task_wish& wish, task_door& door, workplace& at) {
@@ -261,6 +280,7 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   at.show.record(json_line(object),
                  is_terminal ? explanation_report(wish.on.job, object) : readable_text(lines));
+  if (wish.on.run.empty()) report_failed_run(wish, door, at);
   if (is_terminal) return exit_ok;
   report_waiting(wish.on.run, summary.waiting, at);
   for (const auto& reason : missing)

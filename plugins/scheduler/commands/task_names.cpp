@@ -91,22 +91,32 @@ bool means_newest_run(const task_target& target, const std::string& mount, task_
   return target.run == "latest" && !has_keyed_run(target.run, target.job, mount, door, at);
 }
 
-std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door) {
+std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door,
+                          run_preference preference) {
   const auto described = door.call(tasks::describe_job{.job = job, .mount = mount});
   const auto runs = described.summary.value_or(tasks::job_facts{}).runs;
   if (runs.empty())
     throw call_refused("the job " + job + " has no run; `troupe tasks explain " + job +
                        "` shows its state, and `troupe tasks run " + job + "` starts one");
-  auto newest = runs.front();
+  const auto is_preferred = [&](const tasks::run_facts& run) {
+    return preference == run_preference::none || run.waiting.empty();
+  };
+  const auto preferred = std::ranges::find_if(runs, is_preferred);
+  auto newest = preferred != runs.end() ? *preferred : runs.front();
   constexpr std::size_t max_runs_described = 100;
   if (runs.size() < max_runs_described) return newest.run;
   // Of thousands of keyed runs, the description has compared only some.
   tasks::list_runs request{.job = job, .mount = mount};
-  request.from = time_at(epoch_ms(newest.started));
+  if (is_preferred(newest))
+    request.from = time_at(epoch_ms(newest.started));
+  else
+    request.state = tasks::state::active;
   do {
     const auto page = door.call(request);
-    for (const auto& run : page.runs)
-      if (run.run.starts_with("k-") && run.started > newest.started) newest = run;
+    for (const auto& run : page.runs) {
+      const bool is_newer = run.run.starts_with("k-") && run.started > newest.started;
+      if (is_preferred(run) && (is_newer || !is_preferred(newest))) newest = run;
+    }
     request.after = page.next;
   } while (!request.after.empty());
   return newest.run;

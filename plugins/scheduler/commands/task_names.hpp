@@ -1,6 +1,7 @@
 /// Resolves the words of a command line to a scheduler's mount and to runs.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -26,9 +27,12 @@ std::string run_named(const std::string& word, const std::string& job_name,
 bool means_newest_run(const task_target& target, const std::string& mount, task_door& door,
                       workplace& at);
 
-/// Returns the name of the job's run that started last.
+enum class run_preference : std::uint8_t { none, not_waiting };
+
+/// Returns the name of the job's run that started last, among the preferred ones if there are any.
 /// @throws call_refused if the job has no run.
-std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door);
+std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door,
+                          run_preference preference = run_preference::none);
 
 /// Completes the arguments JOB, RUN and TASK.
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given);

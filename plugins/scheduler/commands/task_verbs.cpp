@@ -58,12 +58,14 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
     return wrong(at, "the shell reads its commands from stdin; name a FILE instead of -");
   const auto name = from_stdin ? "stdin" : wish.file;
   const auto text = read_job_input(wish.file);
-  if (!text) return wrong(at, text.error().message);
-  if (text->empty()) return wrong(at, name + " is empty; a job needs `name` and `tasks`");
+  if (!text) return wrong(at, text.error().message + '\n' + job_file_sample);
+  if (text->empty())
+    return wrong(at, name + " is empty; a job needs `name` and `tasks`\n" + job_file_sample);
   const auto file = read_job_file(name, *text);
   if (file.jobs.empty() && looks_like_crontab(*text))
     return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
   at.err << file.errors;
+  if (file.jobs.empty()) at.err << job_file_sample << '\n';
   std::vector<scheduler::job_definition> defined;
   defined.reserve(file.jobs.size());
   for (const auto& entry : file.jobs)
@@ -315,7 +317,9 @@ void add_views(declarer& to) {
       to.about(to.add("logs", "Print the stored output of a run or a task", show_log, "etl"), 1, 3,
                run_help);
   logs.example("tasks logs etl first pack --follow");
-  logs.footer("RUN defaults to the newest run, and TASK to its failed tasks, or else all.");
+  logs.footer(
+      "RUN defaults to the newest run that is not waiting, and TASK to its failed tasks, or else "
+      "all.");
   logs.add_option("--attempt", to.wish().attempt, "The attempt's number (default: the newest)")
       ->positive()
       ->needs(logs.get_option("TASK"));
@@ -331,6 +335,7 @@ void add_views(declarer& to) {
 void add_apply(declarer& to) {
   auto& apply = to.add("apply", "Create and update jobs from job files or a crontab", apply_jobs,
                        "jobs/ --prune");
+  apply.footer(job_file_sample);
   apply.example("tasks apply --crontab /etc/crontab --dry-run");
   apply.add_option("-f,PATH", to.wish().paths, "Job files, or directories that contain them")
       ->check(not_empty_word);
@@ -371,7 +376,8 @@ void add_waiting(command_spec& command, task_wish& wish) {
 
 void add_beginnings(declarer& to) {
   to.add("define", "Create or update a job from a YAML or JSON file", define, "etl.yaml")
-      .add_option("FILE", to.wish().file, "The job file, or - for stdin")
+      .footer(job_file_sample)
+      ->add_option("FILE", to.wish().file, "The job file, or - for stdin")
       ->required();
   auto& run_command =
       to.about(to.add("run", "Start a run of a job", run, "etl --key first --wait"), 1, 1);

@@ -115,6 +115,9 @@ std::string usage_guidance(const command_path& path) {
     text += subcommand_list(path) + '\n';
   else if (const auto examples = command_examples(path); !examples.empty())
     text += "Example: " + examples.front() + '\n';
+  // Indented lines are a sample of the input, which the example only names.
+  if (const auto& footer = path.back()->footer; footer.find("\n  ") != std::string::npos)
+    text += footer + '\n';
   const auto name = command_name(path);
   return text + "See `" + (name.empty() ? "help" : name + " --help") + "` for more.\n";
 }

@@ -9,6 +9,7 @@
 
 #include "runtime/cli/commands.hpp"
 #include "runtime/cli/shell/verbs.hpp"
+#include "runtime/commands/invocation.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -19,6 +20,7 @@ struct reading {
   bool stat = false;
   bool watch = false;
   bool recursive = false;
+  bool raw = false;
   double max_wait_s = -1;
 };
 using shared_reading = std::shared_ptr<reading>;
@@ -68,6 +70,11 @@ const stat* shown(const reading& wish, const read_result& answer) {
 int get(const reading& wish, workplace& at) {
   const auto answer = at.with.read(get_data_op{wish.path, wish.watch});
   if (answer.error != error_code::ok) return refused(at, wish.path, answer.error);
+  if (wish.raw && !this_invocation().prints_json) {
+    at.show.record("", std::string{answer.data.view()});
+    return exit_ok;
+  }
+  warn_of_added_newline(answer.data.view(), at.err);
   at.show.node(wish.path, answer.data, shown(wish, answer));
   return then_wait(wish, at);
 }
@@ -129,6 +136,9 @@ void add_reading_verbs(command_spec& app, const take_job& take) {
   add_path(get_command, wish);
   add_stat(get_command, wish);
   add_watch(get_command, wish);
+  get_command.add_flag("--raw", wish->raw, "Print the exact bytes, and add no line break")
+      ->excludes(get_command.get_option("--stat"))
+      ->excludes(get_command.get_option("--watch"));
 
   auto& stat_command =
       add(app, take, "stat", "Show a znode's versions, times and sizes", wish, stat_of);

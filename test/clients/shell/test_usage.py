@@ -110,6 +110,27 @@ class Habits(CommandCase):
             self.assertIn(name, self.troupe("tasks", "show", name).stdout)
         self.assertIn("FILE is required", self.troupe("auth", "apply", code=2).stderr)
 
+    def test_errors_and_help_show_a_valid_job_file(self) -> None:
+        shown = self.troupe("tasks", "define", "--help").stdout
+        sample = re.findall(r"such as:\n((?:  .*\n)+)", shown)[0]
+        (self.home / "sample.yaml").write_text(sample)
+        self.troupe("check", "sample.yaml")
+        (self.home / "flat.yaml").write_text("name: flat\ncommand: date\nlabels: [a]\n")
+        for line in ("create j --schedule=@daily", "apply j --schedule=@daily", "apply", "apply j",
+                     "define", "define j", "define -", "apply flat.yaml", "define flat.yaml"):
+            with self.subTest(line):
+                error = self.troupe("tasks", *line.split(), code=2).stderr
+                self.assertEqual(error.count(sample), 1, error)
+                self.assertEqual(error.count("under `tasks:`"), 2 if "flat" in line else 0)
+
+    def test_lock_without_a_command_has_a_hint_on_a_terminal(self) -> None:
+        self.assertNotIn("-- COMMAND", self.troupe("lock", "c").stderr)
+        for end in (terminal := pty.openpty()):
+            self.addCleanup(os.close, end)
+        subprocess.run([servers.troupe_program(), "lock", "c"], env=self.environment, check=True,
+                       stdout=subprocess.DEVNULL, stderr=terminal[1], timeout=DEADLINE_S)
+        self.read_until(terminal[0], "-- COMMAND")
+
     def test_the_options_of_flock(self) -> None:
         self.assertEqual(self.troupe("lock", "-n", "a", "-c", "echo b; exit 7", code=7).stdout,
                          "b\n")

@@ -29,6 +29,23 @@ class Values(CommandCase):
                 self.assertEqual(self.troupe(*write, "--file", "value").stderr, "")
                 self.assertEqual(base64.b64decode(self.json(*read)["data_base64"]), value)
 
+    def test_binary_output_is_exact_or_has_a_warning(self) -> None:
+        def output(write: list[str], read: list[str], value: bytes) -> tuple[bytes, bool]:
+            (self.home / "value").write_bytes(value)
+            self.troupe(*write, "--file", "value")
+            done = subprocess.run([servers.troupe_program(), *read], env=self.environment,
+                                  capture_output=True, timeout=60, check=True)
+            return done.stdout, b"--raw" in done.stderr
+
+        self.troupe("create", "/raw")
+        for write, read in self.stores("raw")[1::2]:  # A znode, a setting and a queue.
+            with self.subTest(read):
+                self.assertEqual(output(write, read, BINARY), (BINARY + b"\n", True))
+                self.assertEqual(output(write, read, b"text"), (b"text\n", False))
+                self.assertFalse(output(write, ["--json", *read], BINARY)[1])
+                for value in (BINARY, b""):
+                    self.assertEqual(output(write, [*read, "--raw"], value), (value, False))
+
     def test_stdin(self) -> None:
         for write, read in self.stores("stdin"):
             with self.subTest(write):

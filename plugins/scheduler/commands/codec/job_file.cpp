@@ -88,6 +88,11 @@ bool is_key_of_field(std::string_view key, capnp::StructSchema::Field field) {
   return names_field(key, name_of(field.getContainingStruct()), name_of(field));
 }
 
+bool is_key_of_task(std::string_view key) {
+  return std::ranges::any_of(fields_of(capnp::Schema::from<scheduler::wire::Task>()),
+                             [&](const auto& field) { return is_key_of_field(key, field); });
+}
+
 /// Puts values of a file where the schema wants them, and reports all that do not fit.
 class filler {
 public:
@@ -139,6 +144,11 @@ private:
 
   void unknown(const std::vector<capnp::StructSchema::Field>& fields,
                const config::located_text& key) {
+    const auto message = "there is no field " + config::quoted(key.text) + " here";
+    if (name_of(fields.front().getContainingStruct()) == "Job" && is_key_of_task(key.text)) {
+      errors_.error(key.where, message, "it belongs to a task; move it to an entry under `tasks:`");
+      return;
+    }
     std::vector<std::string> names, old_names;
     for (const auto field : fields) {
       names.push_back(standard_key(name_of(field.getContainingStruct()), name_of(field)));
@@ -146,7 +156,7 @@ private:
     }
     auto meant = sdk::nearest(key.text, names);
     if (meant.empty()) meant = sdk::nearest(key.text, old_names);
-    errors_.error(key.where, "there is no field " + config::quoted(key.text) + " here",
+    errors_.error(key.where, message,
                   meant.empty() ? "the valid fields are " + config::all_of(names)
                                 : "did you mean " + config::quoted(meant) + "?");
   }
