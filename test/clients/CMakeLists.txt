@@ -39,7 +39,10 @@ troupe_process_test(clients:native native/test_native.py 180
 if(TARGET plugin_barrier_structs AND TARGET plugin_queue AND TARGET plugin_topic)
   troupe_small_test_program(actor_tests actors actors/contention_test.cpp actors/ensemble_test.cpp
                             actors/operation_test.cpp actors/session_test.cpp
-                            actors/stray_messages_test.cpp)
+                            actors/stray_messages_test.cpp actors/application_test.cpp)
+  if(CAF_VERSION VERSION_LESS 1)
+    target_sources(actor_tests PRIVATE actors/typed_test.cpp)
+  endif()
   target_link_libraries(actor_tests PRIVATE plugin_barrier_structs)
   if(NOT TROUPE_TEST_OBJECTS)
     add_dependencies(actor_tests program_and_plugins plugin_barrier)

@@ -106,6 +106,8 @@ public:
              std::optional<milliseconds> timeout = {})
       : self(system), session(spawn_session(self.ptr(), servers, timeout)) {}
   explicit test_actor(recipe_server& server) : test_actor(server.system, server.servers) {}
+  test_actor(caf::actor_system& system, caf::actor target)
+      : self(system), session(std::move(target)) {}
 
   /// Sends a request. The returned function waits for the response.
   template <class Result, class Request>
@@ -164,6 +166,17 @@ public:
 
   caf::scoped_actor self;
   caf::actor session;
+};
+
+/// A blocking actor whose `session` is an actor of `spawn_client`.
+struct client_user : test_actor {
+  client_user(caf::actor_system& system, const endpoint& servers,
+              std::optional<milliseconds> timeout = {})
+      : test_actor(system, spawn_client(system, servers, timeout)) {}
+  ~client_user() {
+    caf::anon_send_exit(session, caf::exit_reason::user_shutdown);
+    self->wait_for(session);
+  }
 };
 
 }  // namespace troupe::test

@@ -13,6 +13,7 @@
 #include <troupe/patterns/queue_pool.hpp>
 #include <troupe/recipes/lock_monitor.hpp>
 #include <troupe/recipes/queue.hpp>
+#include <troupe/recipes/topic_subscription.hpp>
 
 #include "test/clients/actors/actor_fixture.hpp"
 
@@ -73,7 +74,8 @@ struct embedded_ensemble : actor_application {
                         "  election: { type: election.fast }\n"
                         "  broadcast: { type: broadcast.zab }\n" +
                         host_component(way) + recipe_components;
-      members.emplace_back(system, embed::yaml::text(text), with_test_plugins());
+      files.push_back(embed::yaml::text(text));
+      members.emplace_back(system, files.back(), with_test_plugins());
     }
     for (const auto& member : members)
       REQUIRE_FALSE(member.wait_ready());
@@ -87,6 +89,11 @@ struct embedded_ensemble : actor_application {
     return members[(leader + number) % members.size()];
   }
 
+  void restart_follower(std::size_t number) {
+    follower(number) = {system, files[(leader + number) % files.size()], with_test_plugins()};
+  }
+
+  std::vector<embed::yaml> files;
   std::array<reserved_port, 3> ports;
   std::array<scratch, 3> directories;
   std::vector<embed::deployment> members;
@@ -123,6 +130,34 @@ TEST_CASE("session actor: calls survive a leader change and take effect once") {
   CHECK(waiting().value().messages.size() == 1);
   CHECK_FALSE(actor.has_received<locks::lost>());
   CHECK(actor.expect(locks::release{.path = held.path, .token = held.token}).released);
+}
+
+TEST_CASE("client actor: requests and subscriptions continue after an outage") {
+  const auto way = each_route();
+  embedded_ensemble ensemble{way};
+  endpoint servers{ensemble.follower(1)};
+  if (way == route::remote) servers = {native_address(ensemble.follower(1))};
+  client_user actor{ensemble.system, servers, milliseconds{4'000}};
+  actor.expect<subscribed>(topics::subscribe{.topic = "news"});
+  auto interrupted = actor.start(queues::take{.queue = "late", .wait = wait_forever});
+  actor.expect(topics::publish{.topic = "news", .data = "before", .wait = wait_forever});
+  CHECK(actor.receive<topics::delivery>().data == "before");
+
+  ensemble.follower(2).stop();
+  ensemble.follower(0).stop();
+  CHECK(interrupted().error().code == "connection_lost");
+  auto held = actor.start(queues::take{.queue = "late", .wait = wait_forever});
+  CHECK(actor.expect_error(znodes::create{.path = "/unsent"}).code == "not_tried");
+
+  ensemble.restart_follower(0);
+  test_actor other{ensemble.system, ensemble.follower(0)};
+  other.expect(topics::publish{.topic = "news", .data = "after"});
+  other.expect(queues::put{.queue = "late", .data = "tea"});
+  CHECK(held().value().messages.at(0).data == "tea");
+  CHECK(actor.receive<topics::delivery>().data == "after");
+  CHECK_FALSE(actor.expect(znodes::exists{.path = "/unsent"}).stat);
+  CHECK_FALSE(actor.has_received<subscription_ended>());
+  CHECK_FALSE(actor.has_received<session_lost>());
 }
 
 TEST_CASE("session actor: a member without a quorum reports the loss of its sessions") {
