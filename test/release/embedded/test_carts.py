@@ -193,7 +193,7 @@ class Installed(CartsCase):
         shutil.copytree(EXAMPLES, source)
         for words in (["--install", BUILD, "--prefix", prefix],
                       ["-G", "Ninja", "-S", source, "-B", source / "build",
-                       f"-DCMAKE_PREFIX_PATH={prefix}"],
+                       f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror"],
                       ["--build", source / "build", "--target", "carts"]):
             done = subprocess.run(["cmake", *words], capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
