@@ -21,7 +21,7 @@ struct sim_ensemble_options {
   std::uint32_t members = 3;
   /// Lines below `components:` of each member's deployment file, beside those of an ensemble with
   /// `gateway.local` (called `local`): "  locks: { type: recipe.lock, mount: /locks }\n". An
-  /// indentation of two spaces.
+  /// indentation of two spaces. A line with the name of a built-in one replaces it.
   std::string components = {};
   /// Puts the types of the plugin under test beside the built-in ones.
   std::function<void(sdk::catalog&)> add = {};
