@@ -4,7 +4,6 @@
 #include <optional>
 
 #include <troupe/base/znode_path.hpp>
-#include <troupe/sdk/fencing.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
@@ -198,6 +197,7 @@ void define(sdk::recipe& recipe) {
   recipe.on_timer(settle_timer, [options](sdk::txn& txn, const std::string& name) {
     if (group_store group{txn, *options, name}; group.exists()) group.end_settle_period();
   });
+  recipe.check_tokens(is_holder);
   define_gauges(recipe, options);
   sdk::report_objects(recipe,
                       {"group_partitions_unreleased",
@@ -217,12 +217,10 @@ void define(sdk::recipe& recipe) {
 }  // namespace
 
 void register_types(sdk::catalog& types) {
-  types.add(
-      sdk::fencing_recipe_type({.name = "recipe.group",
-                                .summary = "Group membership with views and fenced partitions.",
-                                .options = option_specs(),
-                                .define = define},
-                               is_holder));
+  types.add(sdk::recipe_type({.name = "recipe.group",
+                              .summary = "Group membership with views and fenced partitions.",
+                              .options = option_specs(),
+                              .define = define}));
 }
 
 }  // namespace groups

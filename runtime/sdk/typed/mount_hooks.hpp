@@ -9,7 +9,6 @@
 #include <utility>
 
 #include <troupe/base/znode_path.hpp>
-#include <troupe/sdk/fencing.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/leader/restore_runner.hpp"
@@ -56,9 +55,8 @@ private:
 class mount_hooks final : public mount_guard {
 public:
   mount_hooks(std::shared_ptr<const recipe::handlers> handlers,
-              std::shared_ptr<const versions::mount_versions> rules, holder_check check)
-      : handlers_(std::move(handlers)), versions_(std::move(rules)), mount_(versions_->mount()),
-        is_holder_(check) {}
+              std::shared_ptr<const versions::mount_versions> rules)
+      : handlers_(std::move(handlers)), versions_(std::move(rules)), mount_(versions_->mount()) {}
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
@@ -80,11 +78,11 @@ public:
   }
 
   std::optional<bool> is_holder(tree_view& tree, std::string_view path, zxid token) const override {
-    if (is_holder_ == nullptr) return std::nullopt;
+    if (!handlers_->token_check) return std::nullopt;
     read_only_tree view{tree};
     txn in{view, mount_};
     try {
-      if (!is_holder_(in, path, token.value)) return std::nullopt;
+      if (!handlers_->token_check(in, path, token.value)) return std::nullopt;
       // A restored token is stale, even before the restore hook has replaced it.
       if (handlers_->restore_handler) leader::require_restores_handled(view, mount_);
     } catch (const decision_refused&) {
@@ -110,7 +108,6 @@ private:
   const std::shared_ptr<const recipe::handlers> handlers_;
   const std::shared_ptr<const versions::mount_versions> versions_;
   const std::string mount_;
-  const holder_check is_holder_;
 };
 
 }  // namespace troupe::sdk::typed

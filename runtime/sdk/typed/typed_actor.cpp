@@ -65,7 +65,7 @@ void run_all(handler_kind kind, std::string_view name, const txn::actions& actio
 
 typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
                          const blob& schema, const blob& console_page,
-                         std::shared_ptr<const recipe::handlers> defined, holder_check is_holder)
+                         std::shared_ptr<const recipe::handlers> defined)
     : recipe_actor(config, home, context, schema, console_page), handlers_(std::move(defined)),
       versions_(std::make_shared<const versions::mount_versions>(context, handlers_->upgrades)),
       tree_(context.wire<role::tree::actor>("tree")),
@@ -89,8 +89,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   for (std::size_t i = 0; i < handlers_->methods.size(); ++i)
     serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
   if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
-      handlers_->deletion_observer || is_holder != nullptr)
-    guard(std::make_shared<mount_hooks>(handlers_, versions_, is_holder));
+      handlers_->deletion_observer || handlers_->token_check)
+    guard(std::make_shared<mount_hooks>(handlers_, versions_));
 }
 
 caf::behavior typed_actor::make_behavior() {

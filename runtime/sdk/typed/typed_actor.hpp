@@ -11,7 +11,6 @@
 
 #include <troupe/roles/findings.hpp>
 #include <troupe/sdk/ensemble_clock.hpp>
-#include <troupe/sdk/fencing.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/typed/call_runner.hpp"
@@ -29,7 +28,7 @@ class typed_actor final : public recipe_actor, public decider {
 public:
   typed_actor(caf::actor_config& config, reactor_unit& home, component_context& context,
               const blob& schema, const blob& console_page,
-              std::shared_ptr<const recipe::handlers> defined, holder_check is_holder);
+              std::shared_ptr<const recipe::handlers> defined);
 
   caf::behavior make_behavior() override;
   void on_exit() override;

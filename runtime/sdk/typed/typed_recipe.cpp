@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include <troupe/sdk/fencing.hpp>
 #include <troupe/sdk/findings.hpp>
 
 #include "runtime/sdk/typed/legacy_calls.hpp"
@@ -184,12 +183,6 @@ void read_findings(leader_context& context,
 }
 
 component_type recipe_type(recipe_description description, blob schema, blob console_page) {
-  return fencing_recipe_type(std::move(description), nullptr, std::move(schema),
-                             std::move(console_page));
-}
-
-component_type fencing_recipe_type(recipe_description description, holder_check is_holder,
-                                   blob schema, blob console_page) {
   component_type type;
   type.name = description.name;
   type.summary = description.summary;
@@ -223,9 +216,9 @@ component_type fencing_recipe_type(recipe_description description, holder_check 
   type.on_failure = failure_policy::dispensable;
   type.check = check_recipe_options;
   type.factory = [description = std::move(description), schema = std::move(schema),
-                  page = std::move(console_page), is_holder](component_context& context) {
-    return component_instance{spawn_pinned<typed::typed_actor>(
-        context.unit, context, schema, page, handlers_of(description, context), is_holder)};
+                  page = std::move(console_page)](component_context& context) {
+    return component_instance{spawn_pinned<typed::typed_actor>(context.unit, context, schema, page,
+                                                               handlers_of(description, context))};
   };
   return type;
 }

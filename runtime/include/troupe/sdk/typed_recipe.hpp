@@ -204,6 +204,12 @@ public:
     handlers_.descendant_guard = std::move(handler);
   }
 
+  /// Lets a transaction's `guard` accept the recipe's fencing tokens. `check` may only read, and
+  /// `path` need not be a znode. After false, the guard compares the token with the path's czxid.
+  void check_tokens(std::function<bool(txn&, std::string_view path, std::uint64_t token)> check) {
+    handlers_.token_check = std::move(check);
+  }
+
   /// Shows a znode below the mount to `observer` just before a client deletes it, such as to note
   /// its ACL. The observer only reads, and the deletion may still fail.
   void before_deletion(std::function<void(txn&, const znode&)> observer) {
@@ -253,6 +259,7 @@ public:
     std::function<std::optional<std::string>(txn&, const std::string&)> child_guard;
     std::function<std::optional<std::string>(txn&, const znode&)> descendant_guard;
     std::function<void(txn&, const znode&)> deletion_observer;
+    std::function<bool(txn&, std::string_view, std::uint64_t)> token_check;
     std::function<void(status_facts&)> status;
     std::vector<std::function<std::unique_ptr<leader_task>(leader_context&)>> tasks;
     bool bulk = false;
