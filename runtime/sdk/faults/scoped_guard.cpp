@@ -27,6 +27,8 @@ public:
       : inner_(std::move(inner)), owner_(std::move(owner)), gate_(std::move(gate)),
         checks_senders_(checks_senders), has_restore_hook_(has_restore_hook),
         name_(inner_->name()) {
+    if (const auto* selective = dynamic_cast<const selective_guard*>(inner_.get()))
+      checks_writes_ = selective->checks_writes();
     try {
       elsewhere_ = inner_->elsewhere();
     } catch (const std::exception& error) {
@@ -39,6 +41,7 @@ public:
   [[nodiscard]] bool has_failed() const noexcept { return !failure_.empty(); }
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
+    if (!checks_writes_) return std::nullopt;
     if (has_failed()) {
       if (what.what == write::kind::remove) return std::nullopt;
       return failure_ + "; " + advice;
@@ -92,6 +95,7 @@ private:
   }
 
   const std::shared_ptr<const mount_guard> inner_;
+  bool checks_writes_ = true;
   const std::shared_ptr<const handler_owner> owner_;
   const std::shared_ptr<const quarantine::recipe_gate> gate_;
   const bool checks_senders_;  ///< Otherwise a message needs a grant on the whole mount.

@@ -12,6 +12,12 @@
 
 namespace troupe::sdk::faults {
 
+/// A guard that may exist only to check tokens. Its quarantine then stops no client's write.
+class selective_guard : public mount_guard {
+public:
+  [[nodiscard]] virtual bool checks_writes() const noexcept = 0;
+};
+
 /// Returns a guard that runs each function of `inner` in a `handler_scope`, unless the gate
 /// denies it. If `elsewhere` throws, the guard refuses creates and updates, as in a quarantine.
 std::shared_ptr<const mount_guard> with_scopes(std::shared_ptr<const mount_guard> inner,

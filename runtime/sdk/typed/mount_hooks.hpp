@@ -11,6 +11,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/leader/restore_runner.hpp"
 #include "runtime/sdk/versions/mount_versions.hpp"
 
@@ -52,11 +53,16 @@ private:
 };
 
 /// The tree finds a recipe's code by the guard of its mount.
-class mount_hooks final : public mount_guard {
+class mount_hooks final : public faults::selective_guard {
 public:
   mount_hooks(std::shared_ptr<const recipe::handlers> handlers,
               std::shared_ptr<const versions::mount_versions> rules)
       : handlers_(std::move(handlers)), versions_(std::move(rules)), mount_(versions_->mount()) {}
+
+  [[nodiscard]] bool checks_writes() const noexcept override {
+    return handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
+           handlers_->deletion_observer;
+  }
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;

@@ -88,9 +88,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   }
   for (std::size_t i = 0; i < handlers_->methods.size(); ++i)
     serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
-  if (handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
-      handlers_->deletion_observer || handlers_->token_check)
-    guard(std::make_shared<mount_hooks>(handlers_, versions_));
+  auto hooks = std::make_shared<mount_hooks>(handlers_, versions_);
+  if (hooks->checks_writes() || handlers_->token_check) guard(std::move(hooks));
 }
 
 caf::behavior typed_actor::make_behavior() {
