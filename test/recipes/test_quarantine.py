@@ -272,5 +272,23 @@ components:
         wait_until(lambda: not list(server.data_dir.glob("handler_fault.*")), "the notices' end")
 
 
+class TokenCheck(unittest.TestCase):
+
+    def test_a_quarantined_group_recipe_still_lets_clients_create_members(self):
+        ensemble = Ensemble("ensemble-3.yaml", [f"native.super_digest={SUPER_DIGEST}"])
+        self.addCleanup(ensemble.remove)
+        leader = ensemble.start_all()
+        api = Api(ensemble.members[leader].http_port)
+        wait_until(api.serves, "the API")
+        api.call("groups", "configure", group="g", partitions=1).ok()
+        sample = json.loads((servers.ROOT / "test/frozen/quarantine.json").read_text())
+        for fault in sample["faults"]:
+            fault.update(plugin="group", mount="/troupe/groups", kind="message", name="a message",
+                         version=ensemble.http(leader).json("/status")["plugins"]["group"])
+        api.as_user(SUPER).put(STORE, json.dumps(sample).encode()).ok()
+        wait_until(lambda: api.call("groups", "list").outcome == QUARANTINED, "the quarantine")
+        api.put("/tree/troupe/groups/g/member", b"").ok()
+
+
 if __name__ == "__main__":
     main()
