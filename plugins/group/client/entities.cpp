@@ -39,8 +39,10 @@ using routing::failure;
 using routing::request_id;
 
 constexpr milliseconds tick_period{100};
-constexpr milliseconds join_patience{15'000};
+constexpr milliseconds join_patience{2'000};
 constexpr std::uint32_t max_partitions = 4096;
+constexpr std::string_view not_joined =
+    "this member has not joined the group; check that it reaches the servers";
 
 struct failure_text {
   std::string_view code, cause, remedy;
@@ -150,9 +152,9 @@ private:
            if (!outcome) return rejoin_or_fail(outcome.error());
            if (is_stopping()) return;
            if (!outcome->joined) {
-             warn({troupe::client::fault::node_exists, "node_exists",
-                   "another session has the address " + setup_.address +
-                       "; wait until it expires, or give each process its own address"});
+             join_obstacle_ = "another session has the address " + setup_.address +
+                              "; wait until it expires, or give each process its own address";
+             warn({troupe::client::fault::node_exists, "node_exists", join_obstacle_});
              return on_session();
            }
            if (outcome->guard_prefix.empty())
@@ -221,6 +223,7 @@ private:
 
   void on_session_end() override {
     incarnation_ = 0;
+    join_obstacle_ = not_joined;
     releases_.clear();
     core().on_membership_lost();
     if (is_leaving_) finish();
@@ -302,7 +305,9 @@ private:
 
   void reject(request_id id, failure reason, const std::string& detail) override {
     auto& pending = pending_.at(id);
-    refuse(pending.promise, error_for(pending, reason, detail));
+    auto cause = detail;
+    if (reason == failure::no_owner && incarnation_ == 0) cause = join_obstacle_;
+    refuse(pending.promise, error_for(pending, reason, cause));
     pending_.erase(id);
   }
 
@@ -392,7 +397,8 @@ private:
   std::unordered_map<request_id, pending_request> pending_;
   request_id last_id_ = 0;
   std::map<routing::member_id, caf::actor> peers_;
-  std::uint64_t incarnation_ = 0;  ///< Zero unless the current session has joined.
+  std::uint64_t incarnation_ = 0;          ///< Zero unless the current session has joined.
+  std::string join_obstacle_{not_joined};  ///< Explains an `incarnation_` of zero.
   std::string guard_prefix_;
   std::vector<groups::grant> releases_;  ///< Unless it is empty, a call has its first grants.
   std::optional<call_error> fatal_;      ///< Why the group has refused this member for good.

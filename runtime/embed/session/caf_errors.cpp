@@ -18,7 +18,9 @@ caf::error to_caf_error(const call_error& error) {
 
 call_error to_call_error(const caf::error& error) {
   if (error == caf::sec::request_receiver_down)
-    return actor_api::session_lost_error("the session's actor has ended; spawn a new session");
+    return actor_api::session_lost_error(
+        "the session's actor has ended, or the pattern that got the request; see its exit reason "
+        "or the log, and spawn a new one");
   if (error == caf::sec::request_timeout) {
     return to_call_error({.what = client::fault::no_answer,
                           .text = "the request's CAF timeout has passed; the call continues and "

@@ -180,3 +180,13 @@ TEST_CASE("entities: another number of partitions ends the member", "[embed]") {
 }
 
 }  // namespace troupe::test
+
+TEST_CASE("entities: a request says that its member's address is taken", "[embed]") {
+  entity_world world;
+  CHECK(world.ask(world.add_member("ann"), "eve") == "ann");
+  world.options.request_timeout = milliseconds{200};
+  const auto twin = world.add_member("ann");
+  world.call_until(groups::list{}, [&](const auto&) {
+    return world.ask(twin, "eve").find("another session has the address") != std::string::npos;
+  });
+}
