@@ -1,5 +1,7 @@
 #include "commands/lock_list.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <map>
 #include <ostream>
@@ -72,9 +74,10 @@ void report_free_lock(workplace& at, const std::string& mount, const std::string
   recipe_client client{at, mount};
   auto names = listed_names(client, "list", "locks", "path", {{"path", mount}});
   std::ranges::transform(names, names.begin(), name_in_mount);
+  const auto hint = name_hint(name_in_mount(path), names);
+  if (hint.empty() && ::isatty(STDERR_FILENO) == 0) return;  // A script may poll a free lock.
   at.err << "troupe: the lock " << harmless(path)
-         << " has no holder or waiter; `troupe locks` lists the locks in use"
-         << name_hint(name_in_mount(path), names) << '\n';
+         << " has no holder or waiter; `troupe locks` lists the locks in use" << hint << '\n';
 }
 
 int list_locks(workplace& at, const std::string& name, const std::string& mount) try {
