@@ -148,7 +148,7 @@ class Recipes(ApiCase):
         report = {**{key: task[key] for key in ("name", "attempt", "fence")},
                   "state": "succeeded", "output": "HELLO"}
         self.assertEqual(worker.call("tasks", "report", worker="w1", reports=[report]).json,
-                         {"replies": ["accepted"]})
+                         {"replies": ["accepted"], "next": []})
         done = self.api.call("tasks", "describe_task", job="greet", run=run, task="say")
         self.assertEqual(done.ok().json["result"], "HELLO")
 

@@ -22,7 +22,7 @@ def check_decision_layers(files: list[SourceFile]) -> Iterator[tuple[SourceFile,
         if layer not in LAYERS:
             yield file, 1, f"{layer} is not a layer; add it to LAYERS in decision_layers.py"
             continue
-        for line, name in file.includes():
+        for line, name in file.includes():  # type: ignore[no-untyped-call]
             other = PurePosixPath(name).with_suffix("")
             if other.parts[0] != "decisions" or other == module:
                 continue

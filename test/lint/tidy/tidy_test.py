@@ -13,6 +13,7 @@ INTERNAL = '#include "runtime/internal/numbers.hpp"\n'
 
 # (rule, path, content): exactly this one rule must object, once.
 VIOLATIONS = [
+    ("decision-layers", "plugins/scheduler/decisions/runs/a.cpp", '#include "decisions/a.hpp"\n'),
     ("layering", "runtime/base/a.cpp", "#include <troupe/sdk/log.hpp>\n"),
     ("layering", "runtime/include/troupe/base/a.hpp", ONCE + "#include <caf/actor.hpp>\n"),
     ("layering", "runtime/base/a.cpp", '#include "runtime/config/located.hpp"\n'),
