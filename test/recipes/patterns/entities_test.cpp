@@ -179,8 +179,6 @@ TEST_CASE("entities: another number of partitions ends the member", "[embed]") {
   CHECK_THROWS_AS(world.add_member("cy"), std::invalid_argument);
 }
 
-}  // namespace troupe::test
-
 TEST_CASE("entities: a request says that its member's address is taken", "[embed]") {
   entity_world world;
   CHECK(world.ask(world.add_member("ann"), "eve") == "ann");
@@ -190,3 +188,5 @@ TEST_CASE("entities: a request says that its member's address is taken", "[embed
     return world.ask(twin, "eve").find("another session has the address") != std::string::npos;
   });
 }
+
+}  // namespace troupe::test
