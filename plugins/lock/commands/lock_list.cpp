@@ -66,7 +66,8 @@ json_value row_of(const json_value& status) {
 
 }  // namespace
 
-void report_free_lock(workplace& at, const std::string& mount, const std::string& path) {
+void report_free_lock(workplace& at, const std::string& mount, const std::string& path,
+                      bool may_be_polled) {
   // The common prefix would make any two paths look alike.
   const auto name_in_mount = [&](const std::string& full) {
     return full.substr(std::min(full.size(), mount.size() + 1));
@@ -75,7 +76,7 @@ void report_free_lock(workplace& at, const std::string& mount, const std::string
   auto names = listed_names(client, "list", "locks", "path", {{"path", mount}});
   std::ranges::transform(names, names.begin(), name_in_mount);
   const auto hint = name_hint(name_in_mount(path), names);
-  if (hint.empty() && ::isatty(STDERR_FILENO) == 0) return;  // A script may poll a free lock.
+  if (may_be_polled && hint.empty() && ::isatty(STDERR_FILENO) == 0) return;
   at.err << "troupe: the lock " << harmless(path)
          << " has no holder or waiter; `troupe locks` lists the locks in use" << hint << '\n';
 }

@@ -13,6 +13,8 @@ namespace troupe::cli {
 int list_locks(workplace& at, const std::string& name, const std::string& mount);
 
 /// A mistyped name looks like a free lock, so this notice names the nearest lock in use.
-void report_free_lock(workplace& at, const std::string& mount, const std::string& path);
+/// If `may_be_polled`, a script gets it only if there is such a lock.
+void report_free_lock(workplace& at, const std::string& mount, const std::string& path,
+                      bool may_be_polled = false);
 
 }  // namespace troupe::cli

@@ -83,7 +83,8 @@ int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
   }
   at.show.lines("claims", {"state", "kind", "since", "token", "session", "client", "data", "node"},
                 all);
-  if (all.empty()) report_free_lock(at, door.mount(), wish.path);
+  const bool is_verb = wish.path.ends_with("/list") || wish.path.ends_with("/ls");
+  if (all.empty()) report_free_lock(at, door.mount(), wish.path, !is_verb);
   return exit_ok;
 }
 
