@@ -67,7 +67,7 @@ int refused(workplace& at, const std::string& path, const call_error& error) {
   return print_refusal(at, path, "failed", failure_text(error));
 }
 
-int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
+int print_claims(const lock_wish& wish, lock_calls& door, workplace& at, bool may_be_polled) {
   const auto got = door.call(locks::claims{wish.path});
   if (!got) return refused(at, wish.path, got.error());
   std::vector<std::vector<std::string>> all;
@@ -83,9 +83,12 @@ int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
   }
   at.show.lines("claims", {"state", "kind", "since", "token", "session", "client", "data", "node"},
                 all);
-  const bool is_verb = wish.path.ends_with("/list") || wish.path.ends_with("/ls");
-  if (all.empty()) report_free_lock(at, door.mount(), wish.path, !is_verb);
+  if (all.empty()) report_free_lock(at, door.mount(), wish.path, may_be_polled);
   return exit_ok;
+}
+
+int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
+  return print_claims(wish, door, at, false);
 }
 
 int revoke(const lock_wish& wish, lock_calls& door, workplace& at) {
@@ -150,7 +153,8 @@ int lock(const lock_wish& wish, lock_calls& door, workplace& at) {
     at.err << "troupe: warning: --force has no effect without --revoke TOKEN; `troupe lock "
            << harmless(wish.path) << "` shows the holder's token\n";
   if (!wish.command.empty()) return hold(wish, door, at);
-  const int code = show_claims(wish, door, at);
+  const bool is_verb = wish.path.ends_with("/list") || wish.path.ends_with("/ls");
+  const int code = print_claims(wish, door, at, !is_verb);
   if (code == exit_ok && ::isatty(STDERR_FILENO) != 0)
     at.err << "troupe: no lock was acquired; to hold it while a command runs, add `-- COMMAND`\n";
   return code;
