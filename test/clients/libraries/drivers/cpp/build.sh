@@ -3,7 +3,7 @@
 set -eu
 program=$1/build/release/bin/cpp_driver
 if [ ! -x "$program" ]; then
-  echo "$program is missing; ./dev check long and ./dev check history build it"
+  echo "$program is missing; run: ./dev build cpp_driver"
   exit 1
 fi
 ln -s "$program" run
