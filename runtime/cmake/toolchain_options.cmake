@@ -31,6 +31,12 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -fno-omit-frame-pointer")
 endif()
 
+# Members on different processors must compute the same results. Unlike x86-64, the others have an
+# unsigned char, and fuse a multiplication and an addition, which rounds differently.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
+
 # Not -Wnon-virtual-dtor and -Woverloaded-virtual: every implementation of a KJ or Cap'n Proto
 # interface trips over them. (-Wall has -Wdelete-non-virtual-dtor, which finds the real mistake.)
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wcast-qual -Wvla -Wformat=2
@@ -128,7 +134,9 @@ endif()
 
 find_program(TROUPE_MOLD mold)
 find_program(TROUPE_LLD ld.lld)
-if(TROUPE_MOLD)
+if(CMAKE_CROSSCOMPILING)
+  # The toolchain file chooses the linker.
+elseif(TROUPE_MOLD)
   add_link_options(-fuse-ld=mold)
 elseif(TROUPE_LLD)
   add_link_options(-fuse-ld=lld)
