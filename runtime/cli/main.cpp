@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "runtime/cli/commands.hpp"
+#include "runtime/cli/cxx_library.hpp"
 #include "runtime/cli/prompt.hpp"
 #include "runtime/cli/reload_signal.hpp"
 #include "runtime/embed/builtins.hpp"
@@ -36,6 +37,7 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view{argv[1]} == "run") troupe::cli::block_nonfatal_signals();
   reserve_standard_descriptors();
   try {
+    troupe::cli::use_newest_cxx_library(argv);
     troupe::sdk::catalog types;
     troupe::register_builtin_types(types);
     const auto variables =
