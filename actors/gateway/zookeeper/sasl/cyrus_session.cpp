@@ -20,10 +20,12 @@ constexpr const char* sasl_server_name = "zk-sasl-md5";
 constexpr const char* password_plugin_name = "troupe";
 
 constexpr const char* missing_sasl_library =
-    "cannot load libsasl2.so.2; install libsasl2-2 and libsasl2-modules";
+    "cannot load libsasl2.so.2 or libsasl2.so.3; install libsasl2-2 and libsasl2-modules "
+    "(Red Hat: cyrus-sasl-lib and cyrus-sasl-md5)";
 
 const optional_library& sasl_library() {
-  static const optional_library library{"libsasl2.so.2"};
+  // Debian keeps the old soname for the interface that Cyrus and Red Hat number 3.
+  static const optional_library library{"libsasl2.so.2", "libsasl2.so.3"};
   return library;
 }
 #define TROUPE_SASL(name) sasl_library().function<decltype(name)>(#name)
@@ -226,8 +228,9 @@ std::optional<failure> cyrus_session::check_installed(sasl_mechanism mechanism) 
   if (!sasl_library().is_installed()) return failure{missing_sasl_library};
   state probe{sasl_users{}};
   if (const int status = probe.open(); status != SASL_OK)
-    return failure{"cannot start Cyrus SASL: " +
-                   probe.describe(status, "; check the installation of libsasl2-2")};
+    return failure{
+        "cannot start Cyrus SASL: " +
+        probe.describe(status, "; check the installation of libsasl2-2 (Red Hat: cyrus-sasl-lib)")};
   const char* names = nullptr;
   const std::string name = name_of(mechanism);
   if (TROUPE_SASL(sasl_listmech)(probe.connection, nullptr, " ", " ", " ", &names, nullptr,
@@ -235,7 +238,8 @@ std::optional<failure> cyrus_session::check_installed(sasl_mechanism mechanism) 
       std::strstr(names, (" " + name + " ").c_str()))
     return std::nullopt;
   return failure{"Cyrus SASL lacks the mechanism " + name + "; install libsasl2-modules" +
-                 (mechanism == sasl_mechanism::gssapi ? "-gssapi-mit" : "")};
+                 (mechanism == sasl_mechanism::gssapi ? "-gssapi-mit (Red Hat: cyrus-sasl-gssapi)"
+                                                      : " (Red Hat: cyrus-sasl-md5)")};
 }
 
 #undef TROUPE_SASL

@@ -116,7 +116,8 @@ private:
 
 result<kerberos_acceptor> open_keytab(const std::string& keytab, const std::string& principal) {
   if (!gssapi_library().is_installed())
-    return failure{"cannot load libgssapi_krb5.so.2; install libsasl2-modules-gssapi-mit"};
+    return failure{"cannot load libgssapi_krb5.so.2; install libsasl2-modules-gssapi-mit "
+                   "(Red Hat: cyrus-sasl-gssapi)"};
   return keytab_reader{}.read(keytab, principal);
 }
 

@@ -3,13 +3,21 @@
 
 #include <dlfcn.h>
 
+#include <initializer_list>
+
 #include <troupe/base/check.hpp>
 
 namespace troupe::zk {
 
 class optional_library {
 public:
-  explicit optional_library(const char* file) : handle_(dlopen(file, RTLD_NOW | RTLD_LOCAL)) {}
+  /// Loads the first of `files` that is installed.
+  explicit optional_library(std::initializer_list<const char*> files) {
+    for (const char* file : files) {
+      handle_ = dlopen(file, RTLD_NOW | RTLD_LOCAL);
+      if (handle_ != nullptr) break;
+    }
+  }
 
   [[nodiscard]] bool is_installed() const { return handle_ != nullptr; }
 
@@ -22,7 +30,7 @@ public:
   }
 
 private:
-  void* handle_;  ///< Stays open until the process ends.
+  void* handle_ = nullptr;  ///< Stays open until the process ends.
 };
 
 }  // namespace troupe::zk
