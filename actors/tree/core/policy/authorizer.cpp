@@ -106,6 +106,9 @@ access_policy& authorizer::edit() {
   ++generation_;
   findings_->seen.clear();
   if (policy_.use_count() > 1) policy_ = std::make_shared<access_policy>(*policy_);
+  // `use_count` is a relaxed load, so it does not order a gateway's last read before this edit.
+  // Dropping a reference does. It acts as an acquire fence that ThreadSanitizer also understands.
+  std::shared_ptr<access_policy>{policy_}.reset();
   return *policy_;
 }
 
