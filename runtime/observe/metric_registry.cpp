@@ -62,10 +62,20 @@ embed::metric_series series_of(const sdk::metric_labels& labels, const instrumen
   throw std::logic_error("metric " + name + ": " + what + "; correct the component's code");
 }
 
+/// Newer versions of prometheus-cpp also take the metric's type. A gauge reserves no label, so all
+/// versions accept the same names.
+template <class Name>
+bool is_label_name(const Name& name) {
+  if constexpr (requires { prometheus::CheckLabelName(name); })
+    return prometheus::CheckLabelName(name);
+  else
+    return prometheus::CheckLabelName(name, prometheus::MetricType::Gauge);
+}
+
 void check_names(const std::string& name, const sdk::metric_labels& labels) {
   if (!prometheus::CheckMetricName(name)) mistake(name, "the name is not a valid metric name");
   for (auto one = labels.begin(); one != labels.end(); ++one) {
-    if (!prometheus::CheckLabelName(one->first)) mistake(name, "invalid label name: " + one->first);
+    if (!is_label_name(one->first)) mistake(name, "invalid label name: " + one->first);
     if (std::any_of(labels.begin(), one, [&](const auto& b) { return b.first == one->first; }))
       mistake(name, "the label " + one->first + " is given twice");
   }
