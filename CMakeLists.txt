@@ -8,6 +8,9 @@ endif()
 project(troupe VERSION 0.6.0 LANGUAGES CXX
         DESCRIPTION "A coordination service composed from actors")
 
+set(TROUPE_RECIPES all CACHE STRING "The recipes to build: all, none, or a list such as lock,queue")
+option(TROUPE_BUILD_PROGRAM "Build the troupe program and its commands" ON)
+option(TROUPE_CLIENT_ONLY "Build only the C++ client, with the calls of TROUPE_RECIPES" OFF)
 option(TROUPE_TESTS "Build the tests (needs the test packages of ./dev setup)" OFF)
 option(TROUPE_FUZZ "Build the fuzz targets (clang only; use the preset fuzz)" OFF)
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
@@ -19,9 +22,10 @@ set(TROUPE_TEST_OBJECTS "" CACHE PATH "A finished build whose compiled tests thi
 
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/runtime/cmake")
 include(GNUInstallDirs)
+include(parts)
 include(toolchain_options)
-include(dependencies)
 include(TroupePlugin)
+include(dependencies)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 set(CMAKE_LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
@@ -31,6 +35,7 @@ set(TROUPE_PLUGIN_TESTS "${TROUPE_TESTS}")
 # Links to the schemas of the core and of the plugins, in their installed layout.
 set(TROUPE_SCHEMA_DIR "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/schemas")
 set(TROUPE_GENERATED_SCHEMA_DIR "${CMAKE_CURRENT_BINARY_DIR}/schemas")
+troupe_deployment_folder(TROUPE_DEPLOYMENT_DIR)
 file(MAKE_DIRECTORY "${TROUPE_PLUGIN_DIR}" "${TROUPE_SCHEMA_DIR}")
 if(TROUPE_TESTS OR TROUPE_FUZZ)
   enable_testing()
@@ -67,7 +72,7 @@ if(TROUPE_UNITY)
   include(unity)
   troupe_unity_build(${compiled_targets})
 endif()
-if(TROUPE_PCH)
+if(TROUPE_PCH AND TROUPE_WITH_SERVER) # The header includes CAF.
   include(pch)
   troupe_precompile_headers(${compiled_targets})
 endif()
@@ -76,10 +81,12 @@ if(TROUPE_TESTS)
   troupe_share_test_objects(${compiled_targets})
 endif()
 
-install(DIRECTORY configs/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs"
-        FILES_MATCHING PATTERN "*.yaml")
-install(DIRECTORY configs/kubernetes configs/monitoring USE_SOURCE_PERMISSIONS
-        DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" PATTERN "*.yaml" EXCLUDE)
-if(PROJECT_IS_TOP_LEVEL)
+if(TROUPE_WITH_SERVER)
+  install(DIRECTORY "${TROUPE_DEPLOYMENT_DIR}/"
+          DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" FILES_MATCHING PATTERN "*.yaml")
+  install(DIRECTORY configs/kubernetes configs/monitoring USE_SOURCE_PERMISSIONS
+          DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" PATTERN "*.yaml" EXCLUDE)
+endif()
+if(PROJECT_IS_TOP_LEVEL AND TROUPE_WITH_PROGRAM)
   include(runtime/packaging/package.cmake)
 endif()

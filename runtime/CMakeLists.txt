@@ -8,6 +8,68 @@ function(sources_below variable)
   set(${variable} ${sources} PARENT_SCOPE)
 endfunction()
 
+# libtroupe-client.so: native sessions. It links no server code.
+sources_below(sources base client)
+add_library(troupe_client SHARED ${sources})
+troupe_public_library(troupe_client client)
+target_include_directories(
+  troupe_client
+  PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"
+         "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>"
+  PRIVATE "${PROJECT_SOURCE_DIR}")
+target_include_directories(troupe_client SYSTEM
+                           PUBLIC "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
+target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
+                      PRIVATE troupe_client_schemas OpenSSL::SSL OpenSSL::Crypto
+                              nlohmann_json::nlohmann_json)
+
+# The generator of request structs, which troupe_add_structs runs. It links none of Troupe's libraries.
+sources_below(sources generator)
+add_executable(troupe_struct_generator ${sources})
+add_executable(Troupe::struct_generator ALIAS troupe_struct_generator)
+target_include_directories(troupe_struct_generator PRIVATE "${PROJECT_SOURCE_DIR}")
+target_link_libraries(troupe_struct_generator PRIVATE PkgConfig::CAPNP)
+target_compile_options(troupe_struct_generator PRIVATE ${TROUPE_UNOPTIMISED})
+set_target_properties(
+  troupe_struct_generator
+  PROPERTIES OUTPUT_NAME troupe-structs
+             EXPORT_NAME struct_generator
+             RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib/troupe")
+add_dependencies(installed_files troupe_struct_generator)
+install(TARGETS troupe_struct_generator EXPORT TroupeTargets
+        RUNTIME DESTINATION "${CMAKE_INSTALL_LIBDIR}/troupe" COMPONENT development)
+
+install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development
+        FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h" PATTERN "*.d.ts")
+install(FILES "${PROJECT_BINARY_DIR}/include/troupe/version.hpp"
+        DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe" COMPONENT development)
+
+# find_package(Troupe)
+include(CMakePackageConfigHelpers)
+set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/Troupe")
+set(TROUPE_INSTALLED_SCHEMAS "${CMAKE_INSTALL_DATADIR}/troupe/schemas")
+set(TROUPE_INSTALLED_PROGRAM "${CMAKE_INSTALL_BINDIR}/troupe")
+configure_package_config_file(
+  cmake/TroupeConfig.cmake.in "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
+  INSTALL_DESTINATION "${package_folder}"
+  PATH_VARS TROUPE_INSTALLED_SCHEMAS TROUPE_INSTALLED_PROGRAM)
+write_basic_package_version_file("${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
+                                 COMPATIBILITY SameMajorVersion)
+install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
+        COMPONENT development)
+install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
+              cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
+              cmake/embed_files.cmake cmake/TroupeStructs.cmake cmake/linked_plugin.cpp.in
+              cmake/capnp_prelude.cmake cmake/capnp_prelude.hpp cmake/TroupeRequire.cmake
+              "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
+              "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
+        DESTINATION "${package_folder}" COMPONENT development)
+install(DIRECTORY cmake/catch2_v3 DESTINATION "${package_folder}" COMPONENT development)
+
+if(NOT TROUPE_WITH_SERVER)
+  return()
+endif()
+
 # What plugins and the program must have in common: the public headers that cross the border.
 set(sdk_folders adapter base client commands config roles sdk)
 list(TRANSFORM sdk_folders PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/include/troupe/")
@@ -25,36 +87,8 @@ add_custom_command(
   DEPENDS ${sdk_headers} "${sdk_abi_script}"
   COMMENT "Hashing the public headers"
   VERBATIM)
-
-# libtroupe-client.so: native sessions. It links no server code.
-sources_below(sources base client)
-add_library(troupe_client SHARED ${sources})
-troupe_public_library(troupe_client client)
-target_include_directories(
-  troupe_client
-  PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"
-         "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>"
-  PRIVATE "${PROJECT_SOURCE_DIR}")
-target_include_directories(troupe_client SYSTEM
-                           PUBLIC "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
-target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
-                      PRIVATE troupe_client_schemas OpenSSL::SSL OpenSSL::Crypto)
-
-# The generator of request structs, which troupe_add_structs runs. It links none of Troupe's libraries.
-sources_below(sources generator)
-add_executable(troupe_struct_generator ${sources})
-add_executable(Troupe::struct_generator ALIAS troupe_struct_generator)
-target_include_directories(troupe_struct_generator PRIVATE "${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_struct_generator PRIVATE PkgConfig::CAPNP)
-target_compile_options(troupe_struct_generator PRIVATE ${TROUPE_UNOPTIMISED})
-set_target_properties(
-  troupe_struct_generator
-  PROPERTIES OUTPUT_NAME troupe-structs
-             EXPORT_NAME struct_generator
-             RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib/troupe")
-add_dependencies(installed_files troupe_struct_generator)
-install(TARGETS troupe_struct_generator EXPORT TroupeTargets
-        RUNTIME DESTINATION "${CMAKE_INSTALL_LIBDIR}/troupe" COMPONENT development)
+install(FILES "${sdk_abi_header}" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe"
+        COMPONENT development)
 
 # libtroupe.so: the server and the SDK. ../actors adds the built-in components.
 sources_below(sources adapter embed observe reactor sdk)
@@ -81,6 +115,18 @@ target_link_libraries(troupe_startup PRIVATE troupe_client troupe_dependencies)
 target_compile_options(troupe_startup PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 target_link_libraries(troupe PRIVATE troupe_startup)
 
+# libtroupe-testing.so: the simulator.
+sources_below(sources testing)
+set(sim_restore_source "${CMAKE_CURRENT_SOURCE_DIR}/offline/sim_restore.cpp")
+add_library(troupe_testing SHARED ${sources} ${sim_restore_source})
+troupe_public_library(troupe_testing testing DEVELOPMENT)
+target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
+target_link_libraries(troupe_testing PUBLIC troupe PRIVATE nlohmann_json::nlohmann_json)
+
+if(NOT TROUPE_WITH_PROGRAM)
+  return()
+endif()
+
 # libtroupe-commands.so: what the commands of the program and of plugins share.
 sources_below(sources commands)
 add_library(troupe_commands SHARED ${sources})
@@ -92,14 +138,6 @@ target_include_directories(troupe_commands SYSTEM
                            PRIVATE "$<TARGET_PROPERTY:CAF::core,INTERFACE_INCLUDE_DIRECTORIES>")
 target_link_libraries(troupe_commands PUBLIC troupe_client PRIVATE nlohmann_json::nlohmann_json)
 target_compile_options(troupe_commands PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
-
-# libtroupe-testing.so: the simulator.
-sources_below(sources testing)
-set(sim_restore_source "${CMAKE_CURRENT_SOURCE_DIR}/offline/sim_restore.cpp")
-add_library(troupe_testing SHARED ${sources} ${sim_restore_source})
-troupe_public_library(troupe_testing testing DEVELOPMENT)
-target_include_directories(troupe_testing PRIVATE "${PROJECT_SOURCE_DIR}")
-target_link_libraries(troupe_testing PUBLIC troupe PRIVATE nlohmann_json::nlohmann_json)
 
 # The plugins' declarations. troupe_add_plugin sets the properties that the template reads.
 set(defaults_source "${CMAKE_CURRENT_BINARY_DIR}/generated/plugin_defaults.c++")
@@ -136,7 +174,8 @@ endforeach()
 configure_file(cli/help/help_files.cpp.in "${help_source}" @ONLY)
 # `troupe init` writes these files for each member.
 set(member_source "${CMAKE_CURRENT_BINARY_DIR}/generated/member_files.c++")
-foreach(path cli/security/member.yaml cli/security/install.sh packaging/troupe.service)
+troupe_read_deployment(cli/security/member.yaml member_file_member.yaml)
+foreach(path cli/security/install.sh packaging/troupe.service)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})
   get_filename_component(name ${path} NAME)
   file(READ ${path} member_file_${name})
@@ -145,7 +184,8 @@ configure_file(cli/security/member_files.cpp.in "${member_source}" @ONLY)
 add_library(troupe_cli STATIC ${sources} "${unit_source}" "${help_source}" "${member_source}")
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}")
 target_link_libraries(troupe_cli PUBLIC troupe troupe_commands PRIVATE CLI11::CLI11)
-target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB PkgConfig::SNAPPY)
+target_link_libraries(troupe_cli PRIVATE ZLIB::ZLIB "${SNAPPY_LIBRARY}")
+target_include_directories(troupe_cli SYSTEM PRIVATE "${SNAPPY_INCLUDE_DIR}")
 target_link_libraries(troupe_cli PRIVATE troupe_zoo_cfg troupe_plugin_defaults)
 target_compile_options(troupe_cli PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 # CLI11 is most of the time that a command takes to start, so this source is always optimised.
@@ -159,45 +199,17 @@ set_source_files_properties(
 file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe")
 file(CREATE_LINK "${CMAKE_CURRENT_SOURCE_DIR}/cli/skeleton"
      "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/skeleton" SYMBOLIC)
-file(CREATE_LINK "${PROJECT_SOURCE_DIR}/configs"
+file(CREATE_LINK "${TROUPE_DEPLOYMENT_DIR}"
      "${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_DATADIR}/troupe/configs" SYMBOLIC)
 install(DIRECTORY cli/skeleton DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe"
         COMPONENT development)
 
-install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development
-        FILES_MATCHING PATTERN "*.hpp" PATTERN "*.h" PATTERN "*.d.ts")
-install(FILES "${PROJECT_BINARY_DIR}/include/troupe/version.hpp" "${sdk_abi_header}"
-        DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe" COMPONENT development)
-
-# find_package(Troupe)
-include(CMakePackageConfigHelpers)
-set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/Troupe")
-set(TROUPE_INSTALLED_SCHEMAS "${CMAKE_INSTALL_DATADIR}/troupe/schemas")
-set(TROUPE_INSTALLED_PROGRAM "${CMAKE_INSTALL_BINDIR}/troupe")
-configure_package_config_file(
-  cmake/TroupeConfig.cmake.in "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
-  INSTALL_DESTINATION "${package_folder}"
-  PATH_VARS TROUPE_INSTALLED_SCHEMAS TROUPE_INSTALLED_PROGRAM)
-write_basic_package_version_file("${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
-                                 COMPATIBILITY SameMajorVersion)
-install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
-        COMPONENT development)
-install(FILES cmake/FindCAF.cmake cmake/TroupePlugin.cmake cmake/plugin_exports.map
-              cmake/command_exports.map cmake/TroupeTestCases.cmake cmake/embed_schemas.cmake
-              cmake/embed_files.cmake cmake/TroupeStructs.cmake cmake/linked_plugin.cpp.in
-              cmake/capnp_prelude.cmake cmake/capnp_prelude.hpp
-              "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
-              "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
-        DESTINATION "${package_folder}" COMPONENT development)
-install(DIRECTORY cmake/catch2_v3 DESTINATION "${package_folder}" COMPONENT development)
-
-pkg_check_modules(LIBEDIT REQUIRED IMPORTED_TARGET libedit)
 add_executable(troupe_program ${program_sources})
 target_link_libraries(troupe_program PRIVATE troupe_cli PkgConfig::LIBEDIT)
 target_compile_options(troupe_program PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 # Only the program links mimalloc. A sanitizer has an allocator of its own.
 if(NOT TROUPE_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
-  find_package(mimalloc REQUIRED)
+  _troupe_require_package(program mimalloc libmimalloc-dev)
   add_library(troupe_allocator OBJECT ${allocator_source})
   target_include_directories(troupe_allocator PRIVATE "${PROJECT_SOURCE_DIR}")
   target_compile_features(troupe_allocator PRIVATE cxx_std_20)

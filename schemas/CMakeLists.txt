@@ -32,7 +32,7 @@ file(CREATE_LINK "${CMAKE_CURRENT_BINARY_DIR}" "${PROJECT_BINARY_DIR}/include/tr
      SYMBOLIC)
 
 add_library(troupe_client_schemas OBJECT ${client_files})
-add_library(troupe_schemas OBJECT ${server_files})
+add_library(troupe_schemas OBJECT EXCLUDE_FROM_ALL ${server_files})
 add_dependencies(troupe_schemas troupe_client_schemas)
 foreach(target troupe_client_schemas troupe_schemas)
   target_compile_options(${target} PRIVATE -w)

@@ -6,11 +6,14 @@ if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
   find_package(nlohmann_json REQUIRED)
   enable_testing()
 endif()
-find_package(valijson REQUIRED)
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
-# Its -pthread defines a macro, for which GCC would reject the shared precompiled header.
-set_property(TARGET PkgConfig::RE2 PROPERTY INTERFACE_COMPILE_OPTIONS)
+if(TARGET Troupe::server)
+  _troupe_require_package(config valijson libvalijson-dev)
+  _troupe_require_module(config RE2 re2 libre2-dev)
+endif()
+if(TARGET PkgConfig::RE2)
+  # Its -pthread defines a macro, for which GCC would reject the shared precompiled header.
+  set_property(TARGET PkgConfig::RE2 PROPERTY INTERFACE_COMPILE_OPTIONS)
+endif()
 
 set(validator_sources core/decimal.cpp core/exact_json.cpp core/json_schema.cpp
                       core/old_validator.cpp core/schema_evaluator.cpp core/schema_pattern.cpp

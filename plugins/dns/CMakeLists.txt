@@ -11,12 +11,11 @@ endif()
 set(discovery_headers nlohmann_json::nlohmann_json)
 if(TARGET discovery_znodes)
   set(discovery_headers discovery_znodes)
-elseif(NOT PROJECT_IS_TOP_LEVEL AND NOT Troupe_FOUND)
-  return() # This tree has no discovery plugin, and so no services to serve.
 endif()
 
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
+if(TARGET Troupe::server)
+  _troupe_require_module(dns LDNS ldns libldns-dev)
+endif()
 
 troupe_add_plugin(
   dns

@@ -20,6 +20,6 @@ troupe_add_plugin(
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/group_test.cpp)
 
-if(TROUPE_PLUGIN_SHIPPED)
+if(TROUPE_PLUGIN_SHIPPED AND TARGET Troupe::server)
   add_subdirectory(client)
 endif()

@@ -23,7 +23,7 @@ troupe_add_plugin(
         test/activity_test.cpp test/foreign_clients_test.cpp test/fuzz/curator_frame_fuzz.cpp
         test/consumer_core_test.cpp test/lease_test.cpp test/queue_model_test.cpp)
 
-if(TROUPE_PLUGIN_SHIPPED)
+if(TROUPE_PLUGIN_SHIPPED AND TARGET Troupe::server)
   add_subdirectory(client)
 endif()
 

@@ -9,7 +9,6 @@ if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
   enable_testing()
 endif()
 
-find_path(LEMON_HEADERS lemon/network_simplex.h REQUIRED) # templates only: nothing to link
 if(NOT DEFINED TROUPE_PLUGIN_TESTS OR TROUPE_PLUGIN_TESTS)
   find_package(rapidcheck REQUIRED)
 endif()
@@ -34,7 +33,11 @@ troupe_add_plugin(
   COMMANDS ${commands}
   COMMAND_LIBRARIES yaml-cpp plugin_scheduler_structs
   TESTS ${tests})
-target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
+if(TARGET Troupe::server)
+  find_path(LEMON_HEADERS lemon/network_simplex.h) # templates only: nothing to link
+  _troupe_require(scheduler LEMON_HEADERS LEMON liblemon-dev)
+  target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
+endif()
 if(TROUPE_PLUGIN_SHIPPED)
   add_subdirectory(pool)
 endif()

@@ -18,7 +18,7 @@
 #
 # COMMANDS are sources that add commands to `troupe` and `troupe shell` (troupe/commands/plugin.hpp).
 # They become troupe_NAME_commands.so beside the plugin, linked with COMMAND_LIBRARIES, and may call
-# the code in SOURCES. Target: plugin_NAME_commands.
+# the code in SOURCES. Target: plugin_NAME_commands. A Troupe without the program ignores them.
 #
 # CONSOLE_PAGE is a TypeScript or JavaScript module with the page of the plugin's recipes in the web
 # console (troupe/console.d.ts). esbuild bundles it with its imports, and the library embeds it.
@@ -35,6 +35,7 @@
 # TROUPE_PLUGIN_INSTALL=OFF makes no rule that installs it beside the others; TROUPE_PLUGIN_PCH:
 # headers to precompile for each plugin, worth their time from some ten sources on.
 
+include("${CMAKE_CURRENT_LIST_DIR}/TroupeRequire.cmake")
 include("${CMAKE_CURRENT_LIST_DIR}/TroupeStructs.cmake")
 
 function(troupe_add_plugin name)
@@ -49,6 +50,31 @@ function(troupe_add_plugin name)
   if(NOT name MATCHES "^[a-z][a-z0-9_-]*$")
     message(FATAL_ERROR "troupe_add_plugin: \"${name}\" is not a plugin's name; "
                         "it is a lower-case letter and then a-z, 0-9, _ and -")
+  endif()
+
+  if(arg_SCHEMAS AND NOT TARGET plugin_${name}_structs)
+    set(options)
+    if(arg_STRUCTS_NAMESPACE)
+      list(APPEND options NAMESPACE "${arg_STRUCTS_NAMESPACE}")
+    endif()
+    if("${arg_DEFAULT_COMPONENT}" MATCHES "[{, ]mount: *[\"']?([^ ,}\"']+)")
+      list(APPEND options MOUNT "${CMAKE_MATCH_1}")
+    endif()
+    if("${arg_DEFAULT_COMPONENT}" MATCHES "^ *([^ :]+) *:.*[{, ]type: *[\"']?([^ ,}\"']+)")
+      list(APPEND options COMPONENT "${CMAKE_MATCH_1}" TYPE "${CMAKE_MATCH_2}")
+    endif()
+    troupe_add_structs(plugin_${name}_structs NAME ${name} ${options} SCHEMAS ${arg_SCHEMAS})
+    if(TROUPE_PLUGIN_SHIPPED)
+      _troupe_install_structs(plugin_${name}_structs ${name})
+    endif()
+  endif()
+  if(NOT TARGET Troupe::server)
+    if(NOT TROUPE_PLUGIN_SHIPPED)
+      message(WARNING "The plugin ${name} gets only its request structs, because Troupe was "
+                      "configured with TROUPE_CLIENT_ONLY. Turn that off to build the plugin, or "
+                      "call troupe_add_structs instead.")
+    endif()
+    return()
   endif()
 
   if(NOT TROUPE_PLUGIN_SDK)
@@ -69,22 +95,6 @@ function(troupe_add_plugin name)
   endif()
   _troupe_add_module(plugin_${name} libtroupe_${name} plugin_exports.map ${code})
   _troupe_embed_schemas(plugin_${name} ${arg_SCHEMAS})
-  if(arg_SCHEMAS AND NOT TARGET plugin_${name}_structs)
-    set(options)
-    if(arg_STRUCTS_NAMESPACE)
-      list(APPEND options NAMESPACE "${arg_STRUCTS_NAMESPACE}")
-    endif()
-    if("${arg_DEFAULT_COMPONENT}" MATCHES "[{, ]mount: *[\"']?([^ ,}\"']+)")
-      list(APPEND options MOUNT "${CMAKE_MATCH_1}")
-    endif()
-    if("${arg_DEFAULT_COMPONENT}" MATCHES "^ *([^ :]+) *:.*[{, ]type: *[\"']?([^ ,}\"']+)")
-      list(APPEND options COMPONENT "${CMAKE_MATCH_1}" TYPE "${CMAKE_MATCH_2}")
-    endif()
-    troupe_add_structs(plugin_${name}_structs NAME ${name} ${options} SCHEMAS ${arg_SCHEMAS})
-    if(TROUPE_PLUGIN_SHIPPED)
-      _troupe_install_structs(plugin_${name}_structs ${name})
-    endif()
-  endif()
   set(page "")
   if(arg_CONSOLE_PAGE)
     set(page "${CMAKE_CURRENT_BINARY_DIR}/generated/${name}_page.js")
@@ -93,7 +103,7 @@ function(troupe_add_plugin name)
   endif()
   _troupe_add_static(${name} "${arg_SCHEMAS}" "${page}")
 
-  if(arg_COMMANDS)
+  if(arg_COMMANDS AND TARGET Troupe::commands)
     set(commands plugin_${name}_commands)
     _troupe_add_objects(${name} ${commands}_code ${arg_COMMANDS})
     target_link_libraries(${commands}_code PUBLIC ${code} Troupe::commands ${arg_COMMAND_LIBRARIES})
@@ -286,7 +296,7 @@ endfunction()
 # folder of ENTRY repeats that.
 function(_troupe_bundle entry output)
   find_program(ESBUILD_EXECUTABLE esbuild)
-  if(NOT ESBUILD_EXECUTABLE)
+  if(NOT ESBUILD_EXECUTABLE AND NOT TROUPE_WITH_SERVER) # Troupe's own build has reported it.
     message(FATAL_ERROR "esbuild is needed to bundle ${entry}; install the package esbuild")
   endif()
   cmake_path(ABSOLUTE_PATH entry NORMALIZE)

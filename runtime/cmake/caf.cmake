@@ -1,10 +1,17 @@
-# Finds a CAF that runtime/adapter supports: 0.17 or 1.1, as a shared library.
+# Finds a CAF that runtime/adapter supports: 0.17 or 1.x, as a shared library.
 
-find_package(CAF REQUIRED)
-if(NOT CAF_VERSION MATCHES "^(0\\.17\\.[6-9]|1\\.1\\.[0-9]+)$")
-  message(FATAL_ERROR "Troupe supports CAF 0.17.6 and 1.1, but CMake found ${CAF_VERSION}. "
+include(TroupeRequire)
+_troupe_require_package(server CAF libcaf-dev)
+if(NOT CAF_FOUND)
+  return()
+endif()
+if(NOT CAF_VERSION MATCHES "^(0\\.17\\.[6-9]$|1\\.)")
+  message(FATAL_ERROR "Troupe supports CAF 0.17.6 and 1.x, but CMake found ${CAF_VERSION}. "
                       "Configure a new build directory with -DCAF_ROOT=PREFIX, where PREFIX "
                       "holds a supported version.")
+elseif(NOT CAF_VERSION MATCHES "^(0|1\\.1)\\.")
+  message(WARNING "Troupe is not tested with CAF ${CAF_VERSION}. If the build or your tests fail, "
+                  "use CAF 1.1 or 0.17.6; see docs/use/caf-versions.md.")
 endif()
 
 get_target_property(_caf_type CAF::core TYPE)

@@ -15,4 +15,8 @@ set(CMAKE_${build_type}_POSTFIX "")
 
 # Cache entries reach every directory of the parent.
 set(TROUPE_SCHEMA_DIR "${TROUPE_SCHEMA_DIR}" CACHE INTERNAL "The folder with Troupe's schemas")
-set(TROUPE_PROGRAM "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/troupe" CACHE INTERNAL "The troupe program")
+if(TROUPE_WITH_PROGRAM)
+  set(TROUPE_PROGRAM "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/troupe" CACHE INTERNAL "The troupe program")
+else()
+  unset(TROUPE_PROGRAM CACHE)
+endif()

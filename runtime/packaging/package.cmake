@@ -57,6 +57,10 @@ install(FILES ${debian_documents} DESTINATION share/doc/libtroupe-dev
 install(FILES ${debian_documents} DESTINATION share/doc/python3-troupe
         COMPONENT python EXCLUDE_FROM_ALL)
 
+if(NOT TROUPE_COMPLETE) # The packaged deployment loads all recipes.
+  return()
+endif()
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME troupe)
 set(CPACK_PACKAGE_VENDOR Troupe)

@@ -13,6 +13,12 @@ troupe_public_library(troupe_lock_client lock_client)
 file(CREATE_LINK "${CMAKE_CURRENT_BINARY_DIR}/generated/schemas/lock.capnp.h"
      "${TROUPE_GENERATED_SCHEMA_DIR}/lock.capnp.h" SYMBOLIC)
 
+install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)
+
+if(NOT TARGET Troupe::server)
+  return()
+endif()
+
 # Troupe::remote: troupe/client/actor.hpp, the same calls as messages for CAF actors.
 add_library(troupe_remote SHARED actor/remote.cpp actor/remote_actor.cpp)
 target_link_libraries(troupe_remote PUBLIC Troupe::lock_client Troupe::server)
@@ -26,5 +32,3 @@ target_include_directories(troupe_singleton
                            PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")
 target_compile_options(troupe_singleton PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
 troupe_public_library(troupe_singleton singleton)
-
-install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)

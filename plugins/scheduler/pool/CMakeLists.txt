@@ -1,16 +1,18 @@
 # Troupe::task_pool: troupe/patterns/task_pool.hpp, a pool of CAF actors that runs tasks. It shares
 # the state machine of `troupe worker`.
-add_library(
-  troupe_task_pool SHARED
-  task_pool.cpp conversions.cpp ../core/znodes/text.cpp ../core/znodes/text_fields.cpp
-  ../worker/core/attempt_table.cpp ../worker/core/command_output.cpp
-  ../worker/core/log_outbox.cpp ../worker/core/secret_masker.cpp ../worker/secret_files.cpp)
-target_link_libraries(troupe_task_pool PUBLIC Troupe::server plugin_scheduler_structs)
-target_include_directories(
-  troupe_task_pool PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"
-  PRIVATE "${PROJECT_SOURCE_DIR}")
-target_compile_options(troupe_task_pool PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
-troupe_public_library(troupe_task_pool task_pool)
+if(TARGET Troupe::server)
+  add_library(
+    troupe_task_pool SHARED
+    task_pool.cpp conversions.cpp ../core/znodes/text.cpp ../core/znodes/text_fields.cpp
+    ../worker/core/attempt_table.cpp ../worker/core/command_output.cpp
+    ../worker/core/log_outbox.cpp ../worker/core/secret_masker.cpp ../worker/secret_files.cpp)
+  target_link_libraries(troupe_task_pool PUBLIC Troupe::server plugin_scheduler_structs)
+  target_include_directories(
+    troupe_task_pool PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"
+    PRIVATE "${PROJECT_SOURCE_DIR}")
+  target_compile_options(troupe_task_pool PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
+  troupe_public_library(troupe_task_pool task_pool)
+endif()
 
 # Troupe::job_client: troupe/client/jobs.hpp, which submits the work. It links no server code.
 add_library(troupe_job_client SHARED jobs/jobs.cpp jobs/run_monitor.cpp)

@@ -70,6 +70,11 @@ class FindCaf(unittest.TestCase):
                       self.configure(f"-DCMAKE_PREFIX_PATH={prefixes}",
                                      commands="find_package(CAF 0.17.6 EXACT REQUIRED)"))
 
+    def test_warns_only_of_an_untested_1_x(self):
+        for version, warns in (("1.0.2", True), ("1.1.3", False), ("1.2.0", True), ("1.10.0", True)):
+            messages = self.configure(f"-DCAF_ROOT={self.with_config(version)}")
+            self.assertEqual(f"not tested with CAF {version}" in messages, warns, messages)
+
     def test_refuses_an_unsupported_version(self):
         self.assertIn("but CMake found 0.19.5",
                       self.configure(f"-DCAF_ROOT={self.with_config('0.19.5')}", status=1))
