@@ -145,9 +145,12 @@ class Discovery(MessagingCase):
         for name in ("https", "http"):
             self.service.register(HOST, backend.server_port, instance_id=name,
                                   check=f"{name}:/health", interval=0.1)
-        self.expect_states(https="available", http="failing")
+        sample = (servers.ROOT / "test/frozen/https-instance.json").read_bytes()
+        self.kazoo().create(f"{self.path}/frozen",
+                            sample.replace(b'"port":8443', b'"port":%d' % backend.server_port))
+        self.expect_states(https="available", frozen="available", http="failing")
         backend.status = 503
-        self.expect_states(https="failing", http="failing")
+        self.expect_states(https="failing", frozen="failing", http="failing")
         with self.refused("bad_request", "https:/PATH"):
             self.service.register(HOST, backend.server_port, check=f"https://{HOST}/health")
 

@@ -44,6 +44,19 @@ class FeatureLevel5(GroupCase):
             self.client.recipe("groups").join(group=self.name, member="bob", fixed_partitions=1)
 
 
+class FrozenSample(GroupCase):
+    options = {"tree.skip_acl": "true"}
+
+    def test_stored_partitions_stay_fixed(self) -> None:
+        self.group.configure(partitions=1)
+        self.kazoo().set(f"{MOUNT}/.sdk/data/groups/{self.name}",
+                         (servers.ROOT / "test/frozen/fixed-group.bin").read_bytes())
+        with self.refused("bad_request", "are fixed"):
+            self.group.configure(partitions=1)
+        self.assertTrue(self.client.recipe("groups").join(
+            group=self.name, member="bob", fixed_partitions=3)["joined"])
+
+
 class Commands(GroupCase):
 
     def worker(self, name):
