@@ -8,7 +8,7 @@ declare -A check_commands=(
   [long]=long-test [sanitizers]=sanitize [threads]=thread-test [gcc]=gcc-test [seeds]=soak
   [fuzz]=fuzz [upgrade]=upgrade-test [history]=abandon-test [applications]=applications
   [archive]=archive-test [disaster]=disaster-test [chart-objects]=chart-check [chart]=chart-test
-  [subproject]=subproject-test [release]=release-check
+  [previous-tests]=previous-tests [subproject]=subproject-test [release]=release-check
 )
 
 list_checks() {
@@ -27,6 +27,8 @@ usage: ./dev check NAME [ARGUMENT...]
                          files in build/fuzz/findings
   upgrade [RELEASE]      upgrade three members under load, from the previous release or RELEASE;
                          the first run builds it from the git history, into build/releases
+  previous-tests [--no-long | PATTERN]
+                         the previous release's process tests, unchanged, on the new program
   history [OPTION...]    abandon and retry 5,000 calls of every client library through leader
                          kills, and check their history; --help lists the options
   applications [NAME...] run ClickHouse, SolrCloud and Kafka on Troupe, and follow ZooKeeper 3.9.4;

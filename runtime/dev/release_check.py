@@ -35,6 +35,7 @@ IN_DEBIAN_13 = ("in-debian", "13", "./dev")
 # The parts that need no second build come first.
 PARTS = {
     "long-tests": Part(("check", "long"), repeat=("check", "long")),
+    "previous-tests": Part(("check", "previous-tests"), repeat=("check", "previous-tests")),
     "history": Part(("check", "history")),
     "seeds": Part(("check", "seeds"), {"TROUPE_SEEDS": "1000"}, repeat=("check", "seeds")),
     "applications": Part(("check", "applications")),

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of ./dev: builds earlier releases, and upgrades from them.
+# Part of ./dev: builds earlier releases, upgrades from them, and runs their tests.
 : "${root:?}" "${with_harness:?}"
 
 # The releases for `./dev check upgrade` and `./dev bench --against`, and the default of the former.
@@ -8,12 +8,16 @@ declare -A release_commits=(
 )
 previous_release=0.5.0
 
+require_commit() {
+  git -C "$root" cat-file -e "$1^{commit}" ||
+    die "the git history lacks the release commit $1; run: git fetch --unshallow"
+}
+
 # install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
 # continues at the next call, because the extracted files have the time of the commit.
 install_release() {
   local commit=$1 prefix=$2 source=$2.source
-  git -C "$root" cat-file -e "$commit^{commit}" ||
-    die "the git history lacks the release commit $commit; run: git fetch --unshallow"
+  require_commit "$commit"
   say "dev: building release commit $commit once, into $prefix"
   mkdir -p "$source"
   git -C "$root" archive "$commit" | tar -x -C "$source"
@@ -40,4 +44,23 @@ command_upgrade_test() {
   export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
   export TROUPE_PROGRAM="$root/build/release/bin/troupe"
   exec "${with_harness[@]}" "$root/test/release/compat/run_upgrades.py"
+}
+
+command_previous_tests() {
+  local commit=${release_commits[$previous_release]} answer needs filter=(-R "${1:-.}")
+  case $#:${1:-} in
+    1:--no-long) filter=(-LE '^long$') ;;
+    0: | 1:[!-]*) ;;
+    *) die "usage: ./dev check previous-tests [--no-long | PATTERN]" ;;
+  esac
+  install_missing git "${long_test_packages[@]:?}"
+  require_commit "$commit"
+  configure_tests
+  answer=$("${with_harness[@]}" "$root/test/release/compat/previous/prepare.py" "$commit" \
+    "$root/build/release" "$root/build/previous-tests")
+  read -ra needs <<<"$answer"
+  if must "the release build" "$root/build/release.log" build_preset release "${needs[@]}"; then
+    run_ctest previous-tests 1 "${filter[@]}"
+  fi
+  report_results
 }

@@ -52,6 +52,7 @@ if(TARGET plugin_barrier_static AND TARGET plugin_sync_static)
 endif()
 
 troupe_process_test(compat:feature_level compat/test_feature_level.py 120)
+troupe_process_test(lint:previous_tests compat/previous/test_run_suite.py 60)
 troupe_process_test(compat:rolling_upgrade compat/test_rolling_upgrade.py 240)
 
 # The marked examples of the manual, as printed. Each page has its own network namespace, so the

@@ -1,0 +1,89 @@
+#!/usr/bin/python3
+"""usage: run_suite.py DIFFERENCES CHECKOUT SCRIPT [ARGUMENT...]
+
+Runs a script of an earlier release. A case that DIFFERENCES lists must fail at exactly the listed
+places. It continues after a failed assertion, so that a changed wording hides nothing after it.
+The package `support` is the earlier release's here, so this script does not use it.
+"""
+
+import contextlib
+import functools
+import inspect
+import pathlib
+import runpy
+import sys
+import traceback
+import unittest
+from collections.abc import Iterator
+from unittest import mock
+
+import differences
+
+
+class ListedCase:
+    """Collects the failures of one test method, and compares them with the expected ones."""
+
+    def __init__(self, difference: differences.Difference, checkout: pathlib.Path) -> None:
+        self.difference = difference
+        self.tests = checkout / "test"
+        self.places: set[str] = set()
+        self.outer_frames = 0
+
+    @contextlib.contextmanager
+    def collecting(self, *_: object, **__: object) -> Iterator[None]:
+        """Records an exception and continues. It also stands in for `subTest`."""
+        try:
+            yield
+        except unittest.SkipTest:
+            raise
+        except Exception as error:  # pylint: disable=broad-exception-caught
+            inner = error.__traceback__ and error.__traceback__.tb_next
+            assert inner
+            frames = traceback.extract_stack(inner.tb_frame)[self.outer_frames:-1]
+            frames = [frame for frame in frames + traceback.extract_tb(inner)
+                      if pathlib.Path(frame.filename).is_relative_to(self.tests)]
+            place = ">".join(str(frame.lineno) for frame in frames)
+            self.places.add(place)
+            kind = "expected" if place in self.difference.places else "UNEXPECTED"
+            print(f"\n{kind} failure at {place}:\n{''.join(traceback.format_list(frames))}"
+                  f"{type(error).__name__}: {error}", file=sys.stderr)
+
+    def attach(self, case: unittest.TestCase) -> None:
+        name = self.difference.case.partition(".")[2]
+        method = getattr(case, name)
+        replacements = {name: self.collecting()(getattr(case, name))
+                        for name in dir(unittest.TestCase) if name.startswith("assert")}
+
+        @functools.wraps(method)
+        def run_method() -> None:
+            self.outer_frames = len(traceback.extract_stack())
+            with mock.patch.multiple(case, subTest=self.collecting, **replacements):
+                with self.collecting():
+                    method()
+            case.assertTrue(self.places, "this case passes; remove it from the differences")
+            case.assertEqual(sorted(self.places), sorted(self.difference.places),
+                             "the places of the failures differ from the listed ones")
+            print(f"differs as listed: {self.difference.reason}", file=sys.stderr)
+
+        setattr(case, name, run_method)
+
+
+def main() -> None:
+    file, checkout, script = map(pathlib.Path, sys.argv[1:4])
+    listed = {(checkout / row.script, row.case): row for row in differences.read(file)}
+    original_run = unittest.TestCase.run
+
+    def run(case: unittest.TestCase, result: unittest.TestResult | None = None) -> object:
+        key = pathlib.Path(inspect.getfile(type(case))), ".".join(case.id().split(".")[-2:])
+        if key in listed:
+            ListedCase(listed[key], checkout).attach(case)
+        return original_run(case, result)
+
+    del sys.argv[:3]
+    sys.path[0] = str(script.parent)
+    with mock.patch.object(unittest.TestCase, "run", run):
+        runpy.run_path(str(script), run_name="__main__")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+"""A suite of the previous release passes only if it fails exactly as listed."""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from support.skips import main
+
+SUITE = """\
+import unittest
+class Old(unittest.TestCase):
+    def expect(self, text):
+        self.assertEqual(text, "old")
+    def test_differs(self):
+        self.expect("new")
+        with self.subTest():
+            raise KeyError("field")
+        self.assertEqual(1, 2)
+    def test_passes(self):
+        self.expect("old")
+unittest.main()
+"""
+
+
+class Verdicts(unittest.TestCase):
+
+    def expect(self, code: int, text: str, **places: str) -> None:
+        checkout = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        script, listed = checkout / "test" / "old.py", checkout / "differences.toml"
+        script.parent.mkdir()
+        script.write_text(SUITE)
+        listed.write_text("".join(f'["test/old.py"."Old.test_{name}"]\nat = "{at}"\n'
+                                  'wording = "A reason."\n' for name, at in places.items()))
+        done = subprocess.run(
+            [sys.executable, "-B", pathlib.Path(__file__).with_name("run_suite.py"), listed,
+             checkout, script], capture_output=True, text=True, check=False)
+        self.assertIn(text, done.stderr)
+        self.assertEqual(done.returncode, code)
+
+    def test_listed_failures_pass(self) -> None:
+        self.expect(0, "differs as listed: A reason.", differs="6>4 8 9")
+
+    def test_an_unlisted_case_fails(self) -> None:
+        self.expect(1, "FAIL: test_differs")
+
+    def test_a_listed_failure_hides_no_later_one(self) -> None:
+        self.expect(1, "UNEXPECTED failure at 9", differs="6>4 8")
+
+    def test_a_listed_case_must_not_pass(self) -> None:
+        self.expect(1, "this case passes", differs="6>4 8 9", passes="11>4")
+
+    def test_a_listed_place_must_not_pass(self) -> None:
+        self.expect(1, "differ from the listed ones", differs="6>4 7 8 9")
+
+
+if __name__ == "__main__":
+    main()
