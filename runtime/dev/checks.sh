@@ -9,6 +9,7 @@ declare -A check_commands=(
   [fuzz]=fuzz [upgrade]=upgrade-test [history]=abandon-test [applications]=applications
   [archive]=archive-test [disaster]=disaster-test [chart-objects]=chart-check [chart]=chart-test
   [previous-tests]=previous-tests [subproject]=subproject-test [release]=release-check
+  [io-threads]=io-thread-test
 )
 
 list_checks() {
@@ -19,6 +20,7 @@ usage: ./dev check NAME [ARGUMENT...]
                          every tier
   sanitizers [PATTERN]   the C++ tests under AddressSanitizer and UndefinedBehaviorSanitizer
   threads [PATTERN]      the tests that cross threads, under ThreadSanitizer
+  io-threads [PATTERN]   the suites of protocols, TLS and limits, with four I/O threads per server
   gcc [PATTERN]          a full build with GCC in build/gcc, and its C++ tests
   subproject             build Troupe again inside a parent CMake project, in build/subproject
   seeds [PATTERN]        the simulations with many seeds (TROUPE_SEEDS, default 10000)
@@ -77,15 +79,23 @@ command_thread_test() {
   (($# <= 1)) || die "usage: ./dev check threads [PATTERN]"
   install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
   if must "the sanitizer build" "$root/build/tsan.log" \
-    build_tests tsan unit_tests actor_tests pattern_tests; then
+    build_tests tsan unit_tests actor_tests pattern_tests io_thread_tests; then
     # These kinds of unit tests use Troupe's real threads. Only a real worker has the thread that
     # writes task logs.
     local units='.*embed|adapter|byte stream|client actors|fault |handler scopes|hung calls|locale'
     units+='|log lines|peers on loopback|pinned actor|reactor|run queue|sockets|watchdog|workers'
     units+='|plugin crashes|stall meter'
-    run_ctest tsan 1 -R "${1:-^(unit:($units)|actors:|patterns:|recipes:task_logs)}"
+    local others='actors:|patterns:|recipes:task_logs|io_threads:|server:(io_threads|tls)$'
+    run_ctest tsan 1 -R "${1:-^(unit:($units)|$others)}"
   fi
   report_results
+}
+
+command_io_thread_test() {
+  (($# <= 1)) || die "usage: ./dev check io-threads [PATTERN]"
+  local suites='conformance:|robustness:isolation|clients:http_'
+  suites+='|server:(tls|certificates|streams|http|hostile_|bad_input|many_watches|fanout|backup$)'
+  TROUPE_TEST_IO_THREADS=4 command_long_test "${1:-^($suites)}"
 }
 
 command_gcc_test() {

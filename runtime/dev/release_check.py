@@ -36,6 +36,7 @@ IN_DEBIAN_13 = ("in-debian", "13", "./dev")
 PARTS = {
     "long-tests": Part(("check", "long"), repeat=("check", "long")),
     "previous-tests": Part(("check", "previous-tests"), repeat=("check", "previous-tests")),
+    "io-threads": Part(("check", "io-threads"), repeat=("check", "io-threads")),
     "history": Part(("check", "history")),
     "seeds": Part(("check", "seeds"), {"TROUPE_SEEDS": "1000"}, repeat=("check", "seeds")),
     "applications": Part(("check", "applications")),
