@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -11,13 +12,16 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <cstring>
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include <string_view>
 
 #include <troupe/client/suspend_meter.hpp>
 
+#include "runtime/commands/command_process.hpp"
 #include "runtime/commands/descendants.hpp"
+#include "runtime/commands/keeper_request.hpp"
 
 extern char** environ;  // NOLINT: POSIX says so
 
@@ -29,43 +33,23 @@ constexpr int kill_again_ms = 50;
 /// The time that descendants get to finish after the command's normal exit.
 constexpr std::chrono::seconds descendants_linger{5};
 
-/// Says why, and exits as a shell does for a command that it cannot run.
-[[noreturn]] void cannot_run(const std::string& what, int error) {
-  ::dprintf(STDERR_FILENO,
-            "troupe: the command could not be run: %s: %s; check its path and permissions, and the "
-            "process limits\n",
-            what.c_str(), std::strerror(error));
-  ::_exit(error == ENOENT ? 127 : 126);
-}
-
-std::vector<char*> pointers_to(std::vector<std::string>& texts) {
-  std::vector<char*> all;
-  for (auto& one : texts)
-    all.push_back(one.data());
-  all.push_back(nullptr);
-  return all;
-}
-
-pid_t start_command(kept_command& command, const sigset_t& mask) {
-  const auto parent = ::getpid();
-  if (const auto child = or_throw(::fork(), "fork")) return child;
-  // The least that can be done if the keeper is killed, too.
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (::getppid() != parent) ::raise(SIGKILL);
-  ::pthread_sigmask(SIG_SETMASK, &mask, nullptr);
-  if (const auto& tree = command.detached;
-      tree && !tree->directory.empty() && ::chdir(tree->directory.c_str()) != 0)
-    cannot_run(tree->directory, errno);
-  const auto words = pointers_to(command.words);
-  const auto variables = pointers_to(command.variables);
-  ::execvpe(words.front(), words.data(), variables.data());
-  cannot_run(command.words.front(), errno);
-}
-
 /// A connection that the program closes must not stay open here.
 void close_all_but(int kept) {
   ::syscall(SYS_close_range, STDERR_FILENO + 1, kept - 1, 0);
   ::syscall(SYS_close_range, kept + 1, ~0U, 0);
+}
+
+/// The same, but keeps the descriptors that commands inherit. Returns false without /proc.
+bool close_private_descriptors(int orders, int control) {
+  std::vector<int> numbers;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry{"/proc/self/fd", error}, end; entry != end;
+       entry.increment(error))
+    numbers.push_back(std::stoi(entry->path().filename().string()));
+  for (const int number : numbers)
+    if (number != orders && number != control && ::fcntl(number, F_GETFD) == FD_CLOEXEC)
+      ::close(number);
+  return !error;
 }
 
 /// A descriptor that is readable when a child has ended from now on.
@@ -220,30 +204,62 @@ private:
   std::optional<clock::time_point> kill_at_;  ///< set once everything has to end
 };
 
-/// Starts a new session with the given standard streams.
-void detach(std::array<int, 3> streams) {
-  or_throw(::setsid(), "setsid");
+void use_streams(const std::array<int, 3>& streams) {
   ::signal(SIGPIPE, SIG_DFL);  // An event loop ignores it, and pipelines depend on it.
-  for (auto& stream : streams)
-    stream = or_throw(::fcntl(stream, F_DUPFD_CLOEXEC, STDERR_FILENO + 1), "fcntl");
+  std::array<kj::AutoCloseFd, 3> copies;
   for (std::size_t number = 0; number < streams.size(); ++number)
-    or_throw(::dup2(streams[number], static_cast<int>(number)), "dup2");
+    copies[number] = kj::AutoCloseFd{
+        or_throw(::fcntl(streams[number], F_DUPFD_CLOEXEC, STDERR_FILENO + 1), "fcntl")};
+  for (std::size_t number = 0; number < streams.size(); ++number)
+    or_throw(::dup2(copies[number].get(), static_cast<int>(number)), "dup2");
 }
 
-[[noreturn]] void be_keeper(kept_command command, int orders,
+/// Returns the command's exit code.
+int supervise(pid_t child, const kept_command& command, int orders, const ending_signals& signals) {
+  keeper keeps{child, command, orders, signals};
+  const int code = keeps.run();
+  std::error_code ignored;  // No process is left that could report it.
+  if (keeps.is_orphaned() && command.detached)
+    std::filesystem::remove_all(command.detached->scratch_directory, ignored);
+  return code;
+}
+
+/// Runs `command` and then each requested one. Between two commands, the keeper has no descendant.
+[[noreturn]] void serve_pool(kept_command& command, kj::AutoCloseFd orders, int control,
+                             const ending_signals& signals) {
+  // Stands in for the streams while the keeper is idle, so that their pipes reach end of file.
+  const int placeholder = or_throw(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd");
+  for (;;) {
+    command_process process{command, signals.before()};
+    const int code = supervise(process.start_in_new_group(), command, orders.get(), signals);
+    for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+      ::dup2(placeholder, stream);
+    if (::send(control, &code, sizeof code, MSG_NOSIGNAL) < 0) ::_exit(code);
+    orders = nullptr;
+    auto request = receive_keeper_request(control);
+    if (!request) ::_exit(EXIT_FAILURE);  // An unread request must not count as a success.
+    command = detached_command(request->options);
+    orders = std::move(request->orders);
+    use_streams(request->options.streams);
+  }
+}
+
+/// @param control negative unless the keeper belongs to a pool.
+[[noreturn]] void be_keeper(kept_command command, int orders, int control,
                             const ending_signals& signals) noexcept {
   try {
-    if (command.detached) detach(command.detached->streams);
+    if (command.detached) {
+      or_throw(::setsid(), "setsid");
+      use_streams(command.detached->streams);
+    }
     or_throw(::prctl(PR_SET_CHILD_SUBREAPER, 1), "prctl");
     ::signal(SIGCHLD, SIG_DFL);  // if it is ignored, nobody hears of a child's end
-    const auto child = start_command(command, signals.before());
+    if (control >= 0 && close_private_descriptors(orders, control))
+      serve_pool(command, kj::AutoCloseFd{orders}, control, signals);
+    command_process process{command, signals.before()};
+    const auto child = process.start();
     close_all_but(orders);
-    keeper keeps{child, command, orders, signals};
-    const int code = keeps.run();
-    std::error_code ignored;  // No process is left that could report it.
-    if (keeps.is_orphaned() && command.detached)
-      std::filesystem::remove_all(command.detached->scratch_directory, ignored);
-    ::_exit(code);
+    ::_exit(supervise(child, command, orders, signals));
   } catch (const std::system_error& problem) {
     cannot_run(command.words.front(), problem.code().value());
   }
@@ -251,15 +267,26 @@ void detach(std::array<int, 3> streams) {
 
 }  // namespace
 
-pid_t start_keeper(kept_command command, const ending_signals& signals, kj::AutoCloseFd& line) {
+kept_command detached_command(const process_tree_options& options) {
+  return {options.words, environment_with(options.variables, options.inherits_environment),
+          options.grace_ms, options};
+}
+
+kj::AutoCloseFd open_socket_pair(kj::AutoCloseFd& ours) {
   int ends[2];
   or_throw(::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), "socketpair");
-  line = kj::AutoCloseFd{ends[0]};
-  const kj::AutoCloseFd theirs{ends[1]};
+  ours = kj::AutoCloseFd{ends[0]};
+  return kj::AutoCloseFd{ends[1]};
+}
+
+pid_t start_keeper(kept_command command, const ending_signals& signals, kj::AutoCloseFd& line,
+                   kj::AutoCloseFd* control) {
+  const auto orders = open_socket_pair(line);
+  const auto requests = control != nullptr ? open_socket_pair(*control) : kj::AutoCloseFd{};
   const auto child = or_throw(::fork(), "fork");
   if (child == 0) {
     line = nullptr;
-    be_keeper(std::move(command), theirs.get(), signals);
+    be_keeper(std::move(command), orders.get(), requests.get(), signals);
   }
   return child;
 }
@@ -268,10 +295,11 @@ std::vector<std::string>
 environment_with(const std::vector<std::pair<std::string, std::string>>& added, bool inherits) {
   std::vector<std::string> all;
   for (char** one = environ; inherits && *one != nullptr; ++one) {
-    const std::string line = *one;
-    if (std::none_of(added.begin(), added.end(),
-                     [&](const auto& mine) { return line.starts_with(mine.first + "="); }))
-      all.push_back(line);
+    const std::string_view line = *one;
+    if (std::none_of(added.begin(), added.end(), [&](const auto& mine) {
+          return line.starts_with(mine.first) && line.substr(mine.first.size()).starts_with('=');
+        }))
+      all.emplace_back(line);
   }
   for (const auto& [name, value] : added)
     all.push_back(name + "=" + value);
@@ -287,6 +315,11 @@ int code_of(pid_t child) {
   while (::waitpid(child, &status, 0) < 0)
     if (errno != EINTR) or_throw(-1, "waitpid");
   return exit_code_in(status);
+}
+
+void await_exit(pid_t child) noexcept {
+  while (::waitpid(child, nullptr, 0) < 0 && errno == EINTR) {
+  }
 }
 
 int exit_code_in(int status) noexcept {

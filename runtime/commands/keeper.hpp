@@ -38,15 +38,24 @@ struct kept_command {
   std::optional<process_tree_options> detached = {};
 };
 
+kept_command detached_command(const process_tree_options& options);
+
+/// Stores one end of a new socket in `ours`, and returns the keeper's end.
+kj::AutoCloseFd open_socket_pair(kj::AutoCloseFd& ours);
+
 /// Forks the keeper, and returns its id. It reads its orders from the socket `line`, kills
 /// everything if that is closed, and exits with the command's code.
-pid_t start_keeper(kept_command command, const ending_signals& signals, kj::AutoCloseFd& line);
+/// @param control if given, receives a second socket. Instead of exiting, the keeper may then send
+/// the code there, close `line`, and wait for a `keeper_request`.
+pid_t start_keeper(kept_command command, const ending_signals& signals, kj::AutoCloseFd& line,
+                   kj::AutoCloseFd* control = nullptr);
 
 /// A keeper that has ended meanwhile needs no orders.
 void tell_keeper(int line, const keeper_order& order);
 
 /// Waits for a child process, and returns its exit code.
 int code_of(pid_t child);
+void await_exit(pid_t child) noexcept;
 
 /// Returns this process's environment, with `added` in place of variables of the same names.
 std::vector<std::string>

@@ -175,10 +175,11 @@ void lifecycle::stop(int signal) {
 supervised_command::supervised_command(lifecycle& life, const supervised_options& options)
     : life_(life), kills_at_once_(options.kills_at_once),
       input_(options.input ? input_file(*options.input) : kj::AutoCloseFd{}),
-      tree_({options.words,
-             options.variables,
-             {options.input ? input_.get() : STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
-             grace_ms},
+      tree_({.words = options.words,
+             .variables = options.variables,
+             .streams = {options.input ? input_.get() : STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO},
+             .grace_ms = grace_ms,
+             .keepers = options.keepers},
             life.signals_.blocked()) {
   input_ = nullptr;
   const std::lock_guard lock{life_.mutex_};

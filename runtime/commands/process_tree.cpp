@@ -4,23 +4,19 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 #include "runtime/commands/keeper.hpp"
 
 namespace troupe::cli {
 
-process_tree::process_tree(const process_tree_options& options, const ending_signals& signals) {
-  kept_command command{options.words,
-                       environment_with(options.variables, options.inherits_environment),
-                       options.grace_ms, options};
-  keeper_ = start_keeper(std::move(command), signals, line_);
-}
+process_tree::process_tree(const process_tree_options& options, const ending_signals& signals)
+    : pool_(options.keepers),
+      keeper_(pool_ != nullptr ? pool_->start(options, signals, line_)
+                               : start_keeper(detached_command(options), signals, line_)) {}
 
 process_tree::~process_tree() noexcept {
   line_ = nullptr;  // The keeper kills the tree when its socket closes.
-  while (keeper_ > 0 && ::waitpid(keeper_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+  if (keeper_ > 0) pool_ != nullptr ? pool_->retire(keeper_) : await_exit(keeper_);
 }
 
 void process_tree::terminate() const { tell_keeper(line_.get(), {keeper_order::kind::end_all}); }
@@ -36,7 +32,10 @@ std::optional<process_tree_event> process_tree::next_event() const {
                             std::string(packet.data() + 1, packet.data() + size)};
 }
 
-int process_tree::wait() { return code_of(std::exchange(keeper_, -1)); }
+int process_tree::wait() {
+  const auto pid = std::exchange(keeper_, -1);
+  return pool_ != nullptr ? pool_->wait(pid) : code_of(pid);
+}
 
 signal_relay::signal_relay(const process_tree& command, const ending_signals& signals, int delay_ms)
     : command_(command), destroyed_(or_throw(::eventfd(0, EFD_CLOEXEC), "eventfd")),

@@ -192,12 +192,13 @@ private:
         found->second.command.stop();
     for (const auto& [id, message] : effects.starts) {
       const cli::supervised_options command{
-          words_,
-          {{"TROUPE_QUEUE", queue_},
-           {"TROUPE_MESSAGE_ID", message.id},
-           {"TROUPE_MESSAGE_GROUP", message.group},
-           {"TROUPE_MESSAGE_DELIVERIES", std::to_string(message.deliveries)}},
-          message.data};
+          .words = words_,
+          .variables = {{"TROUPE_QUEUE", queue_},
+                        {"TROUPE_MESSAGE_ID", message.id},
+                        {"TROUPE_MESSAGE_GROUP", message.group},
+                        {"TROUPE_MESSAGE_DELIVERIES", std::to_string(message.deliveries)}},
+          .input = message.data,
+          .keepers = &keepers_};
       commands_.try_emplace(id, life_, command, time_limit_s_);
     }
   }
@@ -233,6 +234,7 @@ private:
   consumer_core core_;
   cli::lifecycle life_;
   cli::reconnector& sessions_ = life_.sessions();
+  cli::keeper_pool keepers_;
   /// After `life_`, so that commands end before their session does.
   std::map<std::uint64_t, running_command> commands_;
   std::optional<pending_calls> calls_;  ///< Empty during an outage.

@@ -233,6 +233,7 @@ private:
     if (const auto timeout = task.limits.start_to_close; timeout > 0)
       options.max_lifetime_ms = timeout - timeout_margin_ms;
     options.reports_events = true;
+    options.keepers = &owner_.keepers_;
     return {options, owner_.signals_};
   }
 

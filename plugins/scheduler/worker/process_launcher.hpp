@@ -10,6 +10,7 @@
 #include <kj/timer.h>
 
 #include <troupe/commands/ending_signals.hpp>
+#include <troupe/commands/process_tree.hpp>
 
 #include "worker/launcher.hpp"
 #include "worker/log_writer.hpp"
@@ -51,6 +52,7 @@ private:
   kj::Timer& timer_;
   const troupe::cli::ending_signals& signals_;
   const std::unique_ptr<log_writer> log_writer_;  ///< Null without a log directory.
+  troupe::cli::keeper_pool keepers_;
 };
 
 }  // namespace scheduler::worker

@@ -224,7 +224,8 @@ private:
                                      .variables = {{"TROUPE_TOPIC", options_.topic},
                                                    {"TROUPE_CONSUMER_GROUP", options_.group},
                                                    {"TROUPE_OFFSET", offset}},
-                                     .input = cli::data_in(message)}};
+                                     .input = cli::data_in(message),
+                                     .keepers = &keepers_}};
     cli::time_limit limit{options_.time_limit_s};
     const auto is_over = [&] {
       limit.enforce(command);
@@ -273,6 +274,7 @@ private:
   recipe_client& client_;
   const consumer_options& options_;
   cli::lifecycle life_;
+  cli::keeper_pool keepers_;
   /// The topic, with the group and its token, or with the offset and its generation.
   json_value position_;
   std::uint64_t joined_in_ = 0;  ///< The number of the session that has the token; zero for none.

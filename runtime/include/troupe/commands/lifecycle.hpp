@@ -100,6 +100,8 @@ struct supervised_options {
   std::optional<std::string> input = std::nullopt;
   /// Whether the destructor kills a running command without a grace period.
   bool kills_at_once = false;
+  /// For a caller that runs many short commands. Must outlive them.
+  keeper_pool* keepers = nullptr;
 };
 
 /// The user's COMMAND. Several can run at a time.

@@ -7,7 +7,9 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <thread>
@@ -19,6 +21,8 @@
 #include <troupe/commands/ending_signals.hpp>
 
 namespace troupe::cli {
+
+class keeper_pool;
 
 struct process_tree_options {
   std::vector<std::string> words;
@@ -40,6 +44,39 @@ struct process_tree_options {
   std::optional<std::int64_t> max_lifetime_ms = std::nullopt;
   /// The caller reads `next_event`. Otherwise, the command's stderr names terminated descendants.
   bool reports_events = false;
+  /// Must outlive the `process_tree`. Without a pool, the start forks the program.
+  keeper_pool* keepers = nullptr;
+};
+
+/// Reuses the keepers, the processes that supervise one command at a time, because a fork of the
+/// program costs more than a short command. A keeper has the environment, working directory, user
+/// and signal mask of the time of its fork, so the pool's owner must not change those. One thread
+/// at a time.
+class keeper_pool {
+public:
+  keeper_pool() = default;
+  ~keeper_pool() noexcept;
+  keeper_pool(const keeper_pool&) = delete;
+  keeper_pool& operator=(const keeper_pool&) = delete;
+
+private:
+  friend class process_tree;
+
+  struct member {
+    kj::AutoCloseFd control;  ///< Carries commands and exit codes. Closing it ends an idle keeper.
+    std::chrono::steady_clock::time_point expires_at;
+    bool is_busy = true;
+  };
+
+  /// Returns the id of the command's keeper, which needs one call of `wait` or `retire`.
+  pid_t start(const process_tree_options& options, const ending_signals& signals,
+              kj::AutoCloseFd& line);
+  /// Returns the command's exit code.
+  int wait(pid_t pid);
+  /// Waits for the exit of a keeper that is idle, or whose `line` is closed.
+  void retire(pid_t pid) noexcept;
+
+  std::map<pid_t, member> members_;
 };
 
 struct process_tree_event {
@@ -79,8 +116,9 @@ public:
   int wait();
 
 private:
-  kj::AutoCloseFd line_;  ///< The socket to the keeper process.
-  pid_t keeper_ = -1;     ///< Negative after `wait`.
+  keeper_pool* const pool_;  ///< May be null.
+  kj::AutoCloseFd line_;     ///< The socket to the keeper process.
+  pid_t keeper_ = -1;        ///< Negative after `wait`.
 };
 
 /// Terminates a command after a signal, also while the calling thread waits for a server. Plugins
