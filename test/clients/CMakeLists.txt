@@ -93,6 +93,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration test_a_path_prefix_behind_nginx)
   troupe_process_test(clients:python_install python/test_python_install.py 120 TIER long
                       SPLIT integration test_git_url)
+  troupe_process_test(clients:python_oldest python/test_python_oldest.py 900 BUSY TIER long)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver

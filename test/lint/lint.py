@@ -10,6 +10,7 @@ import argparse
 import os
 import subprocess
 import sys
+import tomllib
 from collections import defaultdict
 from pathlib import Path
 
@@ -39,6 +40,15 @@ def run(root: Path, command: list[str]) -> str:
     return done.stdout or f"{command[0]} exited with {done.returncode}\n"
 
 
+def oldest_python(folder: Path) -> str | None:
+    """Returns the oldest version of Python that the package in this folder promises to run on."""
+    project = folder / "pyproject.toml"
+    if not project.exists():
+        return None
+    required: str = tomllib.loads(project.read_text())["project"]["requires-python"]
+    return required.removeprefix(">=")
+
+
 def run_mypy(root: Path, build: Path | None, paths: list[str]) -> str:
     """Runs mypy once for each import root, because module names repeat between folders."""
     by_import_root: dict[Path, list[str]] = defaultdict(list)
@@ -49,7 +59,11 @@ def run_mypy(root: Path, build: Path | None, paths: list[str]) -> str:
         by_import_root[folder].append(path)
     cache = build / "mypy-cache" if build else os.devnull
     command = [sys.executable, "-m", "mypy", f"--config-file={MYPY_CONFIG}", f"--cache-dir={cache}"]
-    return "".join(run(root, command + group) for group in by_import_root.values())
+    output = "".join(run(root, command + group) for group in by_import_root.values())
+    for folder, group in by_import_root.items():
+        if version := oldest_python(folder):
+            output = output or run(root, [*command, f"--python-version={version}", *group])
+    return output
 
 
 def run_linter(name: str, root: Path, build: Path | None, paths: list[str], jobs: int) -> str:

@@ -156,6 +156,11 @@ class Findings(Tree):
         self.write("tool.py", UNTYPED_PYTHON)
         self.assert_only_failure("mypy", r"tool\.py:1:.*no-untyped-def")
 
+    def test_mypy_checks_a_package_for_its_oldest_python(self) -> None:
+        self.write("client/pyproject.toml", '[project]\nrequires-python = ">=3.10"\n')
+        self.write("client/a/__init__.py", "import enum\n\nKIND = enum.StrEnum\n")
+        self.assert_only_failure("mypy", r"__init__\.py:3:.*StrEnum")
+
     def test_shellcheck_checks_a_script_without_a_suffix(self):
         self.write(".ci/job", UNQUOTED_SHELL)
         self.assert_only_failure("shellcheck", r"\.ci/job:2:.*SC2086")

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import gc
 import logging
+import sys
 import threading
 import unittest
 from unittest import mock
@@ -19,10 +20,11 @@ logging.getLogger("troupe").addHandler(logging.NullHandler())  # Some work fails
 
 
 async def until(condition):
-    async with asyncio.timeout(DEADLINE_S):
+    async def poll():
         while not (result := await condition()):
             await asyncio.sleep(0.01)  # polling
-    return result
+        return result
+    return await soon(poll())
 
 
 async def soon(awaitable):
@@ -135,9 +137,8 @@ class Calls(AioCase):
 
     async def test_calls_with_short_deadlines_leave_a_silent_member(self):
         async def is_served():
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(0.4):
-                    return await client.exists("/")
+            with contextlib.suppress(asyncio.TimeoutError):
+                return await asyncio.wait_for(client.exists("/"), 0.4)
         client = await self.connect([self.proxy_url, self.url])
         await (await client.session()).close()  # As after an outage, no keepalive is sent.
         client._transport.timeout, self.proxy.is_silent = 2, True
@@ -224,6 +225,7 @@ class Calls(AioCase):
         await asyncio.wait([task], timeout=DEADLINE_S)
         self.assertTrue(task.cancelled())
 
+    @unittest.skipIf(sys.version_info < (3, 11), "tasks do not count cancellations")
     async def test_on_lost_cannot_cancel_the_code_behind_its_block(self):
         async def work(block):
             with contextlib.suppress(troupe.LockLost, asyncio.CancelledError):
@@ -317,8 +319,10 @@ class Cancellation(AioCase):
         handled = asyncio.Event()
         await self.client.queue(self.name).put("a")
         consumer = asyncio.create_task(self.slow.queue(self.name).consume(lambda _: handled.set()))
-        async with asyncio.timeout(DEADLINE_S):
-            await handled.wait()
+        # `soon` would give the consumer further turns of the loop before the close.
+        deadline = asyncio.get_running_loop().call_later(DEADLINE_S, handled.set)
+        await handled.wait()
+        deadline.cancel()
         await self.slow.close()
         await self.wait_for_messages(ready=0)
         with self.assertRaises(troupe.Closed):
@@ -402,6 +406,8 @@ class Workers(AioCase):
             print("cancelled" if task.cancelled else "attempt", task.attempt)
             if task.attempt == 1:
                 raise asyncio.CancelledError  # As after awaiting a cancelled future.
+            if sys.version_info < (3, 11):
+                await fail()
             async with asyncio.TaskGroup() as group:  # In Python 3.11, it cancels its parent.
                 group.create_task(fail())
         await self.start(work, max_attempts=2)

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import contextvars
 import inspect
 import socket
 import ssl
@@ -14,6 +13,7 @@ from .._core.port import Address, Event, Member, Result, Work, hosts_of
 from .._errors import Error
 from .._fork import PerProcess, reset_in_children
 from ._connection import Connection, within
+from ._tasks import create_task, is_cancelling, uncancel
 
 CLEANUP_WAIT_S = 3.0  # How long a cancelled caller, or `close`, waits for a cleanup.
 
@@ -144,18 +144,18 @@ class AsyncioPort:
             raise
         finally:
             if not interrupter.cancel() and not interrupter.cancelled():
-                task.uncancel()
+                uncancel(task)
 
     def notifier(self, callback: Callable[[], object]) -> Callable[[], Awaitable[object]]:
         return lambda: self.complete(callback())
 
     def is_cancellation(self, error: BaseException) -> bool:
-        return isinstance(error, asyncio.CancelledError) and _current_task().cancelling() > 0
+        return isinstance(error, asyncio.CancelledError) and is_cancelling(_current_task())
 
 
 def _start(work: Work[Result], name: str, tasks: set[asyncio.Task[Any]]) -> asyncio.Task[Result]:
-    """Starts a task that is in `tasks` while it runs. Like a thread, it inherits no context."""
-    task = asyncio.create_task(work, name=name, context=contextvars.Context())
+    """Starts a task that is in `tasks` while it runs."""
+    task = create_task(work, name)
     tasks.add(task)
     task.add_done_callback(tasks.discard)
     return task
