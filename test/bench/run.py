@@ -8,12 +8,14 @@ import pathlib
 import platform
 import shutil
 import sys
+import time
 
-from runner import page, paired, tables
+from runner import noise, page, paired, tables
 from runner.access_control import ACCESS_CONTROL
 from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
 from runner.consumers import QUEUE_CONSUMERS
+from runner.cycles import CYCLES
 from runner.discovery import DISCOVERY
 from runner.embedded import EMBEDDED
 from runner.distant_join import DISTANT_JOIN
@@ -30,12 +32,13 @@ from runner.neighbours import NEIGHBOURS
 from runner.queues import QUEUES
 from runner.scheduler import SCHEDULER
 from runner.security import SECURITY
-from runner.servers import KINDS, BenchError
+from runner.servers import KINDS, BenchError, binary, version_of
 from runner.single import SINGLE as ALONE
 from runner.submit_paths import SUBMIT_PATHS
 from runner.task_crowd import TASK_CROWD
 from runner.task_logs import TASK_LOGS
 from runner.task_ratios import ONE_SLOT, RUN_CROWD
+from runner.threads import THREADS
 from runner.undo import UNDO
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
@@ -44,10 +47,11 @@ RESULTS = ROOT / "build" / "bench"
 PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
-SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD
+SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 MOST_STOLEN = 0.02
+EXIT_WRONG, EXIT_MISSED = 2, 3
 
 
 def say(text):
@@ -69,6 +73,9 @@ def arguments():
                "batches and those consumers cost the server; `pick` and "
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "
                "the cost of security; `instructions` counts instructions with callgrind; "
+               "`threads`: processor time per read and thread, without and with I/O threads; "
+               "`cycles`: processor time of a queue cycle and a lock cycle; "
+               "`consume-cost` compares `queue consume` with a shell loop; "
                "`access-instructions` counts those that access control adds; "
                "`quota-instructions` counts those that quotas add; "
                "`task-instructions` counts those of a scheduler's task; "
@@ -82,7 +89,8 @@ def arguments():
                "`neighbours`: a quiet client beside each heavy load in turn; "
                "`follow` measures a trial beside ZooKeeper; "
                "`envelope` measures ten million znodes; `manual`: all that "
-               "docs/operate/performance.md shows, which it then rewrites.")
+               "docs/operate/performance.md shows, which it then rewrites. The exit code is 3 if "
+               "only targets were missed, and 2 for a wrong result or an error.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
     parser.add_argument("--duration", type=float, metavar="SECONDS",
@@ -104,8 +112,8 @@ def arguments():
     parser.add_argument("--markdown", action="store_true",
                         help="measure nothing; print the results that are there as markdown")
     parser.add_argument("--update-docs", action="store_true",
-                        help="measure nothing; write the saved results of `manual` into "
-                             "docs/operate/performance.md and its chart")
+                        help="measure nothing; rewrite each table of docs/operate/performance.md "
+                             "that has complete saved results")
     arguments = parser.parse_args()
     if arguments.against:  # ./dev replaces the option by --baseline.
         parser.error("only ./dev builds a release; run: ./dev bench --against RELEASE")
@@ -160,9 +168,11 @@ def warn_if_disturbed(before):
             "time, which changes ratios too; measure again later")
 
 
-def keep(folder, result):
-    """Adds the machine to the result, and writes WORKLOAD.json."""
-    result["machine"] = machine()
+def keep(folder, result, timing, started):
+    """Adds the conditions to the result, and writes WORKLOAD.json."""
+    result.update(machine=machine(), version=version_of(binary("troupe")), rounds=timing.rounds,
+                  duration_s=timing.duration_s, elapsed_s=round(time.monotonic() - started))
+    say(f"  {result['workload']} took {result['elapsed_s']} s")
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / f"{result['workload']}.json"
     path.write_text(json.dumps(result, indent=1) + "\n")
@@ -194,8 +204,9 @@ def run_over(what, names, kinds, timing, folder, results, baseline):
             say(f"starting {server.kind}")
             server.start()
         for name in names:
+            started = time.monotonic()
             result = paired.measure(COMPARABLE[name], servers, timing, say)
-            keep(results, result)
+            keep(results, result, timing, started)
             yield result
     finally:
         for server in servers:
@@ -207,10 +218,17 @@ def run_single(names, kinds, timing, folder, results, baseline):
     options = {"baseline": baseline} if baseline else {}
     for name in names:
         say(f"  {name}")
+        started = time.monotonic()
         result = {"workload": name, "says": SINGLE[name].__doc__.split("\n")[0],
                   "figures": SINGLE[name](folder, timing, kinds, **options)}
-        keep(results, result)
+        keep(results, result, timing, started)
         yield result
+
+
+def baseline_rounds(readings):
+    ours, theirs = (paired.rates_of(readings, kind) for kind in ("troupe", "baseline"))
+    remark = f", {noise.WITHIN_NOISE}" if noise.is_noise(ours, theirs) else ""
+    return " ".join(f"{own / other:.0%}" for own, other in zip(ours, theirs)) + remark
 
 
 def show(comparable, single, markdown):
@@ -222,26 +240,39 @@ def show(comparable, single, markdown):
             parts.append(("" if markdown else "Troupe as a share of the bare server, and as a "
                           "multiple of ZooKeeper:\n") +
                          tables.ratio_table(comparable, markdown))
-    if rows := [(result["workload"], tables.share_cell(check["ratio"], check))
+    if rows := [(result["workload"], tables.share_cell(check["ratio"], check),
+                 baseline_rounds(result["readings"]))
                 for result in comparable for check in result.get("checks", ())
                 if check["name"] == "share of the baseline"]:
-        parts.append(tables.grid(("workload", "throughput as a share of the baseline"), rows,
-                                 markdown))
+        parts.append(tables.grid(("workload", "throughput as a share of the baseline", "rounds"),
+                                 rows, markdown))
     if single:
         parts.append(tables.single_table(single, markdown))
     print("\n" + "\n\n".join(parts))
 
 
-def all_hold(comparable, single):
-    return (all(check["holds"] for result in comparable for check in result.get("checks", ())) and
-            all(one.get("holds", True) for result in single for one in result["figures"]))
+def exit_code(results):
+    verdicts = {tables.verdict(figure) for result in results
+                for figure in (*result.get("checks", ()), *result.get("figures", ()))}
+    if "WRONG" in verdicts:
+        say("bench: a result is wrong; see WRONG above")
+        return EXIT_WRONG
+    if "MISSED" in verdicts:
+        say("bench: no result is wrong, but a target was missed; see MISSED above")
+        return EXIT_MISSED
+    return 0
+
+
+def update_page(results):
+    for table, reason in page.update(PAGE, results).items():
+        say(f"bench: the table '{table}' keeps its figures: {reason}")
 
 
 def main():
     wishes = arguments()
     results = pathlib.Path(wishes.results)
     if wishes.update_docs:
-        page.update(PAGE, list(kept(results)))
+        update_page(list(kept(results)))
         return 0
     if wishes.markdown:
         there = list(kept(results))
@@ -251,7 +282,7 @@ def main():
     bare = ["bare-epoll", "bare-kj"] if wishes.limit else []
     if wishes.baseline and not shutil.which(wishes.baseline):
         raise BenchError(f"--baseline: {wishes.baseline} is not a program")
-    unpaired = [name for name in names if name not in COMPARABLE | LOG_RESTART | ONE_SLOT]
+    unpaired = [name for name in names if name not in COMPARABLE | LOG_RESTART | ONE_SLOT | CYCLES]
     if wishes.baseline and unpaired:
         raise BenchError(f"a baseline does not apply to {unpaired[0]}, which has no paired rounds")
     others = [] if wishes.baseline else ["zookeeper", "bare-epoll"]
@@ -269,11 +300,8 @@ def main():
     show(comparable, single, False)
     warn_if_disturbed(ticks)
     if wishes.workloads == ["manual"]:
-        page.update(PAGE, [*comparable, *single])
-    if not all_hold(comparable, single):
-        say("bench: not everything that must hold does; see FAILS above")
-        return 1
-    return 0
+        update_page([*comparable, *single])
+    return exit_code([*comparable, *single])
 
 
 if __name__ == "__main__":
@@ -281,4 +309,4 @@ if __name__ == "__main__":
         sys.exit(main())
     except ServerError as problem:
         say(f"bench: {problem}")
-        sys.exit(2)
+        sys.exit(EXIT_WRONG)

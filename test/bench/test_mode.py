@@ -8,6 +8,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -17,21 +18,24 @@ import tempfile
 from xml.etree import ElementTree
 
 from lying_proxy import LyingProxy
-from run import keep
+from run import exit_code, keep
 from runner import (catching_up, consumers, discovery, embedded, envelope, ephemerals, http_api,
                     native, page, page_figures, paired, queues, security, single, snapshots,
                     submit_paths, tables)
+from runner.cycles import cycles
 from runner.distant_join import distant_join
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.idle_workers import idle_workers
 from runner.jetstream import jetstream
 from runner.log_restart import restart_log
 from runner.neighbours import NEIGHBOURS
+from runner.noise import sampled
 from runner.scheduler import scheduler
 from runner.servers import BareEpoll, BareKj, Troupe, binary
 from runner.task_crowd import task_crowd
 from runner.task_logs import task_logs
 from runner.task_ratios import one_slot, run_crowd
+from runner.threads import threads
 from runner.undo import undo
 from runner.workloads import COMPARABLE, run_load
 from support.ports import FIRST_OUTGOING, free_port
@@ -45,7 +49,7 @@ class Tiny(paired.Timing):
 
     def __init__(self):
         super().__init__(quick=True, rounds=1)
-        self.warm_up_s = self.first_warm_up_s = 0.0
+        self.warm_up_s = self.first_warm_up_s = self.max_warm_up_s = 0.0
         self.duration_s = 0.05
         self.starts = 1
 
@@ -77,7 +81,7 @@ def verified(server, *arguments, **options):
 
 def expect_page_rows(figures, *workloads):
     """Fails if the performance page needs a figure that these workloads have not returned."""
-    for workload, *cells in page_figures.TABLES["features"][1]:
+    for workload, *cells in (row for _, rows in page_figures.TABLES.values() for row in rows):
         if workload in workloads:
             page_figures.fill({workload: {"figures": figures}}, workload, " ".join(cells))
 
@@ -172,7 +176,7 @@ def test_scheduler(folder):
     figures = scheduler(folder, Tiny(), ["troupe"], 2, 16, 2)
     figures += task_crowd(folder, Tiny(), ["troupe"], 20)
     figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
-    expect_page_rows(figures, "scheduler")
+    expect_page_rows(figures, "scheduler", "task-crowd")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 
@@ -193,12 +197,26 @@ def test_security(folder):
     """The measurements of TLS and of encryption at rest, for Troupe alone."""
     figures = [*security.tls(folder, Tiny(), ["troupe"]),
                *security.encryption(folder, Tiny(), ["troupe"])]
+    expect_page_rows(figures, "encryption")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
+
+
+def test_threads(folder):
+    """The I/O threads take part in reads, plain and over TLS."""
+    timing = Tiny()
+    timing.duration_s = 0.5
+    figures = threads(folder, timing, ["troupe"])
+    expect(len(figures) == 8, f"figures: {figures}")
+    for serving, total in zip(figures[::2], figures[1::2]):
+        expect(serving["value"] <= total["value"] > 0, f"{serving} of {total}")
 
 
 def test_queue(folder):
     """The queue measurements of Troupe alone, and the detection of lost and repeated messages."""
     figures = queues.queue(folder, Tiny(), ["troupe"], 500, 2000)
+    figures += cycles(folder, Tiny(), ["troupe"], baseline=binary("troupe"))
+    figures += consumers.consume_cost(folder, Tiny(), ["troupe"], 20)
+    expect_page_rows(figures, "cycles", "consume-cost")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
     with queues.QueueTroupe(folder / "verify") as server:
         queue = queues.Queue("http", server.http_port, server.folder / "ledger")
@@ -241,7 +259,7 @@ def test_ensemble(folder):
                    for name in ("ensemble-write-64x16", "ensemble-sessions")]
     of = results[0]["medians"]["troupe"]
     expect(of["resident_mb"] > 10 and of["per_second"] > 0, f"three members are less: {of}")
-    for share, holds in ((0.89, False), (0.91, True)):
+    for share, holds in ((0.94, False), (0.96, True)):
         check = paired.checks(COMPARABLE["ensemble-write-1"],
                               {"of_baseline": share, "medians": {"troupe": {"resident_mb": 150}}})
         expect([one["holds"] for one in check] == [holds, True], f"checks: {check}")
@@ -296,7 +314,7 @@ def test_envelope(folder):
     figures += envelope.envelope(folder, Tiny(), ["troupe"], 20_000)
     figures += distant_join(folder, Tiny(), ["troupe"], 20_000)
     figures += undo(folder, Tiny(), ["troupe"], 10_000)
-    expect_page_rows(figures, "close-ephemerals", "undo")
+    expect_page_rows(figures, "close-ephemerals", "undo", "distant-join")
     figures += task_logs(folder, Tiny(), ["troupe"], 200_000, 1)
     expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
 
@@ -317,17 +335,21 @@ def test_page(folder):
         medians = {kind: {"per_second": rate, "p99_us": 1000, "resident_mb": 1, "cpu_us": 9}
                    for kind, rate in zip(page.SERVERS, (500, 100, 1000))}
         result = {"workload": name, "rounds": 3, "duration_s": 2, "medians": medians, "share": 0.5,
-                  "ratios": {"per_second": 5}}
+                  "ratios": {"per_second": 5},
+                  "readings": {kind: [median] * 3 for kind, median in medians.items()}}
         return {**result, "checks": paired.checks(COMPARABLE[name], result)}
     file = pathlib.Path(shutil.copy(ROOT / "docs/operate/performance.md", folder))
     saved = [compared(name) for name in page.COMPARED]
-    expect_refusal("no complete results for envelope", lambda: page.update(file, saved))
-    figures = {name: [] for name in page_figures.WORKLOADS}
+    expect_refusal("no table has complete results", lambda: page.update(file, []))
+    figures = {name: [] for name in page.WORKLOADS if name not in page.COMPARED}
+    figures["encryption"] = [sampled("plain writes", (90, 100, 120), ""),
+                             sampled("encrypted writes", (110, 115, 130), ""),
+                             sampled("compressed writes", (45, 50, 60), "")]
     for _, rows in page_figures.TABLES.values():
         for workload, *cells in rows:
             for names in page_figures.PLACEHOLDER.findall(" ".join(cells)):
-                figures[workload] += [single.figure(name, 7001 + index, "", 7000)
-                                      for index, name in enumerate(names.split("|"))]
+                figures[workload] += [sampled(name, [7001 + index] * 3, "")
+                                      for index, name in enumerate(re.split(r"\|| [/~] ", names))]
     for index, name in enumerate(NEIGHBOURS):
         figures[name] = [single.figure("elections and exited members", 1, "", 0),
                          single.figure("quiet client refused, overrun or disconnected", 0, "", 0),
@@ -335,16 +357,24 @@ def test_page(folder):
                            for operation in page_figures.OPERATIONS)]
     saved += [{"workload": name, "figures": of} for name, of in figures.items()]
     for result in saved:
-        keep(folder, result)
-    page.update(file, saved)
+        keep(folder, result, paired.Timing(False, 3), 0)
+    expect(not page.update(file, saved), "a table was skipped")
     text = file.read_text("utf-8")
     for words in ("| `write-64x16` | 500 | 100 | 1,000 | 50% | 5.0 |", "| 7,001 to 7,004/s |",
                   "| writing a snapshot | 7,001 s | 7,001 s |", "| `rate-limit` | 14 |",
+                  "| with encryption at rest | within the noise |",
+                  "| with compression | 0.5 times |", "| 7,001 (within the noise) |",
                   "| any other load, at most | 5 |", "caused 15 elections", "## Tuning"):
         expect(words in text, f"the page lacks '{words}'")
     expect("target" not in text and "missed" not in text, "the page shows a target")
     figures["undo"].pop()
-    expect_refusal("lacks the figure 'restart, median'", lambda: page.update(file, saved))
+    saved[0]["rounds"], saved[-1]["version"] = 2, "0.1.0"
+    skipped = page.update(file, saved)
+    expect(set(skipped) == {"comparison", "operations", "isolation"}, f"skipped: {skipped}")
+    expect(file.read_text("utf-8") == text, "incomplete results have changed the page")
+    codes = [exit_code([{"figures": [single.figure("a", 2, "", bound) for bound in bounds]}])
+             for bounds in ([2], [1], [1, 0])]
+    expect(codes == [0, 3, 2], f"the codes for met, missed and wrong are {codes}")
     labels = [node.text for node in ElementTree.parse(file.with_suffix(".svg")).iter()]
     expect(set(page.COMPARED) <= set(labels), f"the chart lacks a workload: {labels}")
 

@@ -9,6 +9,7 @@ import time
 from support.ports import free_port
 
 from .http_api import Figures
+from .noise import sampled
 from .paired import Timing
 from .servers import BenchError, Troupe, binary
 from .single import MILLION, figure, load_znodes
@@ -52,8 +53,8 @@ def backup(folder: pathlib.Path, timing: Timing, _kinds: list[str],
                 during.append(probe.result())
             ratio = statistics.median(slow / fast for slow, fast in zip(during, quiet))
             name = f"write-{writers}"
-            figures += [figure(f"{name}, p99 alone", statistics.median(quiet), "ms"),
-                        figure(f"{name}, p99 during backups", statistics.median(during), "ms"),
+            figures += [sampled(f"{name}, p99 alone", quiet, "ms"),
+                        sampled(f"{name}, p99 during backups", during, "ms"),
                         figure(f"{name}, ratio", ratio, "times", MAX_P99_RATIO),
                         figure(f"{name}, one backup", statistics.median(seconds), "s")]
     return figures

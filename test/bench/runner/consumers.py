@@ -10,18 +10,19 @@ import itertools
 import json
 import pathlib
 import re
+import resource
 import shutil
 import socket
-import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from support.servers import ROOT
 
 from .http_api import Connection, Figures, send
 from .instructions import CountedTroupe, counted
+from .noise import ratio_at_most, sampled
 from .paired import Timing
 from .queues import QueueTroupe, call
 from .servers import BenchError, binary
@@ -33,7 +34,10 @@ JACKSON = ":".join(f"/usr/share/java/jackson-{name}.jar"
                    for name in ("core", "databind", "annotations"))
 CONSUMERS = ("actor pool", "Go", "Java", "Python", "asyncio", "queue consume")
 PREFETCHES = (0, 10)
-WARM_UP_FACTOR = {"Java": 5}  # Untimed messages per timed one, while the JVM compiles.
+# By prefetch: Java's untimed messages per message of a round. The JVM optimises a method after some
+# 15,000 calls, and prefetched messages share their calls.
+JAVA_WARM_UP = {0: 20, 10: 80}
+MAX_TIMES_SHELL_LOOP = 2.5
 BATCH = 100
 MESSAGE = "x" * 100
 DEADLINE_S = 600
@@ -95,7 +99,7 @@ class Consumer:
         else:
             started = time.monotonic()
             output_of([binary("troupe"), "--server", native, "queue", "consume", "bench",
-                       "--prefetch", self.prefetch, "--count", count, "--", "true"])
+                       "--prefetch", self.prefetch, "--count", count, "--", "/bin/true"])
             seconds = time.monotonic() - started
         require_empty(server, self.label)
         return seconds
@@ -122,16 +126,40 @@ def require_empty(server: QueueTroupe, label: str) -> None:
 def consumers(folder: pathlib.Path, timing: Timing, _kinds: list[str], count: int = 3000,
               names: Sequence[str] = CONSUMERS) -> Figures:
     """One consumer of each library empties a queue, without and with prefetch."""
-    def rate(consumer: Consumer) -> float:
-        warm_up = count * WARM_UP_FACTOR.get(consumer.name, 0)
-        fill(server, warm_up + count)
-        return count / consumer.run(server, count, warm_up)
+    def rate(consumer: Consumer, timed: int, warm_up: int = 0) -> float:
+        fill(server, warm_up + timed)
+        return timed / consumer.run(server, timed, warm_up)
 
     built = build_consumers(folder / "consumer-programs", names)
+    others = [consumer for consumer in built if consumer.name != "Java"]
     with QueueTroupe(folder / "consumers") as server:
-        rounds = [[rate(consumer) for consumer in built] for _ in range(timing.rounds)]
-    return [figure(consumer.label, statistics.median(rates), "1/s")
-            for consumer, rates in zip(built, zip(*rounds))]
+        rounds = [[rate(consumer, count) for consumer in others] for _ in range(timing.rounds)]
+        # One JVM handles the messages of all rounds, because its warm-up takes a minute.
+        java = [figure(consumer.label, rate(consumer, timing.rounds * count,
+                                            JAVA_WARM_UP[consumer.prefetch] * count), "1/s")
+                for consumer in built if consumer.name == "Java"]
+    return [*(sampled(consumer.label, rates, "1/s")
+              for consumer, rates in zip(others, zip(*rounds))), *java]
+
+
+def consume_cost(folder: pathlib.Path, timing: Timing, _kinds: list[str],
+                 count: int = 1000) -> Figures:
+    """Processor time of `queue consume` and its commands per message, beside a shell loop."""
+    def milliseconds(run: Callable[[], object]) -> float:
+        before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        run()
+        after = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return 1000 * (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) / count
+
+    loop = ["sh", "-c", f"for i in $(seq {count}); do /bin/true; done"]
+    consumed, looped = [], []
+    with QueueTroupe(folder / "consume-cost") as server:
+        for _ in range(timing.rounds):
+            fill(server, count)
+            consumed.append(milliseconds(lambda: Consumer("queue consume", 0, []).run(server, count)))
+            looped.append(milliseconds(lambda: output_of(loop)))
+    ours, theirs = sampled("queue consume", consumed, "ms"), sampled("shell loop", looped, "ms")
+    return [ours, theirs, ratio_at_most("beside the loop", ours, theirs, MAX_TIMES_SHELL_LOOP)]
 
 
 class CountedQueueTroupe(CountedTroupe, QueueTroupe):
@@ -202,4 +230,5 @@ def queue_instructions(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
                          MAX_INSTRUCTIONS.get(consumer.label)) for consumer in built)]
 
 
-QUEUE_CONSUMERS = {"consumers": consumers, "queue-instructions": queue_instructions}
+QUEUE_CONSUMERS = {"consumers": consumers, "queue-instructions": queue_instructions,
+                   "consume-cost": consume_cost}

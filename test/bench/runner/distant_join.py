@@ -16,6 +16,7 @@ from .catching_up import expect_snapshot
 from .ensembles import TroupeEnsemble
 from .envelope import DEADLINE_S, OPTIONS, require_count, take_snapshot
 from .http_api import Figures
+from .noise import sampled
 from .paired import Timing
 from .servers import Troupe
 from .single import figure, load_znodes
@@ -125,7 +126,8 @@ def distant_join(folder: pathlib.Path, timing: Timing, _kinds: list[str],
                 proxy.one_way_s = round_trip_s / 2
             samples[round_trip_s].append(join_seconds(ensemble, znodes))
     near, far = (statistics.median(seconds) for seconds in samples.values())
-    return [figure("join on loopback", near, "s"), figure("join at 80 ms", far, "s"),
+    return [sampled("join on loopback", samples[0], "s"),
+            sampled("join at 80 ms", samples[ROUND_TRIP_S], "s"),
             figure("join at 80 ms, against loopback", far / near, "times", MAX_RATIO)]
 
 

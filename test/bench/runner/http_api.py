@@ -17,6 +17,7 @@ from support.ports import free_port
 from support.servers import Server
 
 from .native import least
+from .noise import sampled
 from .paired import Timing
 from .servers import BenchError, Troupe
 from .single import figure
@@ -158,8 +159,8 @@ def http(folder: pathlib.Path, timing: Timing, _kinds: list[str]) -> Figures:
                       for _ in range(timing.rounds)]
             ours, theirs = medians(rounds)
             name = f"{kind}-{CONNECTIONS}"
-            figures += [figure(f"{name}, Troupe", ours, "1/s"),
-                        figure(f"{name}, etcd", theirs, "1/s"),
+            figures += [sampled(f"{name}, Troupe", (rates[0] for rates in rounds), "1/s"),
+                        sampled(f"{name}, etcd", (rates[1] for rates in rounds), "1/s"),
                         least(f"{name}, Troupe beside etcd", ours / theirs, MIN_TIMES_ETCD)]
     return figures
 

@@ -8,10 +8,10 @@ from support.servers import Server
 
 from .http_api import Figures
 from .native import least
+from .noise import median_ratio, sampled
 from .paired import Timing
 from .queues import BACKLOG, Comparison, QueueTroupe, Redis
 from .servers import BenchError
-from .single import figure
 
 BATCHES = {"single": 1, "batches of 100": 100}
 # The suffix of queue_bench's protocols for each recipe.
@@ -41,8 +41,8 @@ class Nats(Server):
 
 
 def rates(folder: pathlib.Path, timing: Timing, with_others: bool, recipe: str,
-          backlog: int) -> dict[str, float]:
-    """Returns the messages per second, by the name of the server and of the batch size."""
+          backlog: int) -> dict[str, list[float]]:
+    """Returns each round's messages per second, by the name of the server and of the batch size."""
     troupe = QueueTroupe(folder / "troupe")
     targets: list[tuple[str, Server, str, int]] = [("Troupe", troupe, "http", troupe.http_port)]
     if with_others:
@@ -54,9 +54,9 @@ def rates(folder: pathlib.Path, timing: Timing, with_others: bool, recipe: str,
             filled = servers.fill(server, protocol + RECIPES[recipe], port, backlog)
             for label, batch in BATCHES.items():
                 servers.add_load(f"{label}, {name}", filled, batch)
-        medians = servers.measure(timing)
+        readings = servers.measure(timing)
         servers.verify()
-    return {name: median["per_second"] for name, median in medians.items()}
+    return {name: of["per_second"] for name, of in readings.items()}
 
 
 def jetstream(folder: pathlib.Path, timing: Timing, kinds: list[str],
@@ -66,11 +66,11 @@ def jetstream(folder: pathlib.Path, timing: Timing, kinds: list[str],
     rate = {f"{recipe}, {name}": value for recipe in RECIPES
             for name, value in rates(folder / f"jetstream-{recipe}", timing, with_others, recipe,
                                      backlog).items()}
-    figures = [figure(name, value, "1/s") for name, value in rate.items()]
+    figures = [sampled(name, value, "1/s") for name, value in rate.items()]
     if with_others:
         load = "queue, batches of 100"
         figures.append(least(f"{load}, beside Redis",
-                             rate[f"{load}, Troupe"] / rate[f"{load}, Redis"],
+                             median_ratio(rate[f"{load}, Troupe"], rate[f"{load}, Redis"]),
                              MIN_BATCHED_SHARE_OF_REDIS))
     return figures
 

@@ -3,7 +3,6 @@
 import os
 import pathlib
 import shutil
-import statistics
 import time
 
 from support import wire
@@ -13,17 +12,17 @@ from support.zookeeper_ensemble import PingingWire, Trial
 
 from .ensembles import ZooKeeperEnsemble, ZooKeeperMember
 from .http_api import Figures
-from .paired import Timing
+from .noise import MIN_DIFFERENCE, ratio_at_most, sampled
+from .paired import Timing, warm_up
 from .servers import BenchError, ZooKeeper, binary
 from .single import figure
+from .thread_times import warm_up_java
 from .workloads import PAIRED, run_load
 
 ZNODES = 1_000_000
 MAX_SECONDS = 5
 MAX_MEGABYTES = 600
 MAX_LAG_MS = 1000
-# Two equal measurements of a write rate differ by about this share.
-NOISE = 0.05
 
 
 def write_million(zookeeper: Server, copy: pathlib.Path) -> None:
@@ -71,9 +70,8 @@ def trial_of(ensemble: ZooKeeperEnsemble, folder: pathlib.Path, *settings: str) 
     return trial
 
 
-def rate(server: Server | ZooKeeperEnsemble, workload: str, timing: Timing,
-         warm_up_s: float = 0) -> float:
-    reading = run_load(server, PAIRED[workload].load, warm_up=warm_up_s or timing.warm_up_s,
+def rate(server: Server | ZooKeeperEnsemble, workload: str, timing: Timing) -> float:
+    reading = run_load(server, PAIRED[workload].load, warm_up=timing.warm_up_s,
                        duration=timing.duration_s)
     return float(reading["per_second"])
 
@@ -104,27 +102,32 @@ def follow(folder: pathlib.Path, timing: Timing, _kinds: list[str]) -> Figures:
     """`troupe follow` beside three ZooKeepers, compared with ZooKeeper's own observer."""
     attaching = attach_to_million(folder)
     with ZooKeeperEnsemble(folder / "loaded") as ensemble:
-        rate(ensemble, "write-64x16", timing, 3 * timing.first_warm_up_s)
+        warm_up(ensemble, PAIRED["write-64x16"].load, timing)
         observer = Observer(folder / "observer", 4, ensemble.members[0].peers)
-        slower, lags, read_shares = [], [], []
+        rounds, lags = [], []
         for number in range(timing.rounds):
             # A JVM that has just started compiles, and would slow the voters down unfairly.
             with observer:
-                own_writes = rate(ensemble, "write-64x16", timing, timing.first_warm_up_s)
-                own_reads = rate(observer, "read-64x16", timing, timing.first_warm_up_s)
+                warm_up_java(observer.pids, lambda: rate(ensemble, "write-64x16", timing),
+                             timing.max_warm_up_s)
+                own_writes = rate(ensemble, "write-64x16", timing)
+                warm_up(observer, PAIRED["read-64x16"].load, timing)
+                own_reads = rate(observer, "read-64x16", timing)
             # A new directory cannot take the id of a session that the previous round has left.
             with trial_of(ensemble, folder / "trial", f"node.id={127 - number}") as trial:
-                slower.append(own_writes / rate(ensemble, "write-64x16", timing))
+                writes = rate(ensemble, "write-64x16", timing)
                 lags.append(catch_up_ms(trial))
-                read_shares.append(own_reads / rate(trial, "read-64x16", timing))
+                rounds.append((own_reads, rate(trial, "read-64x16", timing), own_writes, writes))
                 if trial.health()["trial"]["mismatches"] > 0:
                     raise BenchError(f"the trial has differed from ZooKeeper:\n{trial.log_tail()}")
-    return [*attaching,
+    names = ("reads at the observer", "reads at the trial", "writes with the observer",
+             "writes with the trial")
+    rates = [sampled(name, readings, "1/s") for name, readings in zip(names, zip(*rounds))]
+    return [*attaching, *rates,
             figure("lag after ZooKeeper's highest write rate", max(lags), "ms", MAX_LAG_MS),
-            figure("ZooKeeper's read rate, as a share of the trial's",
-                   statistics.median(read_shares), "×", 0.5),
-            figure("write rate with ZooKeeper's observer, as a share of that with the trial",
-                   statistics.median(slower), "×", 1 + NOISE)]
+            ratio_at_most("reads, the observer beside the trial", rates[0], rates[1], 0.5),
+            ratio_at_most("writes, the observer beside the trial", rates[2], rates[3],
+                          1 + MIN_DIFFERENCE)]
 
 
 MIGRATION = {"import": import_million, "follow": follow}

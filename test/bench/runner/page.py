@@ -5,12 +5,15 @@ import pathlib
 from typing import Any
 
 from . import page_figures
+from .noise import MIN_ROUNDS, WITHIN_NOISE, is_noise
+from .paired import rates_of
 from .servers import BenchError
 from .tables import amount, grid
 
 COMPARED = ("read-1", "read-64", "read-64x16", "write-1", "write-64", "write-64x16",
             "ensemble-read-64", "ensemble-write-1", "ensemble-write-64", "ensemble-write-64x16")
-WORKLOADS = (*COMPARED, *page_figures.WORKLOADS)
+SOURCES = {"comparison": COMPARED, **page_figures.SOURCES}
+WORKLOADS = tuple(dict.fromkeys(name for names in SOURCES.values() for name in names))
 SERVERS = ("troupe", "zookeeper", "bare-epoll")
 # The chart's layout, in pixels.
 WIDTH, LEFT, TOP, ROW, PLOT = 720, 170, 56, 32, 490
@@ -24,25 +27,43 @@ def zookeeper_share(result: Result) -> float:
     return float(medians["zookeeper"]["per_second"] / medians["bare-epoll"]["per_second"])
 
 
+def unless_noise(result: Result, other: str, ratio: str) -> str:
+    ours, theirs = (rates_of(result["readings"], kind) for kind in ("troupe", other))
+    return WITHIN_NOISE if is_noise(ours, theirs) else ratio
+
+
 def row(result: Result) -> list[str]:
     troupe, zookeeper, bare = (result["medians"][kind] for kind in SERVERS)
     return [f"`{result['workload']}`",
             *(amount(server["per_second"]) for server in (troupe, zookeeper, bare)),
-            f"{result['share']:.0%}",
-            f"{result['ratios']['per_second']:.1f}",
+            unless_noise(result, "bare-epoll", f"{result['share']:.0%}"),
+            unless_noise(result, "zookeeper", f"{result['ratios']['per_second']:.1f}"),
             f"{troupe['p99_us'] / 1000:.2f} / {zookeeper['p99_us'] / 1000:.2f}",
             f"{amount(troupe['cpu_us'])} / {amount(zookeeper['cpu_us'])}"]
 
 
 def comparison(results: dict[str, Result]) -> str:
-    table = grid(("workload", "Troupe per s", "ZooKeeper per s", "bare server per s", "share",
-                  "× ZooKeeper", "p99 in ms, Troupe / ZooKeeper",
-                  "processor µs per request, Troupe / ZooKeeper"),
-                 [row(results[name]) for name in COMPARED], True)
-    run = results[COMPARED[0]]
-    machine = run["machine"]
-    return (f"{table}\n\nMeasured in {run['rounds']} rounds of {run['duration_s']:g} s on "
-            f"{machine['processors']} processors ({machine['processor']}).")
+    if not all({"share", "ratios"} <= results[name].keys() for name in COMPARED):
+        raise BenchError("a result lacks a server; measure without --only and --baseline")
+    return str(grid(("workload", "Troupe per s", "ZooKeeper per s", "bare server per s", "share",
+                     "× ZooKeeper", "p99 in ms, Troupe / ZooKeeper",
+                     "processor µs per request, Troupe / ZooKeeper"),
+                    [row(results[name]) for name in COMPARED], True))
+
+
+def block(name: str, results: dict[str, Result]) -> str:
+    """A table and the conditions of its measurement."""
+    if missing := [workload for workload in SOURCES[name] if workload not in results]:
+        raise BenchError(f"it needs {MIN_ROUNDS} rounds of `./dev bench {' '.join(missing)}`")
+    runs = [results[workload] for workload in SOURCES[name]]
+    origins = {f"Troupe {run['version']} on {run['machine']['processors']} processors"
+               for run in runs}
+    if len(origins) > 1:
+        raise BenchError(f"its results mix {' and '.join(sorted(origins))}; measure them again")
+    if name != "comparison":
+        return f"{page_figures.block(name, results)}\n\n*{origins.pop()}.*"
+    return (f"{comparison(results)}\n\n*{origins.pop()} ({runs[0]['machine']['processor']}), in "
+            f"{runs[0]['rounds']} rounds of {runs[0]['duration_s']:g} s.*")
 
 
 def text(x: float, y: float, words: str, anchor: str = "start") -> str:
@@ -72,26 +93,29 @@ def chart(results: list[Result]) -> str:
         y = TOP + ROW * index
         parts += [text(LEFT - 8, y + 15, result["workload"], "end"),
                   box(LEFT, y, result["share"] * scale, 13, TROUPE_COLOR),
-                  box(LEFT, y + 14, zookeeper_share(result) * scale, 9, ZOOKEEPER_COLOR),
-                  text(WIDTH - 12, y + 11, f"{result['share']:.0%}", "end")]
+                  box(LEFT, y + 14, zookeeper_share(result) * scale, 9, ZOOKEEPER_COLOR)]
     return "\n".join([*parts, "</svg>\n"])
 
 
-def update(page: pathlib.Path, saved: list[Result]) -> None:
-    """Replaces the marked figures of `page`, and writes the chart beside it."""
-    results = {result["workload"]: result for result in saved}
-    missing = [name for name in WORKLOADS if name not in results or
-               (name in COMPARED and not {"share", "ratios"} <= results[name].keys())]
-    if missing:
-        raise BenchError(f"there are no complete results for {', '.join(missing)}; run "
-                         "`./dev bench manual` without --only first")
-    updated = page.read_text("utf-8")
-    for name, block in {"comparison": comparison(results), **page_figures.blocks(results)}.items():
+def update(page: pathlib.Path, saved: list[Result]) -> dict[str, str]:
+    """Replaces each table that has complete results. Returns what each other table lacks."""
+    results = {result["workload"]: result for result in saved
+               if "version" in result and result["rounds"] >= MIN_ROUNDS}
+    updated, skipped = page.read_text("utf-8"), {}
+    for name in SOURCES:
         begin, end = f"<!-- {name}: begin -->", f"<!-- {name}: end -->"
         before, _, rest = updated.partition(begin)
         _, found, after = rest.partition(end)
         if not found:
             raise BenchError(f"{page} lacks {begin} and {end}")
-        updated = f"{before}{begin}\n{block}\n{end}{after}"
-    page.with_suffix(".svg").write_text(chart([results[name] for name in COMPARED]), "utf-8")
+        try:
+            updated = f"{before}{begin}\n{block(name, results)}\n{end}{after}"
+        except BenchError as lack:
+            skipped[name] = str(lack)
+    if len(skipped) == len(SOURCES):
+        raise BenchError(f"no table has complete results of at least {MIN_ROUNDS} rounds; run "
+                         "`./dev bench manual` first")
+    if "comparison" not in skipped:
+        page.with_suffix(".svg").write_text(chart([results[name] for name in COMPARED]), "utf-8")
     page.write_text(updated, "utf-8")
+    return skipped

@@ -6,16 +6,21 @@ from typing import Any
 from .consumers import CONSUMERS, PREFETCHES
 from .jetstream import BATCHES, RECIPES
 from .neighbours import NEIGHBOURS
+from .noise import WITHIN_NOISE, Figure, is_noise, median_ratio
 from .servers import BenchError
 from .tables import amount, grid
+from .threads import IO_THREADS
 
 # Each row is a workload, a label and further cells. In a cell, {NAME} stands for the value of
-# the workload's figure NAME, and {NAME|NAME} for the range of several figures.
+# the workload's figure NAME, and {NAME|NAME} for the range of several figures. {A / B} is a ratio,
+# and {A ~ B} the value of A; both say so if the difference is within the noise. A control that
+# repeats another table's measurement appears only in a ratio.
 Row = tuple[str, ...]
 Results = dict[str, dict[str, Any]]
 PLACEHOLDER = re.compile(r"\{(.*?)\}")
 OPERATIONS = ("read", "write", "lock", "watch")
 SLOWEST_LOADS = 9
+RESULT = ("measurement", "result")
 PREFETCH_COLUMNS = tuple(f"prefetch {prefetch}" for prefetch in PREFETCHES)
 
 
@@ -29,6 +34,19 @@ def consumer_rows(workload: str) -> list[Row]:
             for name in CONSUMERS]
 
 
+def thread_row(label: str, server: str, thread: str) -> Row:
+    """Compares each thread with Troupe's serving thread when that has I/O threads."""
+    return ("threads", label, *(
+        cell for link in ("plain", "TLS") for cell in (
+            f"{{{link}, {server}, {thread} ~ {link}, 2 I/O threads, serving thread}}",
+            f"{{{link}, {server}, all threads ~ {link}, 2 I/O threads, all threads}}")))
+
+
+def rival_rows(workload: str, rival: str) -> list[Row]:
+    return [(workload, f"`{load}`", f"{{{load}, Troupe}}", f"{{{load}, {rival} ~ {load}, Troupe}}")
+            for load in ("read-64", "write-64")]
+
+
 TABLES: dict[str, tuple[Row, list[Row]]] = {
     "large states": (("", "1 million znodes", "10 million znodes"), [
         large_state("memory per znode", "memory per znode", "B"),
@@ -38,61 +56,77 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         large_state("restart from that snapshot", "restart from the snapshot", "s"),
         large_state("restart with log replay", "restart after the load, with log replay", "s"),
         large_state("a new member, until it serves", "new member, from exec to serving", "s")]),
-    "features": (("measurement", "Troupe", "for comparison"), [
-        ("http", "HTTP reads", "{read-64, Troupe}/s", "etcd: {read-64, etcd}/s"),
-        ("http", "HTTP writes", "{write-64, Troupe}/s", "etcd: {write-64, etcd}/s"),
-        ("http-lock", "lock cycles over HTTP", "{acquire and release}/s",
-         "writes: {single writes}/s"),
-        ("queue", "queue cycles, native and HTTP", "{cycles, native}/s, {cycles, HTTP}/s",
-         "ZooKeeper: {cycles, ZooKeeper}/s; Redis: {cycles, Redis}/s"),
-        ("queue", "native, with a backlog of a million", "{cycles, native, backlog 1,000,000}/s",
-         ""),
-        ("queue", "first take after the leader's death",
-         "{kill -9 of the leader to the first take, backlog 1,000,000} s", ""),
-        ("scheduler", "tasks of four workers with 64 slots each", "{tasks done, median}/s",
-         "with one slot each: {tasks done with one slot, median}/s"),
-        ("task-instructions", "instructions per task of a one-slot worker",
-         "{task of a one-slot worker}", ""),
-        ("task-crowd", "processor time per task beside 1,000 idle workers and unmatched jobs",
-         "{task in a large crowd} µs", "beside 10: {task in a small crowd} µs"),
-        ("idle-workers", "processor time for 50 idle Python workers", "{with idle workers} ms/s",
-         "without clients: {without clients} ms/s"),
-        ("scheduler", "from a run's start to its task's start, on three members",
-         "{from a run's start to its task's, median} ms",
-         "slowest: {from a run's start to its task's, maximum} ms"),
-        ("scheduler", "from a task's failure to its webhook, at most",
-         "{from a failure to its webhook, maximum} ms",
-         "across a leader change: {the same across a leader change, maximum} ms"),
-        ("pick", "picks among 1,000 instances",
-         "{weighted picks|random picks|least_loaded picks|hash picks}/s", ""),
-        ("service-watchers", "a change among 10,000 instances reaches 100 watchers",
-         "{a registration reaches 100 watchers|a deregistration reaches 100 watchers} ms", ""),
-        ("tls", "`read-64` over TLS", "{read-64, Troupe}/s", "ZooKeeper: {read-64, ZooKeeper}/s"),
-        ("tls", "`write-64` over TLS", "{write-64, Troupe}/s",
-         "ZooKeeper: {write-64, ZooKeeper}/s"),
-        ("encryption", "writes with encryption at rest", "{encrypted writes}/s",
-         "plain: {plain writes}/s"),
-        ("encryption", "writes with compression", "{compressed beside plain} × plain", ""),
-        ("memory-million", "memory with a million znodes", "{resident with the znodes} MB",
-         "ZooKeeper, with uncollected garbage: {ZooKeeper} MB"),
-        ("distant-join", "joining a million znodes, through a proxy that adds 80 ms",
-         "{join at 80 ms} s", "without the delay: {join on loopback} s"),
+    "threads": (("processor µs per read", "plain, that thread", "plain, all threads",
+                 "TLS, that thread", "TLS, all threads"), [
+        *(thread_row(f"Troupe's serving thread, {name}", name, "serving thread")
+          for name in IO_THREADS),
+        thread_row("ZooKeeper's busiest serial thread", "ZooKeeper", "busiest serial thread")]),
+    "tls": (("requests per s over TLS", "Troupe", "ZooKeeper"), rival_rows("tls", "ZooKeeper")),
+    "encryption": (("`write-64x16`", "rate, against a plain log"), [
+        ("encryption", "with encryption at rest", "{encrypted writes / plain writes}"),
+        ("encryption", "with compression", "{compressed writes / plain writes}")]),
+    "http": (("requests per s over HTTP", "Troupe", "etcd"), rival_rows("http", "etcd")),
+    "operations": (RESULT, [
+        ("memory-million", "ZooKeeper's memory for a million znodes, with uncollected garbage",
+         "{ZooKeeper} MB"),
+        ("distant-join", "time to join a million znodes at a round trip of 80 ms, against loopback",
+         "{join at 80 ms / join on loopback}"),
         ("import", "importing a million znodes",
-         "{import of a million znodes} s, {peak memory} MB", ""),
-        ("backup", "a backup of a million znodes", "{write-1, one backup|write-64, one backup} s",
-         ""),
-        ("backup", "p99 of `write-1`, `write-64` during backups",
-         "{write-1, p99 during backups} ms, {write-64, p99 during backups} ms",
-         "alone: {write-1, p99 alone} ms, {write-64, p99 alone} ms"),
-        ("undo", "undoing 100,000 deletes among a million znodes", "{undo, median} s",
-         "a restart: {restart, median} s"),
+         "{import of a million znodes} s, {peak memory} MB"),
+        ("undo", "undoing 100,000 deletes among a million znodes", "{undo, median} s"),
         ("close-ephemerals", "closing a session with 400,000 ephemeral znodes",
-         "{until every member has removed the znodes} s",
-         "other clients' longest read: {longest read of another client} ms; "
-         "write: {longest write of another client} ms")]),
+         "{until every member has removed the znodes} s"),
+        ("close-ephemerals", "other clients' longest read and write meanwhile",
+         "{longest read of another client} ms, {longest write of another client} ms")]),
+    "backups": (RESULT, [
+        ("backup", "a backup of a million znodes", "{write-1, one backup|write-64, one backup} s"),
+        *(("backup", f"p99 of `{load}`, against no backup",
+           f"{{{load}, p99 during backups / {load}, p99 alone}}")
+          for load in ("write-1", "write-64"))]),
+    "cycles": (("32 HTTP connections", "the server's processor time"), [
+        ("cycles", "lock cycle: acquire and release", "{lock cycle} µs"),
+        ("cycles", "queue cycle: put, take and acknowledge", "{queue cycle} µs")]),
+    "lone lock": (RESULT, [
+        ("http-lock", "lock cycles of one HTTP connection", "{acquire and release}/s")]),
+    "discovery": (RESULT, [
+        ("pick", "picks among 1,000 instances, by strategy",
+         "{weighted picks|random picks|least_loaded picks|hash picks}/s"),
+        ("service-watchers", "a change among 10,000 instances reaches 100 watchers",
+         "{a registration reaches 100 watchers|a deregistration reaches 100 watchers} ms")]),
+    "scheduler": (RESULT, [
+        ("scheduler", "tasks of four workers with 64 slots each", "{tasks done, median}/s"),
+        ("scheduler", "with one slot each", "{tasks done with one slot, median}/s"),
+        ("scheduler", "from a run's start to its task's start, on three members",
+         "{from a run's start to its task's, median} ms, at most "
+         "{from a run's start to its task's, maximum} ms"),
+        ("scheduler", "from a task's failure to its webhook, at most",
+         "{from a failure to its webhook, maximum} ms"),
+        ("scheduler", "the same across a leader change",
+         "{the same across a leader change, maximum} ms")]),
+    "task costs": (RESULT, [
+        ("task-instructions", "instructions per task of a one-slot worker",
+         "{task of a one-slot worker}"),
+        ("task-crowd", "processor time per task beside 10 idle workers and unmatched jobs",
+         "{task in a small crowd} µs"),
+        ("task-crowd", "beside 1,000 of each, against 10",
+         "{task in a large crowd / task in a small crowd}"),
+        ("idle-workers", "processor time with 50 idle Python workers", "{with idle workers} ms/s"),
+        ("idle-workers", "processor time without clients", "{without clients} ms/s")]),
+    "queues": (RESULT, [
+        ("queue", "single messages through ZooKeeper's queue recipe", "{cycles, ZooKeeper}/s"),
+        ("queue", "Troupe's rate on the native port, against HTTP",
+         "{cycles, native / cycles, HTTP}"),
+        ("queue", "its rate at a backlog of a million, against 10,000",
+         "{cycles, native, backlog 1,000,000 / cycles, native}"),
+        ("queue", "first take after the leader's death, at that backlog",
+         "{kill -9 of the leader to the first take, backlog 1,000,000} s")]),
+    "commands": (("", "`queue consume`", "a loop in `sh`"), [
+        ("consume-cost", "processor time per run of `/bin/true`", "{queue consume} ms",
+         "{shell loop ~ queue consume} ms")]),
     "messages": (("messages per s", "Troupe over HTTP", "NATS JetStream", "Redis Streams"), [
         ("jetstream", f"{recipe}, {batch}", f"{{{recipe}, {batch}, Troupe}}",
-         f"{{{recipe}, {batch}, NATS}}", f"{{{recipe}, {batch}, Redis}}")
+         *(f"{{{recipe}, {batch}, {other} ~ {recipe}, {batch}, Troupe}}"
+           for other in ("NATS", "Redis")))
         for recipe in RECIPES for batch in BATCHES]),
     "consumers": (("messages per s", *PREFETCH_COLUMNS), consumer_rows("consumers")),
     "consumer costs": (("the server's instructions per message", *PREFETCH_COLUMNS),
@@ -100,16 +134,14 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
     "batch costs": (("put, take and ack", "instructions", "log bytes"), [
         ("queue-instructions", "per message, in batches of 100", "{message in batches of 100}",
          "{log of a message in batches of 100}")]),
-    "trial": (("measurement", "result"), [
-        ("follow", "attaching to a million znodes",
-         "{attaching to a million znodes} s, {as a multiple of their import} times their import"),
+    "trial": (RESULT, [
+        ("follow", "attaching to a million znodes", "{attaching to a million znodes} s"),
         ("follow", "lag after ZooKeeper's highest write rate",
          "{lag after ZooKeeper's highest write rate} ms"),
-        ("follow", "pipelined reads through ZooKeeper's own observer",
-         "{ZooKeeper's read rate, as a share of the trial's} times the trial's rate"),
-        ("follow", "ZooKeeper's writes beside its own observer",
-         "{write rate with ZooKeeper's observer, as a share of that with the trial} times the rate "
-         "beside the trial")]),
+        ("follow", "rate of pipelined reads, against ZooKeeper's own observer",
+         "{reads at the trial / reads at the observer}"),
+        ("follow", "ZooKeeper's write rate beside the trial, against that beside its observer",
+         "{writes with the trial / writes with the observer}")]),
     "quotas": (("request", "write", "create", "HTTP queue put"), [
         ("quota-instructions", "added by a hard quota on a pattern, beside 101 other quotas",
          *(f"{{{load}, added by a quota}} %" for load in ("write", "create", "HTTP queue put")))]),
@@ -132,20 +164,35 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
                               for count in (1, 64) for route in ("embedded", "native port")))
         for label, call in (("get", "get"), ("set", "set"), ("queue put", "put"))]),
 }
-WORKLOADS = (*dict.fromkeys(row[0] for _, rows in TABLES.values() for row in rows), *NEIGHBOURS)
+# The workloads of each marked block of the page.
+SOURCES = {**{name: tuple(dict.fromkeys(row[0] for row in rows))
+              for name, (_, rows) in TABLES.items()}, "isolation": tuple(NEIGHBOURS)}
 
 
-def value(results: Results, workload: str, name: str) -> float:
+def find(results: Results, workload: str, name: str) -> Figure:
     """A figure's name may end with a remark in parentheses, which `name` leaves out."""
     for figure in results[workload]["figures"]:
         if figure["name"].partition(" (")[0] == name:
-            return float(figure["value"])
+            return dict(figure)
     raise BenchError(f"the result of {workload} lacks the figure '{name}'; run "
                      f"`./dev bench {workload}` without --only, and then with --update-docs")
 
 
+def value(results: Results, workload: str, name: str) -> float:
+    return float(find(results, workload, name)["value"])
+
+
 def fill(results: Results, workload: str, cell: str) -> str:
+    def compared(first: str, operator: str, second: str) -> str:
+        ours, theirs = (find(results, workload, name)["rounds"] for name in (first, second))
+        is_equal = first != second and is_noise(ours, theirs)
+        if operator == "/":
+            return WITHIN_NOISE if is_equal else f"{amount(median_ratio(ours, theirs))} times"
+        return amount(value(results, workload, first)) + (f" ({WITHIN_NOISE})" if is_equal else "")
+
     def text(match: re.Match[str]) -> str:
+        if len(parts := re.split(" ([/~]) ", match[1])) > 1:
+            return compared(*parts)
         values = [value(results, workload, name) for name in match[1].split("|")]
         return " to ".join(dict.fromkeys((amount(min(values)), amount(max(values)))))
 
@@ -166,9 +213,9 @@ def isolation(results: Results) -> str:
             f"elections or exits of a member, and {errors:.0f} errors for the quiet client.")
 
 
-def blocks(results: Results) -> dict[str, str]:
-    """Returns the text of each marked block of the page, by the name in its markers."""
-    tables = {name: grid(head, [[fill(results, workload, cell) for cell in cells]
-                                for workload, *cells in rows], True)
-              for name, (head, rows) in TABLES.items()}
-    return {**tables, "isolation": isolation(results)}
+def block(name: str, results: Results) -> str:
+    if name == "isolation":
+        return isolation(results)
+    head, rows = TABLES[name]
+    return str(grid(head, [[fill(results, workload, cell) for cell in cells]
+                           for workload, *cells in rows], True))

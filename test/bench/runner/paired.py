@@ -1,12 +1,15 @@
 """Measurements in paired rounds: A B A B ..., medians, ratios, and whether they hold."""
 
+import functools
 import statistics
 
 from .ensembles import ENSEMBLES
+from .noise import median_ratio
 from .servers import KINDS
+from .thread_times import warm_up_java
 from .workloads import run_load
 
-MIN_BASELINE_SHARE = 0.9
+MIN_BASELINE_SHARE = 0.95
 # How a reading of the load generator becomes a figure of the tables.
 METRICS = {
     "per_second": lambda r: r["per_second"],
@@ -28,8 +31,16 @@ class Timing:
         self.starts = 3 if quick else 7
         self.warm_up_s = 0.5 if quick else 1.0
         self.duration_s = duration_s or (1.0 if quick else 3.0)
-        # Before ZooKeeper's first round, so that Java has compiled what this workload needs.
         self.first_warm_up_s = 2.0 if quick else 6.0
+        # The longest wait until Java has compiled what a workload needs.
+        self.max_warm_up_s = 2.0 if quick else 60.0
+
+
+def warm_up(server, load, timing, **options):
+    """Runs the load until the server, if it is a JVM, has compiled it."""
+    run_round = functools.partial(run_load, server, load, warm_up=0, duration=timing.duration_s,
+                                  **options)
+    warm_up_java(server.pids, run_round, timing.max_warm_up_s)
 
 
 def medians(readings):
@@ -42,10 +53,10 @@ def measure(workload, servers, timing, say):
     readings = {server.kind: [] for server in servers}
     for number in range(timing.rounds):
         for server in servers:
-            compiles = number == 0 and server.kind == "zookeeper"
-            warm_up = timing.first_warm_up_s if compiles else timing.warm_up_s
-            reading = run_load(server, workload.load, warm_up=warm_up, duration=timing.duration_s,
-                               seed=number + 1)
+            if number == 0 and server.kind == "zookeeper":
+                warm_up(server, workload.load, timing)
+            reading = run_load(server, workload.load, warm_up=timing.warm_up_s,
+                               duration=timing.duration_s, seed=number + 1)
             readings[server.kind].append(reading)
             say(f"  {workload.name} round {number + 1} {server.kind:10} "
                 f"{reading['per_second']:12,.0f}/s  p99 {METRICS['p99_us'](reading):9,.0f} µs  "
@@ -66,8 +77,11 @@ def measure(workload, servers, timing, say):
 
 def share(readings, other="bare-epoll"):
     """Troupe's throughput as a share of another server's in the same round: the median."""
-    return statistics.median(own["per_second"] / bare["per_second"]
-                             for own, bare in zip(readings["troupe"], readings[other]))
+    return median_ratio(rates_of(readings, "troupe"), rates_of(readings, other))
+
+
+def rates_of(readings, kind):
+    return [reading["per_second"] for reading in readings[kind]]
 
 
 def ratios(of):

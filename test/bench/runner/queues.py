@@ -17,9 +17,11 @@ from support.servers import Server
 from .ensembles import TroupeEnsemble
 from .http_api import Figures, HttpTroupe, send
 from .native import least, native_load
+from .noise import sampled
 from .paired import Timing
 from .servers import BenchError, ZooKeeper
 from .single import MILLION, figure
+from .thread_times import warm_up_java
 
 BACKLOG = 10_000
 MAX_DRAINED = 2 * BACKLOG
@@ -113,18 +115,19 @@ class Comparison(contextlib.ExitStack):
             self._measured[TROUPE_PROTOCOLS[protocol] + label] = Queue(protocol + suffix, port,
                                                                        ledger)
 
-    def add_other(self, name: str, server: Server, backlog: int, warm_up_s: float) -> None:
+    def add_other(self, name: str, server: Server, backlog: int, timing: Timing) -> None:
         self._measured[name] = self.fill(server, server.kind, server.port, backlog)
-        self._measured[name].cycle(0, warm_up_s)
+        warm_up_java(server.pids, lambda: self._measured[name].cycle(0, timing.duration_s),
+                     timing.max_warm_up_s)
 
     def add_load(self, name: str, filled: Queue, batch: int) -> None:
         self._measured[name] = dataclasses.replace(filled, batch=batch)
 
-    def measure(self, timing: Timing) -> dict[str, dict[str, float]]:
-        """Returns the medians of paired rounds, which are short because there are many loads."""
+    def measure(self, timing: Timing) -> dict[str, dict[str, list[float]]]:
+        """Returns the readings of paired rounds, which are short because there are many loads."""
         rounds = [{name: load.cycle(timing.warm_up_s / 4, timing.duration_s / 3)
                    for name, load in self._measured.items()} for _ in range(timing.rounds)]
-        return {name: {key: statistics.median(readings[name][key] for readings in rounds)
+        return {name: {key: [readings[name][key] for readings in rounds]
                        for key in ("per_second", "load_cpu")} for name in self._measured}
 
     def verify(self) -> None:
@@ -149,15 +152,15 @@ def throughput(folder: pathlib.Path, timing: Timing, with_others: bool, backlog:
         # A server of its own, because it remembers the ids beyond the end of a round.
         servers.add_troupe(folder / "ids", backlog, with_ids, "-ids")
         if with_others:
-            servers.add_other("ZooKeeper", ZooKeeper(folder / "zookeeper"), backlog,
-                              timing.first_warm_up_s)
-            servers.add_other("Redis", Redis(folder / "redis"), backlog, timing.warm_up_s)
-        medians = servers.measure(timing)
+            servers.add_other("ZooKeeper", ZooKeeper(folder / "zookeeper"), backlog, timing)
+            servers.add_other("Redis", Redis(folder / "redis"), backlog, timing)
+        readings = servers.measure(timing)
         servers.verify()
-    rate = {name: median["per_second"] for name, median in medians.items()}
-    figures = [figure(f"cycles, {name}", value, "1/s") for name, value in rate.items()]
-    figures += [figure(f"load generator, {name}", 100 * medians[name]["load_cpu"], "% CPU")
-                for name in (*TROUPE_PROTOCOLS.values(), "ZooKeeper", "Redis") if name in medians]
+    rate = {name: statistics.median(of["per_second"]) for name, of in readings.items()}
+    figures = [sampled(f"cycles, {name}", of["per_second"], "1/s") for name, of in readings.items()]
+    figures += [figure(f"load generator, {name}",
+                       100 * statistics.median(readings[name]["load_cpu"]), "% CPU")
+                for name in (*TROUPE_PROTOCOLS.values(), "ZooKeeper", "Redis") if name in readings]
     for name in TROUPE_PROTOCOLS.values():
         if with_others:
             figures += [

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import statistics
 from collections.abc import Sequence
 
 from support.pki import Authority
@@ -12,9 +11,9 @@ from support.servers import Server
 
 from .http_api import Figures
 from .native import least
-from .paired import Timing
+from .noise import median_ratio, sampled
+from .paired import Timing, warm_up
 from .servers import Troupe, ZooKeeper
-from .single import figure
 from .workloads import PAIRED, run_load
 
 MIN_TIMES_ZOOKEEPER = 2
@@ -45,20 +44,28 @@ class TlsZooKeeper(ZooKeeper):
             f"ssl.keyStore.location={self._key_store}\nssl.clientAuth=none\n")
 
 
-def rates(subjects: Sequence[Subject], workload: str, timing: Timing) -> list[float]:
-    """Returns each subject's median rate over alternating rounds."""
-    rounds = [[run_load(server, PAIRED[workload].load, duration=timing.duration_s,
-                        warm_up=timing.warm_up_s if number else timing.first_warm_up_s,
+def make_key_store(folder: pathlib.Path) -> pathlib.Path:
+    folder.mkdir(parents=True, exist_ok=True)
+    own = Authority(folder, "ca").issue("server")
+    key_store = folder / "key-store.pem"
+    key_store.write_bytes(own.key_bytes() + own.pem.read_bytes())
+    return key_store
+
+
+def rates(subjects: Sequence[Subject], workload: str, timing: Timing) -> list[Sequence[float]]:
+    """Returns each subject's rates in alternating rounds."""
+    load = PAIRED[workload].load
+    for server, options in subjects:
+        warm_up(server, load, timing, **options)
+    rounds = [[run_load(server, load, duration=timing.duration_s, warm_up=timing.warm_up_s,
                         **options)["per_second"] for server, options in subjects]
-              for number in range(timing.rounds)]
-    return [statistics.median(readings) for readings in zip(*rounds)]
+              for _ in range(timing.rounds)]
+    return list(zip(*rounds))
 
 
 def tls(folder: pathlib.Path, timing: Timing, kinds: list[str]) -> Figures:
     """Reads and writes over 64 TLS connections, beside ZooKeeper with TLS."""
-    own = Authority(folder, "ca").issue("server")
-    key_store = folder / "key-store.pem"
-    key_store.write_bytes(own.key_bytes() + own.pem.read_bytes())
+    key_store = make_key_store(folder)
     figures = []
     with contextlib.ExitStack() as stack:
         troupe = stack.enter_context(Troupe(
@@ -69,11 +76,11 @@ def tls(folder: pathlib.Path, timing: Timing, kinds: list[str]) -> Figures:
             subjects.append((zookeeper, {"tls_port": zookeeper.tls_port}))
         for workload in ("read-64", "write-64"):
             ours, *others = rates(subjects, workload, timing)
-            figures.append(figure(f"{workload}, Troupe", ours, "1/s"))
+            figures.append(sampled(f"{workload}, Troupe", ours, "1/s"))
             for theirs in others:
-                figures += [figure(f"{workload}, ZooKeeper", theirs, "1/s"),
-                            least(f"{workload}, Troupe beside ZooKeeper", ours / theirs,
-                                  MIN_TIMES_ZOOKEEPER)]
+                figures += [sampled(f"{workload}, ZooKeeper", theirs, "1/s"),
+                            least(f"{workload}, Troupe beside ZooKeeper",
+                                  median_ratio(ours, theirs), MIN_TIMES_ZOOKEEPER)]
     return figures
 
 
@@ -86,9 +93,10 @@ def encryption(folder: pathlib.Path, timing: Timing, _kinds: list[str]) -> Figur
           Troupe(folder / "compressed", **{"log.compression": "zstd"}) as third):
         plain, encrypted, compressed = rates([(first, {}), (second, {}), (third, {})],
                                              "write-64x16", timing)
-    return [figure("plain writes", plain, "1/s"), figure("encrypted writes", encrypted, "1/s"),
-            least("encrypted beside plain", encrypted / plain, MIN_SHARE_WITH_ENCRYPTION),
-            figure("compressed beside plain", compressed / plain, "times")]
+    return [sampled("plain writes", plain, "1/s"), sampled("encrypted writes", encrypted, "1/s"),
+            sampled("compressed writes", compressed, "1/s"),
+            least("encrypted beside plain", median_ratio(encrypted, plain),
+                  MIN_SHARE_WITH_ENCRYPTION)]
 
 
 SECURITY = {"tls": tls, "encryption": encryption}

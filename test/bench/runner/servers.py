@@ -6,6 +6,7 @@ All keep their data below one folder on a real disk and write it through to the 
 import os
 import pathlib
 import socket
+import subprocess
 
 from support import servers
 from support.servers import ROOT, Server, ServerError
@@ -22,6 +23,11 @@ def binary(name):
     if not path.exists():
         raise BenchError(f"{path} is not built; run `./dev bench`, which builds it")
     return str(path)
+
+
+def version_of(program: str) -> str:
+    return subprocess.run([program, "--version"], capture_output=True, text=True,
+                          check=True).stdout.split()[1]
 
 
 class Troupe(servers.Troupe):

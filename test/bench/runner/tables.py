@@ -19,6 +19,17 @@ def amount(value):
     return f"{value:,.0f}" if abs(value) >= 100 else f"{value:.3g}"
 
 
+def verdict(figure):
+    """A figure with the bound 0 counts errors. Every other bound is a target for speed or size."""
+    if figure.get("holds", True):
+        return "ok"
+    return "WRONG" if figure.get("bound") == 0 else "MISSED"
+
+
+def spread(rounds):
+    return f"{amount(min(rounds))} to {amount(max(rounds))}" if len(rounds) > 1 else ""
+
+
 def paired_table(results, markdown=False):
     """One row per workload and server."""
     rows = []
@@ -54,7 +65,7 @@ def share_cell(share, check):
         return "-"
     if check is None:
         return f"{share:.0%}"
-    return f"{share:.0%} (≥ {check['bound']:.0%} {'ok' if check['holds'] else 'FAILS'})"
+    return f"{share:.0%} (≥ {check['bound']:.0%} {verdict(check)})"
 
 
 def memory_cell(ratio, check):
@@ -62,19 +73,20 @@ def memory_cell(ratio, check):
     if check is None:
         return cell(ratio)
     return (f"{cell(ratio)} ({check['ratio']:.0f} MB a member ≤ {check['bound']:.0f} "
-            f"{'ok' if check['holds'] else 'FAILS'})")
+            f"{verdict(check)})")
 
 
 def single_table(results, markdown=False):
     """One row per figure of the workloads that have no rounds beside ZooKeeper."""
     rows = [(result["workload"], figure["name"], amount(figure["value"]), figure["unit"],
-             wanted(figure)) for result in results for figure in result["figures"]]
-    return grid(("workload", "figure", "value", "unit", "must hold"), rows, markdown)
+             spread(figure.get("rounds", ())), wanted(figure))
+            for result in results for figure in result["figures"]]
+    return grid(("workload", "figure", "value", "unit", "rounds", "target"), rows, markdown)
 
 
 def wanted(figure):
     """What must hold for a figure, and whether it does; empty if nothing must."""
     for sign, name in (("≤", "bound"), ("≥", "least")):
         if figure.get(name) is not None:
-            return f"{sign} {amount(figure[name])} {'ok' if figure['holds'] else 'FAILS'}"
+            return f"{sign} {amount(figure[name])} {verdict(figure)}"
     return ""

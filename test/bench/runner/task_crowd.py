@@ -13,6 +13,7 @@ from support.ports import free_port
 from support.servers import wait_until
 
 from .http_api import Figures
+from .noise import sampled
 from .paired import Timing
 from .servers import BenchError, Troupe
 from .session import LONG_SESSIONS, TIMEOUT_MS
@@ -98,10 +99,10 @@ def task_crowd(folder: pathlib.Path, timing: Timing, _kinds: list[str],
     resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
     rounds = [[task_microseconds(folder / "task-crowd", timing.duration_s, count)
                for count in (SMALL_CROWD, size)] for _ in range(timing.rounds)]
-    small, large = map(statistics.median, zip(*rounds))
+    small, large = zip(*rounds)
     ratio = statistics.median(many / few for few, many in rounds)
-    return [figure("task in a small crowd", small, "µs"),
-            figure("task in a large crowd", large, "µs"),
+    return [sampled("task in a small crowd", small, "µs"),
+            sampled("task in a large crowd", large, "µs"),
             figure("large crowd against small", ratio, "times", MAX_RATIO)]
 
 

@@ -11,6 +11,7 @@ from support.ports import free_port
 
 from . import first_answer
 from .http_api import Figures
+from .noise import sampled
 from .paired import Timing
 from .servers import BenchError, Troupe, binary
 from .single import MILLION, figure, known_read, load_znodes
@@ -59,8 +60,8 @@ def undo(folder: pathlib.Path, timing: Timing, _kinds: list[str], count: int = M
             point = delete_parents(server, parents)
             undos.append(undo_seconds(address, point, parents * (CHILDREN + 1)))
     ratio = statistics.median(undone / restart for undone, restart in zip(undos, restarts))
-    return [figure("restart, median", statistics.median(restarts), "s"),
-            figure("undo, median", statistics.median(undos), "s"),
+    return [sampled("restart, median", restarts, "s"),
+            sampled("undo, median", undos, "s"),
             figure("ratio", ratio, "times", MAX_RESTARTS)]
 
 
