@@ -8,7 +8,7 @@ declare -A check_commands=(
   [long]=long-test [sanitizers]=sanitize [threads]=thread-test [gcc]=gcc-test [seeds]=soak
   [fuzz]=fuzz [upgrade]=upgrade-test [history]=abandon-test [applications]=applications
   [archive]=archive-test [disaster]=disaster-test [chart-objects]=chart-check [chart]=chart-test
-  [previous-tests]=previous-tests [subproject]=subproject-test [release]=release-check
+  [previous-tests]=previous-tests [subproject]=subproject-test [arm64]=arm64-test [release]=release-check
   [io-threads]=io-thread-test
 )
 
@@ -35,7 +35,8 @@ usage: ./dev check NAME [ARGUMENT...]
                          kills, and check their history; --help lists the options
   applications [NAME...] run ClickHouse, SolrCloud and Kafka on Troupe, and follow ZooKeeper 3.9.4;
                          the first run downloads them into build/applications
-  archive                run the archive on minimal Debian 12 and 13, with TLS and SASL logins
+  archive                run the archive on minimal Debian 12 and 13, and on RHEL 9's libraries
+  arm64                  run the archive for arm64 under qemu, in an ensemble with x86-64 members
   disaster [DIR]         recover a site and upgrade a worker under systemd, with a new package or
                          the one in DIR
   chart-objects          validate the Helm chart with a Kubernetes API server on loopback

@@ -2,6 +2,9 @@
 # Part of ./dev: minimal Debian systems in directories, made by debootstrap.
 : "${root:?}"
 
+# Prints this system's release, such as 12.
+debian_release() { sed -n 's/^VERSION_ID="\(.*\)"$/\1/p' /etc/os-release; }
+
 # debian_suite RELEASE: prints the code name of a supported release.
 debian_suite() {
   case $1 in

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of ./dev: the Debian packages, the relocatable archive, the Python wheel and the image.
+# Part of ./dev: the Debian packages, the Python wheel and the image.
 : "${root:?}"
 
 # logged LOG COMMAND...: shows the output of COMMAND only if it fails.
@@ -22,16 +22,6 @@ make_debian_packages() {
     -D "CPACK_OUTPUT_FILE_PREFIX=$2"
 }
 
-# make_archive OUTPUT: repacks the server's package in OUTPUT. A minimal system has gzip, but no xz.
-make_archive() {
-  local package=("$1"/troupe_*.deb) name
-  name=troupe-$(version_of "${package[0]}")
-  say "package: making the archive"
-  "$root/runtime/packaging/archive_tree.sh" "${package[0]}" "$1/work/$name"
-  tar --create --gzip --sort=name --owner=0 --group=0 --numeric-owner \
-    --file "$1/$name-linux-$(uname -m).tar.gz" --directory "$1/work" "$name"
-}
-
 # make_wheel OUTPUT: builds from a copy, because setuptools writes beside the sources.
 make_wheel() {
   say "package: making the wheel"
@@ -45,7 +35,7 @@ make_wheel() {
 # make_release BUILD OUTPUT
 make_release() {
   make_debian_packages "$1" "$2"
-  make_archive "$2"
+  make_archive "$1" "$2"
   make_wheel "$2"
   rm -rf "$2/work"
   (cd "$2" && sha256sum -- *.deb *.tar.gz *.whl >SHA256SUMS)
@@ -63,7 +53,7 @@ image_builder() {
 # make_image PACKAGE: the base has this system's Debian release, whose libraries PACKAGE needs.
 make_image() {
   local context=$root/build/image release builder tag
-  release=$(sed -n 's/^VERSION_ID="\(.*\)"$/\1/p' /etc/os-release)
+  release=$(debian_release)
   builder=$(image_builder)
   tag=localhost/troupe:$(version_of "$1")
   make_debian_root "$release" "$root/build/minimal-$release"
@@ -83,17 +73,6 @@ make_image() {
   printf '%s\n' "$tag"
 }
 
-# test_archive ARCHIVE: the test changes only an overlay, so the roots stay minimal.
-test_archive() {
-  local release
-  for release in 12 13; do
-    make_debian_root "$release" "$root/build/minimal-$release"
-    say "archive-test: Debian $release"
-    as_root unshare --mount "${with_harness[@]:?}" -W ignore \
-      "$root/test/release/package/test_archive.py" "$1" "$root/build/minimal-$release"
-  done
-}
-
 # Builds the product, and every file of a release in build/release/package.
 build_release() {
   has_apt || die "packages, archives and images are made on Debian;" \
@@ -104,22 +83,18 @@ build_release() {
 }
 
 command_package() {
-  (($# == 0)) || die "./dev package takes no arguments"
-  build_release
-  printf '%s\n' "$root/build/release/package"/*
+  case $* in
+    '') build_release ;;
+    arm64) build_arm64_archive ;;
+    *) die "usage: ./dev package [arm64]" ;;
+  esac
+  printf '%s\n' "$root/build/${1:-release}/package"/*
 }
 
 command_image() {
   (($# == 0)) || die "./dev image takes no arguments"
   build_release
   make_image "$root/build/release/package"/troupe_*.deb
-}
-
-command_archive_test() {
-  (($# == 0)) || die "./dev check archive takes no arguments"
-  command_setup
-  build_release
-  test_archive "$root/build/release/package"/troupe-*.tar.gz
 }
 
 # The hosts have this system's Debian release, whose libraries the package needs, and no network.
@@ -131,7 +106,7 @@ command_disaster_test() {
   (($# == 1)) || build_release
   local package=("$packages"/troupe_*.deb)
   [[ -f ${package[0]} ]] || die "$packages has no troupe_*.deb; ./dev package makes one"
-  release=$(sed -n 's/^VERSION_ID="\(.*\)"$/\1/p' /etc/os-release)
+  release=$(debian_release)
   system=$root/build/systemd-$release
   make_debian_root "$release" "$system"
   logged "$system.log" in_debian_root "$system" apt-get update

@@ -50,6 +50,7 @@ PARTS = {
     "upgrade-0.2.0": Part(("check", "upgrade", "0.2.0")),
     "upgrade-0.1.0": Part(("check", "upgrade", "0.1.0")),
     "subproject": Part(("check", "subproject")),
+    "arm64": Part(("check", "arm64")),
     "fuzz": Part(("check", "fuzz", "20")),
     "gcc": Part(("check", "gcc"), repeat=("check", "gcc")),  # The next two parts need GCC too.
     "sanitizers": Part(("check", "sanitizers"), repeat=("check", "sanitizers")),

@@ -1,67 +1,95 @@
 #!/usr/bin/env bash
-# usage: archive_tree.sh TROUPE.deb DIRECTORY
-# Creates DIRECTORY with the content of the relocatable archive: the package's files below /usr, the
-# libraries that they need on this system, the licences of those libraries, and checksums.
+# usage: archive_tree.sh BUILD DIRECTORY ARCHITECTURE SYSROOT CXX_PREFIX
+# Creates DIRECTORY with the content of the relocatable archive: the server package's files below
+# /usr, the libraries that they need, the licences of those libraries, and checksums.
+# SYSROOT is empty except in a cross build. CXX_PREFIX has conda-forge's libstdc++, or is empty.
 set -euo pipefail
 shopt -s inherit_errexit
 umask 022
 
-package=$1 tree=$2
+build=$1 tree=$2 triplet=$3-linux-gnu sysroot=$4 cxx=$5
 licences=$tree/share/doc/troupe/licenses
-# The host provides the C and C++ runtimes, and OpenSSL so that its security updates apply. It also
-# provides zlib and zstd, because its OpenSSL may need newer ones than the archive would have.
-host_libraries='^lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto|z|zstd)\.so'
 # The code of these packages is compiled into the program.
 compiled_in=(libcli11-dev liblemon-dev libvalijson-dev nlohmann-json3-dev)
 
-# Prints the path of each library that the tree needs and the host does not provide.
-needed_libraries() {
-  local found
-  found=$(find "$tree/bin" "$tree/lib" -type f -exec env -u LD_LIBRARY_PATH ldd {} +)
-  if grep 'not found' <<<"$found" >&2; then
-    echo "$0: this system lacks the libraries above; use the system that built $package" >&2
-    return 1
-  fi
-  awk '$2 == "=>" && $1 !~ /^libtroupe/ { print $1, $3 }' <<<"$found" |
-    grep -Ev "$host_libraries" | cut -d ' ' -f 2 | sort -u
-}
+host_needs() { /usr/bin/python3 -B "$(dirname "$0")/host_needs.py" "$1" "$tree"; }
+query_packages() { dpkg-query --admindir="$sysroot/var/lib/dpkg" "$@"; }
 
-# owners_of LIBRARY...: prints the package of each. dpkg knows it under /lib or under /usr/lib.
-owners_of() {
-  local paths=("${@#/usr}") found library
-  found=$(dpkg-query --search "${paths[@]}" "${paths[@]/#//usr}" 2>/dev/null) || true
-  for library in "${paths[@]}"; do
-    grep -m 1 -F "$library" <<<"$found" | cut -d : -f 1 || {
-      echo "$0: the licence of $library is unknown, because no Debian package owns it" >&2
-      return 1
-    }
+install_product() {
+  local component
+  for component in runtime service; do
+    DESTDIR=$tree.staging cmake --install "$build" --prefix /usr --strip --component $component \
+      >/dev/null
   done
+  mv -T "$tree.staging/usr" "$tree"
+  rm -rf "$tree.staging" "$tree/lib/systemd" "$tree/share/doc/troupe/changelog.Debian.gz"
+  install -m 644 "$(dirname "$0")/../../LICENSE" "$tree/"
 }
 
-mkdir "$tree"
-dpkg-deb --fsys-tarfile "$package" |
-  tar --extract --strip-components=2 --directory "$tree" --exclude=./usr/lib/systemd ./usr
-rm "$tree/share/doc/troupe/changelog.Debian.gz"
-install -m 644 "$(dirname "$0")/../../LICENSE" "$tree/"
-
-libraries=$(needed_libraries)
-for library in $libraries; do
-  install -m 644 "$library" "$tree/lib/"
+# add_library NAME: prints its package. dpkg knows a library under /lib or under /usr/lib.
+add_library() {
+  local found
+  found=$(query_packages --search "*/lib/$triplet/$1") || {
+    echo "$0: cannot add $1 and its licence, because no installed Debian package owns it" >&2
+    return 1
+  }
+  install -m 644 "$sysroot${found##*: }" "$tree/lib/"
   # A run path applies only to a file's direct dependencies, so each library needs its own.
   # shellcheck disable=SC2016
-  patchelf --set-rpath '$ORIGIN' "$tree/lib/${library##*/}"
-done
+  patchelf --set-rpath '$ORIGIN' "$tree/lib/$1"
+  found=${found##*$'\n'} # Earlier lines describe diversions.
+  echo "${found%%:*}"
+}
 
+# Adds the libraries that the tree lacks, and then theirs. Prints their packages.
+add_libraries() {
+  local missing library
+  missing=$(host_needs missing)
+  for library in $missing; do
+    add_library "$library"
+  done
+  [[ -z $missing ]] || add_libraries
+}
+
+# add_licences PACKAGE...
+add_licences() {
+  local package
+  for package in "$@"; do
+    install -D -m 644 "$sysroot/usr/share/doc/$package/copyright" "$licences/$package.txt"
+  done
+  # Debian's copyright files refer to these texts instead of quoting them.
+  cp -r /usr/share/common-licenses "$licences/"
+  query_packages --show "$@" | sort -u >"$licences/VERSIONS"
+}
+
+# The file keeps its full name, from which the program learns whether the host's is newer.
+add_cxx_library() {
+  local file package
+  file=$(readlink "$cxx/lib/libstdc++.so.6")
+  install -m 644 --strip --strip-program="$triplet-strip" "$cxx/lib/$file" "$tree/lib/"
+  ln -s "$file" "$tree/lib/libstdc++.so.6"
+  package=$(basename "$cxx"/conda-meta/libstdcxx-*.json .json)
+  printf 'libstdcxx\t%s\n' "${package#*-}" >>"$licences/VERSIONS"
+  cat - "$cxx/share/licenses/libstdc++/RUNTIME.LIBRARY.EXCEPTION" >"$licences/libstdcxx.txt" <<TEXT
+lib/$file is GCC's C++ library, from conda-forge's package $package.
+Copyright (C) Free Software Foundation, Inc.
+Source: https://ftp.gnu.org/gnu/gcc/
+Build scripts: https://github.com/conda-forge/ctng-compilers-feedstock
+Licence: common-licenses/GPL-3, with the following exception.
+
+TEXT
+}
+
+install_product
+packages=$(add_libraries)
 # Boost is compiled in too, and its package's name has the version.
+boost=$(query_packages --search /usr/include/boost/version.hpp)
 # shellcheck disable=SC2086
-owners=$(owners_of $libraries /usr/include/boost/version.hpp | sort -u)
-for owner in $owners "${compiled_in[@]}"; do
-  install -D -m 644 "/usr/share/doc/$owner/copyright" "$licences/$owner.txt"
-done
-# Debian's copyright files refer to these texts instead of quoting them.
-cp -r /usr/share/common-licenses "$licences/"
-# shellcheck disable=SC2086
-dpkg-query --show $owners "${compiled_in[@]}" >"$licences/VERSIONS"
+add_licences $packages "${boost%%:*}" "${compiled_in[@]}"
+if [[ -n $cxx ]]; then
+  add_cxx_library
+  host_needs check
+fi
 
 cd "$tree"
 checksums=$(find . -type f -printf '%P\0' | LC_ALL=C sort -z | xargs -0 sha256sum)

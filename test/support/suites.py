@@ -18,6 +18,7 @@ _CHECKS = {
     "release/kubernetes/test_chart_life_cycle.py": "chart",
     "release/kubernetes/test_chart_objects.py": "chart-objects",
     "release/package/test_archive.py": "archive",
+    "release/package/test_arm64.py": "arm64",
 }
 _HARNESS_MAIN = re.compile(r"^from support\.(case|skips) import .*\bmain\b|\bskips\.main\(", re.M)
 
