@@ -2,6 +2,7 @@
 // the allocator of the application that links them.
 #include <malloc.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -47,16 +48,17 @@ void* checked(void* memory) {
 /// those than the cache holds.
 constexpr std::size_t large_block_bytes = 1280 << 10;
 /// Large blocks have this alignment, so that `delete` needs the size of only a few blocks.
-constexpr std::size_t page_bytes = 4096;
+constexpr std::size_t large_alignment = 4096;
 
 [[gnu::noinline]] void* allocate_after_failure(std::size_t size) {
   large_blocks.release_all();
-  return checked(size < large_block_bytes ? mi_malloc(size) : mi_malloc_aligned(size, page_bytes));
+  return checked(size < large_block_bytes ? mi_malloc(size)
+                                          : mi_malloc_aligned(size, large_alignment));
 }
 
 [[gnu::noinline]] void* allocate_large(std::size_t size) {
   auto* const cached = large_blocks.take(size);
-  return cached != nullptr ? cached : mi_malloc_aligned(size, page_bytes);
+  return cached != nullptr ? cached : mi_malloc_aligned(size, large_alignment);
 }
 
 void* allocate(std::size_t size) {
@@ -65,7 +67,8 @@ void* allocate(std::size_t size) {
 }
 
 void return_to_system(const block_cache::block& block) noexcept {
-  ::madvise(block.memory, block.bytes - block.bytes % page_bytes, MADV_DONTNEED);
+  const auto pages = block.whole_pages(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
+  ::madvise(pages.data(), pages.size(), MADV_DONTNEED);
   mi_free(block.memory);
 }
 
@@ -76,7 +79,8 @@ void return_to_system(const block_cache::block& block) noexcept {
 }
 
 void release(void* memory) noexcept {
-  if (reinterpret_cast<std::uintptr_t>(memory) % page_bytes == 0) return release_aligned(memory);
+  if (reinterpret_cast<std::uintptr_t>(memory) % large_alignment == 0)
+    return release_aligned(memory);
   mi_free(memory);
 }
 

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <memory>
 #include <mutex>
+#include <span>
 
 namespace troupe::cli {
 
@@ -16,6 +18,14 @@ public:
     void* memory = nullptr;
     std::size_t bytes = 0;
     void (*release)(const block&) noexcept = nullptr;  ///< Returns the block to the system.
+
+    /// Returns the pages that the block shares with no other block.
+    [[nodiscard]] std::span<char> whole_pages(std::size_t page_bytes) const noexcept {
+      auto* first = memory;
+      auto rest = bytes;
+      if (std::align(page_bytes, page_bytes, first, rest) == nullptr) return {};
+      return {static_cast<char*>(first), rest - rest % page_bytes};
+    }
   };
 
   /// The cache keeps nothing until it has a budget.

@@ -1,5 +1,6 @@
 #include "runtime/cli/block_cache.hpp"
 
+#include <array>
 #include <vector>
 
 #include <catch2/catch.hpp>
@@ -50,6 +51,17 @@ TEST_CASE_METHOD(counted_blocks, "block cache: a block that is not reused is rel
   CHECK(released == std::vector{1, 0, 0, 0, 0, 0});
   cache.release_idle();
   CHECK(released == std::vector{1, 1, 0, 0, 0, 0});
+}
+
+TEST_CASE("block cache: the whole pages of a block lie inside it for any page size") {
+  alignas(64) std::array<char, 256> memory{};
+  const block_cache::block block{&memory[4], 180};
+  CHECK(block.whole_pages(4).data() - memory.data() == 4);
+  CHECK(block.whole_pages(4).size() == 180);
+  CHECK(block.whole_pages(64).data() - memory.data() == 64);
+  CHECK(block.whole_pages(64).size() == 64);
+  const block_cache::block shorter{&memory[4], 100};
+  CHECK(shorter.whole_pages(64).empty());
 }
 
 }  // namespace
