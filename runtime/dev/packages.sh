@@ -20,6 +20,17 @@ declare -A build_needs=(
   [libmimalloc-dev]='<mimalloc.h>' [libsimdjson-dev]='<simdjson.h>'
   [libboost-dev]='<boost/beast/http/basic_parser.hpp>'
 )
+# The oldest versions that build Troupe, each with the command that prints the installed version.
+declare -A min_versions=(
+  [cmake]='3.25 cmake --version' [libcapnp-dev]='0.9 pkg-config --modversion capnp-rpc'
+  [liburing-dev]='2.2 pkg-config --modversion liburing'
+)
+other_ways="Troupe is tested on Debian 12 and 13. Do one of these:
+  - work in a minimal Debian below build/, which needs only debootstrap and root or sudo:
+      ./dev in-debian 12 ./dev run
+  - install what is missing, from another repository or from source into /usr/local, and repeat
+    the command;
+  - build only some parts, which need fewer libraries: docs/operate/partial-builds.md"
 # Without clang-19, g++ builds. Newer systems have zones such as US/Eastern in tzdata-legacy.
 build_packages=("${!build_needs[@]}" 'clang-19|' 'tzdata-legacy|')
 cpp_test_packages=(catch2 librapidcheck-dev)
@@ -86,14 +97,16 @@ provides() {
 # Names what the build needs and a system without apt seems to lack. The build is tried all the
 # same, because CMake also searches places that the compiler does not.
 warn_of_missing() {
-  local package proof
+  local package proof is_complete=true
   say "setup: this system has no apt, so nothing is installed"
   for package in "$@"; do
     proof=${build_needs[$package]:-}
     if [[ -n $proof ]] && ! provides "$proof"; then
       say "setup: $proof is missing; install what Debian calls $package"
+      is_complete=false
     fi
   done
+  $is_complete || say "$other_ways"
 }
 
 installed_packages() {
@@ -143,6 +156,34 @@ unmet_entries() {
   done | sort -u
 }
 
+# is_too_old PACKAGE: whether neither apt nor the system has the version that the build needs.
+is_too_old() {
+  local words offered present
+  read -ra words <<<"${min_versions[$1]:-}"
+  ((${#words[@]} > 0)) || return 1
+  present=$("${words[@]:1}" 2>/dev/null | sed -nE '1s/^[^0-9]*([0-9.]+).*/\1/p') || true
+  dpkg --compare-versions "$present" lt "${words[0]}" || return 1
+  offered=$(LC_ALL=C apt-cache policy "$1" | sed -nE 's/^  Candidate: ([0-9]+:)?([0-9])/\2/p')
+  dpkg --compare-versions "$offered" lt "${words[0]}"
+}
+
+# require_available ENTRY...: ends ./dev if apt cannot supply an entry that the system lacks.
+require_available() {
+  local names offered unmet entry lacking=
+  IFS='| ' read -ra names <<<"$*"
+  offered=$(offered_packages "${names[@]}")
+  unmet=$(unmet_entries "$@")
+  for entry in $(printf '%s\n' "$@" | sort -u); do
+    if is_too_old "$entry"; then
+      lacking+=", $entry ${min_versions[$entry]%% *} or later"
+    elif grep -qxF "$entry" <<<"$unmet" && ! first_choice "$entry" "$offered" >/dev/null; then
+      lacking+=", ${entry//|/ or }"
+    fi
+  done
+  [[ -z $lacking ]] || die "nothing was installed, because this system's apt sources lack: ${lacking#, }
+$other_ways"
+}
+
 disable_services() {
   local package service
   command -v systemctl >/dev/null || return 0
@@ -176,6 +217,7 @@ install_missing() {
     return
   fi
   as_root apt-get update -q >&2 || die "apt-get update failed; see above"
+  require_available "$@"
   mapfile -t packages < <(packages_to_install "$@")
   if ((${#packages[@]} > 0)); then
     say "setup: installing ${packages[*]}"
@@ -183,11 +225,5 @@ install_missing() {
       die "apt-get could not install the packages; see above"
     disable_services "${packages[@]}"
   fi
-  mapfile -t unmet < <(unmet_entries "$@")
-  ((${#unmet[@]} == 0)) || die "this system's apt sources lack: ${unmet[*]//|/ or }
-Troupe is tested on Debian 12 and 13. Do one of these, and repeat the command:
-  - add an apt source that has the package;
-  - for a library of the server, such as prometheus-cpp, install it from source into /usr/local;
-  - work in a minimal Debian below build/, for example: ./dev in-debian 12 ./dev run"
   say "setup: done"
 }

@@ -20,6 +20,8 @@ die() { say "$*"; exit 1; }
 sudo() { false; }
 as_root() { echo "$2"; "$@" >&2; } >>root-calls
 build_needs[sample-dev]='<troupe_sample.h>'
+min_versions[old-dev]='2.5 cat old-version'
+min_versions[zones]='1 false'
 install_missing "$@"
 """
 
@@ -88,10 +90,19 @@ class Packages(unittest.TestCase):
 
     def test_a_library_that_apt_lacks_can_come_from_source(self):
         self.offer("zones")
-        self.install("zones", "sample-dev", code=1)
-        self.assertRegex(self.messages, r"(?s)apt sources lack: sample-dev\n.*from source")
+        self.assertEqual(self.install("zones", "sample-dev", code=1), ["update"])
+        self.assertRegex(self.messages, r"(?s)apt sources lack: sample-dev\n.*in-debian.*from source")
         (self.root / "troupe_sample.h").touch()
+        self.assertEqual(self.install("zones", "sample-dev"), ["update", "install"])
         self.assertEqual(self.install("zones", "sample-dev"), [])
+
+    def test_nothing_is_installed_if_a_package_is_too_old(self):
+        self.offer("zones", "old-dev")
+        self.install("zones", "old-dev", "tidy-22|tidy-19", code=1)
+        self.assertIn("lack: old-dev 2.5 or later, tidy-22 or tidy-19\n", self.messages)
+        self.assertEqual(self.installed(), [])
+        (self.root / "old-version").write_text("old version 2.10.1\n")
+        self.assertEqual(self.install("zones", "old-dev"), ["update", "install"])
 
 
 class ContinuousIntegration(unittest.TestCase):
