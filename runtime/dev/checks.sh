@@ -22,7 +22,8 @@ usage: ./dev check NAME [ARGUMENT...]
   threads [PATTERN]      the tests that cross threads, under ThreadSanitizer
   io-threads [PATTERN]   the suites of protocols, TLS and limits, with four I/O threads per server
   gcc [PATTERN]          a full build with GCC in build/gcc, and its C++ tests
-  subproject             build Troupe again inside a parent CMake project, in build/subproject
+  subproject             build Troupe again inside a parent CMake project, in build/subproject;
+                         also only its locks and only its client, with the other libraries hidden
   seeds [PATTERN]        the simulations with many seeds (TROUPE_SEEDS, default 10000)
   fuzz [TARGET] [SECONDS]
                          each fuzz target, or TARGET, for SECONDS (default 60); findings become
@@ -111,7 +112,7 @@ command_gcc_test() {
 command_subproject_test() {
   (($# == 0)) || die "./dev check subproject takes no arguments"
   mkdir -p "$root/build/subproject"
-  TROUPE_SUBPROJECT_DIR=$root/build/subproject command_long_test '^cmake:subproject$'
+  TROUPE_SUBPROJECT_DIR=$root/build/subproject command_long_test '^cmake:(subproject|parts_built)$'
 }
 
 command_abandon_test() {

@@ -97,6 +97,8 @@ troupe_process_test(install:guide plugins/test_guide.py 600 TIER long
 troupe_process_test(install:component_guide plugins/test_component_guide.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
 troupe_process_test(cmake:subproject plugins/test_subproject.py 3600 TIER long)
+troupe_process_test(cmake:parts parts/test_parts.py 300 BUSY ARGUMENTS Configure)
+troupe_process_test(cmake:parts_built parts/test_parts.py 3600 TIER long ARGUMENTS Build)
 troupe_process_test(cmake:case_names plugins/test_case_names.py 300 BUSY)
 troupe_process_test(package:install package/test_package.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")

@@ -1,0 +1,18 @@
+# An application that needs only locks. It builds TROUPE_SOURCES, or else finds an installed Troupe.
+cmake_minimum_required(VERSION 3.25)
+project(application LANGUAGES CXX)
+
+if(TROUPE_SOURCES)
+  set(TROUPE_RECIPES lock)
+  add_subdirectory("${TROUPE_SOURCES}" troupe)
+else()
+  find_package(Troupe 0.6 REQUIRED COMPONENTS ${PARTS})
+endif()
+
+add_executable(take_lock take_lock.cpp)
+target_link_libraries(take_lock PRIVATE Troupe::recipes)
+
+if(TARGET Troupe::server)
+  add_executable(embed_lock embed_lock.cpp)
+  target_link_libraries(embed_lock PRIVATE Troupe::troupe)
+endif()
