@@ -23,7 +23,7 @@ declare -A build_needs=(
 # The oldest versions that build Troupe, each with the command that prints the installed version.
 declare -A min_versions=(
   [cmake]='3.25 cmake --version' [libcapnp-dev]='0.9 pkg-config --modversion capnp-rpc'
-  [liburing-dev]='2.2 pkg-config --modversion liburing'
+  [liburing-dev]='2.3 pkg-config --modversion liburing'
 )
 other_ways="Troupe is tested on Debian 12 and 13. Do one of these:
   - work in a minimal Debian below build/, which needs only debootstrap and root or sudo:

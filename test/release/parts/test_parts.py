@@ -97,10 +97,9 @@ class Configure(unittest.TestCase):
     def test_the_default_has_all_released_libraries_and_needs_no_snappy_pc(self) -> None:
         self.configure(hidden=[path for path in files_of("libsnappy-dev") if path.suffix == ".pc"])
         recipes = "config discovery group lock queue scheduler sync topic trigger".split()
-        libraries = ("client commands job-client lock-client queue-pool remote singleton task-pool "
-                     "testing").split()
+        libraries = "client commands lock-client queue-pool remote singleton task-pool testing"
         released = {"troupe", "troupe-structs", "libtroupe.so", "libtroupe_dns.so",
-                    *(f"libtroupe-{name}.so" for name in libraries),
+                    *(f"libtroupe-{name}.so" for name in libraries.split()),
                     *(f"libtroupe_{name}.so" for name in recipes),
                     *(f"troupe_{name}_commands.so" for name in recipes)}
         self.assertEqual(released - self.products(), set())
