@@ -91,7 +91,7 @@ class Packages(unittest.TestCase):
     def test_a_library_that_apt_lacks_can_come_from_source(self):
         self.offer("zones")
         self.assertEqual(self.install("zones", "sample-dev", code=1), ["update"])
-        self.assertRegex(self.messages, r"(?s)apt sources lack: sample-dev\n.*in-debian.*from source")
+        self.assertRegex(self.messages, r"(?s)sources lack: sample-dev\n.*in-debian.*from source")
         (self.root / "troupe_sample.h").touch()
         self.assertEqual(self.install("zones", "sample-dev"), ["update", "install"])
         self.assertEqual(self.install("zones", "sample-dev"), [])

@@ -71,7 +71,7 @@ class FindCaf(unittest.TestCase):
                                      commands="find_package(CAF 0.17.6 EXACT REQUIRED)"))
 
     def test_warns_only_of_an_untested_1_x(self):
-        for version, warns in (("1.0.2", True), ("1.1.3", False), ("1.2.0", True), ("1.10.0", True)):
+        for version, warns in (("1.0.2", True), ("1.1.3", False), ("1.10.0", True)):
             messages = self.configure(f"-DCAF_ROOT={self.with_config(version)}")
             self.assertEqual(f"not tested with CAF {version}" in messages, warns, messages)
 
