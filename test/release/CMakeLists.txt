@@ -97,6 +97,10 @@ troupe_process_test(install:guide plugins/test_guide.py 600 TIER long
 troupe_process_test(install:component_guide plugins/test_component_guide.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
 troupe_process_test(cmake:subproject plugins/test_subproject.py 3600 TIER long)
+if(TARGET plugin_lock) # Only for the linter, which needs the compile commands.
+  add_subdirectory(parts/application EXCLUDE_FROM_ALL)
+  troupe_do_not_optimise(take_lock embed_lock)
+endif()
 troupe_process_test(cmake:parts parts/test_parts.py 300 BUSY ARGUMENTS Configure)
 troupe_process_test(cmake:parts_built parts/test_parts.py 3600 TIER long ARGUMENTS Build)
 troupe_process_test(cmake:case_names plugins/test_case_names.py 300 BUSY)

@@ -5,7 +5,7 @@ project(application LANGUAGES CXX)
 if(TROUPE_SOURCES)
   set(TROUPE_RECIPES lock)
   add_subdirectory("${TROUPE_SOURCES}" troupe)
-else()
+elseif(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
   find_package(Troupe 0.6 REQUIRED COMPONENTS ${PARTS})
 endif()
 
