@@ -32,7 +32,7 @@ from runner.neighbours import NEIGHBOURS
 from runner.queues import QUEUES
 from runner.scheduler import SCHEDULER
 from runner.security import SECURITY
-from runner.servers import KINDS, BenchError, binary, version_of
+from runner.servers import KINDS, BenchError, measured_version
 from runner.single import SINGLE as ALONE
 from runner.submit_paths import SUBMIT_PATHS
 from runner.task_crowd import TASK_CROWD
@@ -170,7 +170,7 @@ def warn_if_disturbed(before):
 
 def keep(folder, result, timing, started):
     """Adds the conditions to the result, and writes WORKLOAD.json."""
-    result.update(machine=machine(), version=version_of(binary("troupe")), rounds=timing.rounds,
+    result.update(machine=machine(), version=measured_version(), rounds=timing.rounds,
                   duration_s=timing.duration_s, elapsed_s=round(time.monotonic() - started))
     say(f"  {result['workload']} took {result['elapsed_s']} s")
     folder.mkdir(parents=True, exist_ok=True)

@@ -152,11 +152,12 @@ def consume_cost(folder: pathlib.Path, timing: Timing, _kinds: list[str],
         return 1000 * (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) / count
 
     loop = ["sh", "-c", f"for i in $(seq {count}); do /bin/true; done"]
+    command = Consumer("queue consume", 0, [])
     consumed, looped = [], []
     with QueueTroupe(folder / "consume-cost") as server:
         for _ in range(timing.rounds):
             fill(server, count)
-            consumed.append(milliseconds(lambda: Consumer("queue consume", 0, []).run(server, count)))
+            consumed.append(milliseconds(lambda: command.run(server, count)))
             looped.append(milliseconds(lambda: output_of(loop)))
     ours, theirs = sampled("queue consume", consumed, "ms"), sampled("shell loop", looped, "ms")
     return [ours, theirs, ratio_at_most("beside the loop", ours, theirs, MAX_TIMES_SHELL_LOOP)]

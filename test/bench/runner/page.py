@@ -12,7 +12,7 @@ from .tables import amount, grid
 
 COMPARED = ("read-1", "read-64", "read-64x16", "write-1", "write-64", "write-64x16",
             "ensemble-read-64", "ensemble-write-1", "ensemble-write-64", "ensemble-write-64x16")
-SOURCES = {"comparison": COMPARED, **page_figures.SOURCES}
+SOURCES: dict[str, tuple[str, ...]] = {"comparison": COMPARED, **page_figures.SOURCES}
 WORKLOADS = tuple(dict.fromkeys(name for names in SOURCES.values() for name in names))
 SERVERS = ("troupe", "zookeeper", "bare-epoll")
 # The chart's layout, in pixels.

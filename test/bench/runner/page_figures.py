@@ -188,7 +188,8 @@ def fill(results: Results, workload: str, cell: str) -> str:
         is_equal = first != second and is_noise(ours, theirs)
         if operator == "/":
             return WITHIN_NOISE if is_equal else f"{amount(median_ratio(ours, theirs))} times"
-        return amount(value(results, workload, first)) + (f" ({WITHIN_NOISE})" if is_equal else "")
+        remark = f" ({WITHIN_NOISE})" if is_equal else ""
+        return f"{amount(value(results, workload, first))}{remark}"
 
     def text(match: re.Match[str]) -> str:
         if len(parts := re.split(" ([/~]) ", match[1])) > 1:

@@ -30,6 +30,14 @@ def version_of(program: str) -> str:
                           check=True).stdout.split()[1]
 
 
+def measured_version() -> str:
+    """Says so if the program comes from a quick build, which is slower than a release."""
+    program = binary("troupe")
+    cache = pathlib.Path(program).parent.parent / "CMakeCache.txt"
+    is_quick = cache.exists() and "TROUPE_QUICK_BUILD:BOOL=ON" in cache.read_text()
+    return version_of(program) + (" (quick build)" if is_quick else "")
+
+
 class Troupe(servers.Troupe):
     """A ready configuration; `options` are settings such as tree.extended_types."""
 

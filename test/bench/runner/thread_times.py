@@ -21,7 +21,7 @@ def thread_seconds(pids: str) -> dict[Thread, float]:
     seconds = {}
     for pid in pids.split(","):
         for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread has ended.
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # A thread can end.
                 thread = Thread(int(task.name), (task / "comm").read_text().strip())
                 seconds[thread] = int((task / "schedstat").read_text().split()[0]) / 1e9
     return seconds
