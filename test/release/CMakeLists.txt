@@ -104,6 +104,7 @@ endif()
 troupe_process_test(cmake:parts parts/test_parts.py 300 BUSY ARGUMENTS Configure)
 troupe_process_test(cmake:parts_built parts/test_parts.py 3600 TIER long ARGUMENTS Build)
 troupe_process_test(cmake:case_names plugins/test_case_names.py 300 BUSY)
+troupe_process_test(package:host_libraries package/test_host_libraries.py 120)
 troupe_process_test(package:install package/test_package.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
 

@@ -1,7 +1,10 @@
-"""Runs the relocatable archive on a minimal Debian: usage: test_archive.py ARCHIVE ROOT.
+"""Runs the relocatable archive on minimal systems.
 
-`./dev check archive` runs this script as root, in a private mount namespace. An overlay over ROOT
-takes all changes. The server runs in that overlay, and the KDC and kazoo on this machine.
+usage: test_archive.py ARCHIVE DEBIAN_12 DEBIAN_13 EL9 EL9_SASL NEWER_CXX
+The last three are directories with packages of conda-forge, which runtime/dev/archive.sh lists.
+
+`./dev check archive` runs this script as root, in a private mount namespace. An overlay over a
+Debian takes all changes. The server runs in that overlay, and the KDC and kazoo on this machine.
 """
 
 import contextlib
@@ -24,7 +27,8 @@ from support.case import main
 from support.ports import free_port
 from support.servers import wait_until
 
-ARCHIVE, BASE = (pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(2))
+ARCHIVE, DEBIAN_12, DEBIAN_13, EL9, EL9_SASL, NEWER_CXX = (
+    pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(6))
 PREFIX = "/opt/with a space"
 TROUPE = f"{PREFIX}/bin/troupe"
 NOBODY = 65534
@@ -33,8 +37,17 @@ REQUIRED = ("libssl3", "tzdata")
 FOR_SASL = ("libsasl2-2", "libsasl2-modules", "libsasl2-modules-gssapi-mit")
 
 
-class Archive(unittest.TestCase):
+def newest_function(library):
+    """Returns the symbol of a function that older releases of this libstdc++ lack."""
+    symbols = subprocess.check_output(["nm", "--dynamic", library], text=True)
+    return max(re.findall(r" T (\w+)@@GLIBCXX_3\.4\.(\d+)", symbols), key=lambda f: int(f[1]))[0]
+
+
+class Debian12(unittest.TestCase):
     """Each test has a new system, with only the required packages and the unpacked archive."""
+
+    base = DEBIAN_12
+    library_dir = "usr/lib/x86_64-linux-gnu"
 
     def setUp(self):
         scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -43,7 +56,8 @@ class Archive(unittest.TestCase):
         for name in ("root", "home", "upper", "work"):
             (scratch / name).mkdir()
         self.mount("-t", "overlay", "overlay", "-o",
-                   f"lowerdir={BASE},upperdir={scratch}/upper,workdir={scratch}/work", self.root)
+                   f"lowerdir={self.base},upperdir={scratch}/upper,workdir={scratch}/work",
+                   self.root)
         for shared in (pathlib.Path("/proc"), pathlib.Path("/dev"), self.home):
             inside = self.root / shared.relative_to("/")
             inside.mkdir(parents=True, exist_ok=True)
@@ -77,6 +91,17 @@ class Archive(unittest.TestCase):
 
     def install(self, *packages):
         self.execute("apt-get", "install", "--yes", "--no-install-recommends", *packages, user=0)
+
+    def install_sasl(self):
+        self.install(*FOR_SASL)
+
+    def copy_libraries(self, *folders):
+        subprocess.run(["cp", "--archive", "--remove-destination", *(f"{f}/." for f in folders),
+                        self.root / self.library_dir], check=True)
+
+    def check_deployment(self, *settings, expect):
+        return self.execute(TROUPE, "check", f"{PREFIX}/share/troupe/configs/single.yaml",
+                            *self.overrides(*settings), expect=expect)
 
     def overrides(self, *settings):
         """Returns the arguments that move single.yaml to free loopback ports."""
@@ -122,16 +147,25 @@ class Archive(unittest.TestCase):
             self.assertEqual(self.execute(TROUPE, "lock", "a", "--", "echo", "held"), "held\n")
             (self.home / "job.yaml").write_text(
                 'name: etl\nschedule: "0 3 * * *"\ntimezone: Europe/Berlin\n'
-                "tasks: [ { name: a, command: echo } ]\n")
+                "tasks: [ { name: a, command: echo done } ]\n")
             self.execute(TROUPE, "tasks", "define", "job.yaml")
-        self.assertLess(ARCHIVE.stat().st_size, 20e6)
+            with self.start(TROUPE, "worker", "--shell") as worker:
+                try:
+                    self.execute("timeout", "60", TROUPE, "tasks", "run", "etl", "--key", "first",
+                                 "--wait")
+                finally:
+                    worker.terminate()
+            self.assertEqual(self.execute(TROUPE, "tasks", "result", "etl", "first", "a"), "done\n")
+        self.assertLess(ARCHIVE.stat().st_size, 25e6)
         self.execute("env", "-C", PREFIX, "sha256sum", "--check", "--quiet", "SHA256SUMS")
-        loaded = self.execute("find", f"{PREFIX}/bin", f"{PREFIX}/lib", "-type", "f",
-                              "-exec", "ldd", "{}", "+")
-        self.assertEqual(re.findall(r"\S+ => not found", loaded), [])
+        loaded = self.execute("sh", "-ec", 'for file in "$0"/bin/* "$0"/lib/*.so* '
+                              '"$0"/lib/troupe/plugins/*.so; do $1 --list "$file"; done',
+                              PREFIX, "/lib64/ld-linux-x86-64.so.2")
+        self.assertNotIn("not found", loaded)
         self.assertRegex(loaded, rf"libmimalloc\S+ => {PREFIX}/")
-        self.assertIn("libmimalloc",
-                      self.execute("ls", f"{PREFIX}/share/doc/troupe/licenses"))
+        licences = self.root / PREFIX[1:] / "share/doc/troupe/licenses"
+        self.assertTrue(any(licences.glob("libmimalloc*")))
+        self.assertIn("RUNTIME LIBRARY EXCEPTION", (licences / "libstdcxx.txt").read_text())
 
         authority = pki.Authority(self.home, "ca")
         own, ann = authority.issue("server"), authority.issue("ann")
@@ -149,10 +183,8 @@ class Archive(unittest.TestCase):
     def test_sasl_logins(self):
         (self.home / "users").write_text("ann:secret\n")
         passwords = f"clients.sasl_users_file={self.home}/users"
-        self.assertIn("install libsasl2-2",
-                      self.execute(TROUPE, "check", f"{PREFIX}/share/troupe/configs/single.yaml",
-                                   *self.overrides(passwords), expect=2))
-        self.install(*FOR_SASL)
+        self.assertIn("install libsasl2-2", self.check_deployment(passwords, expect=2))
+        self.install_sasl()
         service = "zookeeper/127.0.0.1"
         kdc = self.enterContext(kerberos.Kdc(self.home, [service, "bob"]))
         self.environment.update(kdc.environment)
@@ -163,6 +195,44 @@ class Archive(unittest.TestCase):
             self.assertEqual(self.identity(sasl_options=login), ["sasl:ann"])
             self.assertEqual(self.identity(sasl_options={"mechanism": "GSSAPI"}),
                              [f"sasl:bob@{kerberos.REALM}"])
+
+    def test_a_plugin_needs_the_hosts_newer_libstdcxx(self):
+        newer, library = NEWER_CXX / "lib/libstdc++.so.6", self.home / "libmodern.so"
+        source = "void {0}(void); void (*used)(void) = {0};".format(newest_function(newer))
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-", "-xnone", newer],
+                       input=source, text=True, check=True)
+        plugin = self.root / PREFIX[1:] / "lib/troupe/plugins/libtroupe_lock.so"
+        subprocess.run(["patchelf", "--add-needed", library, plugin], check=True)
+        self.assertRegex(self.check_deployment(expect=2), r"GLIBCXX\S+ not found")
+
+        self.copy_libraries(newer.parent)
+        with self.server():
+            self.assertNotRegex(self.execute(TROUPE, "lock", "a", "--", "env"), "LD_|PRELOAD")
+
+
+class Debian13(Debian12):
+    base = DEBIAN_13
+
+
+class Rhel9Libraries(Debian12):
+    """Replaces all of Debian's libraries. Its dash and most of its coreutils still run."""
+
+    library_dir = "usr/lib64"
+
+    def setUp(self):
+        super().setUp()
+        shutil.rmtree(self.root / Debian12.library_dir)
+        (self.root / "etc/ld.so.cache").unlink()
+        self.copy_libraries(EL9 / "x86_64-conda-linux-gnu/sysroot/lib64", EL9 / "lib")
+        self.assertIn("version 2.34", self.execute("/lib64/libc.so.6"))
+
+    def install_sasl(self):
+        self.copy_libraries(EL9_SASL / "lib")
+        self.environment["SASL_PATH"] = f"/{self.library_dir}/sasl2"
+
+    def test_the_hosts_libstdcxx_is_too_old(self):
+        (self.root / PREFIX[1:] / "lib/libstdc++.so.6").unlink()
+        self.assertIn("GLIBCXX_3.4.30", self.execute(TROUPE, "version", expect=1))
 
 
 if __name__ == "__main__":
