@@ -405,6 +405,14 @@ groups:
           summary: "The volume of {{ $labels.instance }} still holds data from before a restore."
           description: GET /health names the directory. Delete it when you no longer need it.
 
+      - alert: TroupeThreadSaturated
+        expr: troupe_health_finding{finding="thread_saturated"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The serving thread of {{ $labels.instance }} is saturated."
+          description: Other processors are idle. Set runtime.io_threads, and restart the server.
+
       - alert: TroupeLogLinesDropped
         expr: troupe_health_finding{finding="log_stalled"} == 1
         labels: { severity: warning }

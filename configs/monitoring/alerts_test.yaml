@@ -447,6 +447,8 @@ tests:
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="replaced_data"}'
         values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="thread_saturated"}'
+        values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="timers_failing"}'
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="leader_lacks_recipe"}'
@@ -490,6 +492,7 @@ tests:
           - { labels: '{alertname="TroupeSlowDisk", finding="disk_slow"}', value: 1 }
           - { labels: '{alertname="TroupeComponentWarning", finding="component_warning"}', value: 1 }
           - { labels: '{alertname="TroupeReplacedDataKept", finding="replaced_data"}', value: 1 }
+          - { labels: '{alertname="TroupeThreadSaturated", finding="thread_saturated"}', value: 1 }
           - { labels: '{alertname="TroupeTimersFailing", finding="timers_failing"}', value: 1 }
           - { labels: '{alertname="TroupeLeaderLacksRecipe", finding="leader_lacks_recipe"}', value: 1 }
           - { labels: '{alertname="TroupeUnservedMount", finding="unserved_mount"}', value: 1 }

@@ -176,9 +176,15 @@ schema_json node_schema() {
 schema_json runtime_schema() {
   return section_schema(
       "Threads and event loops.",
-      {option_spec::integer("reactors", "The number of threads that run components.")
+      {option_spec::integer("reactors", "The number of threads that run components. A component "
+                                        "runs on the first one unless its `on` names another.")
            .between(1, config::max_reactors)
            .by_default(1),
+       option_spec::integer("io_threads",
+                            "The number of threads that read, write and encrypt for the clients "
+                            "of each reactor. They need idle processors.")
+           .between(0, config::max_io_threads)
+           .by_default(0),
        option_spec::choice(
            "scheduling", {"auto", "normal", "batch"},
            "When reactor threads use Linux's SCHED_BATCH policy: with many local clients (auto), "

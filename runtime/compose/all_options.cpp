@@ -31,6 +31,7 @@ node:
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
+  io_threads: 0           # threads for the sockets and the TLS of clients, from 0 to 64
   scheduling: auto        # when to use Linux's SCHED_BATCH policy: auto, batch or normal (never)
   io_uring: true          # batch socket calls with io_uring, where Linux allows it
   busy_poll: 0us          # how long reactors poll for a message before they sleep; at most 1ms

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -65,6 +66,7 @@ public:
   }
 
   void run() {
+    check_reactors();
     for (std::size_t i = 0; i < all_.size(); ++i) {
       const auto& component = *all_[i];
       const auto& declared = component.declared;
@@ -283,6 +285,18 @@ private:
                         " to the same " + target->type->gives.name + " component"});
       }
     }
+  }
+
+  void check_reactors() {
+    std::set<std::size_t> used{0};  // The supervisor runs on the first one.
+    for (const auto* component : all_)
+      used.insert(component->reactor);
+    if (used.size() >= plan_.reactors) return;
+    found_.warn_of_reactors(
+        "no component runs on " + std::to_string(plan_.reactors - used.size()) + " of the " +
+            std::to_string(plan_.reactors) + " reactors",
+        "to serve clients with more cores, set runtime.io_threads instead; a reactor runs only the "
+        "components that name it, as in `on: 1`");
   }
 
   const plan& plan_;

@@ -43,12 +43,19 @@ void findings::add(sdk::severity level, const planned_component& component,
     errors_.error(where, std::move(problem.message), std::move(problem.hint));
     return;
   }
-  const auto& source = errors_.source_at(where.source);
-  auto location = source.name;
-  if (source.numbered && where.line > 0)
-    location += ':' + std::to_string(where.line) + ':' + std::to_string(where.column);
-  warnings_.push_back({std::move(location), component.name, std::move(problem.message),
+  warnings_.push_back({location_of(where), component.name, std::move(problem.message),
                        std::move(problem.hint), has_own_event});
+}
+
+void findings::warn_of_reactors(std::string message, std::string hint) {
+  warnings_.push_back(
+      {location_of(file_.reactors_at), "runtime", std::move(message), std::move(hint), false});
+}
+
+std::string findings::location_of(const config::place& where) const {
+  const auto& source = errors_.source_at(where.source);
+  if (!source.numbered || where.line == 0) return source.name;
+  return source.name + ':' + std::to_string(where.line) + ':' + std::to_string(where.column);
 }
 
 std::vector<std::string> warning_lines(const plan& deployment) {

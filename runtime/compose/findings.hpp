@@ -19,11 +19,14 @@ public:
   /// @param has_own_event see `plan_warning`.
   void add(sdk::severity level, const planned_component& component, sdk::option_problem problem,
            bool has_own_event = false);
+  /// Adds a warning at `runtime.reactors`.
+  void warn_of_reactors(std::string message, std::string hint);
 
   /// Whether the file or the command line sets the option.
   [[nodiscard]] bool is_set(const planned_component& component, const std::string& option) const;
 
 private:
+  [[nodiscard]] std::string location_of(const config::place& where) const;
   [[nodiscard]] const config::component_entry& entry_of(const planned_component& component) const;
 
   const config::deployment_file& file_;

@@ -66,6 +66,7 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
   result.zookeeper_allow_missing_log = file.zookeeper_allow_missing_log;
   result.zookeeper_has_data = file.zookeeper_has_data;
   result.reactors = static_cast<std::size_t>(file.reactors);
+  result.io_threads = static_cast<std::size_t>(file.io_threads);
   result.scheduling = file.scheduling;
   result.io_uring = file.io_uring;
   result.busy_poll = file.busy_poll;

@@ -59,6 +59,7 @@ struct plan {
   bool zookeeper_allow_missing_log = false;
   bool zookeeper_has_data = false;
   std::size_t reactors = 1;
+  std::size_t io_threads = 0;  ///< For each reactor that runs a gateway.
   config::scheduling_mode scheduling = config::scheduling_mode::automatic;
   bool io_uring = true;  ///< Reactors may use it, where the kernel lets them.
   /// How long reactors look for a message before they sleep.

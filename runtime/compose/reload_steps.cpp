@@ -123,6 +123,8 @@ private:
     compare_fixed("node.data_dir", running_.data_dir, edited_.data_dir);
     compare_fixed("runtime.reactors", static_cast<std::int64_t>(running_.reactors),
                   static_cast<std::int64_t>(edited_.reactors));
+    compare_fixed("runtime.io_threads", static_cast<std::int64_t>(running_.io_threads),
+                  static_cast<std::int64_t>(edited_.io_threads));
     compare_fixed("runtime.scheduling", scheduling(running_), scheduling(edited_));
     compare_fixed("runtime.io_uring", running_.io_uring, edited_.io_uring);
     compare_fixed("runtime.busy_poll", running_.busy_poll, edited_.busy_poll);

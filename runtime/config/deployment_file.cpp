@@ -137,11 +137,17 @@ private:
     if (runtime == nullptr) return;
     if (!expect_shape(runtime->value, shape::mapping, "runtime", errors_)) return;
     refuse_unknown_keys(runtime->value,
-                        {"reactors", "scheduling", "io_uring", "busy_poll", "log_level"},
+                        {"reactors", "io_threads", "scheduling", "io_uring", "busy_poll",
+                         "log_level"},
                         "runtime", errors_);
-    if (const auto* reactors = runtime->value.find("reactors"))
+    if (const auto* reactors = runtime->value.find("reactors")) {
       file_.reactors =
           read_integer(reactors->value, "runtime.reactors", 1, max_reactors, max_reactors, errors_);
+      file_.reactors_at = reactors->value.where;
+    }
+    if (const auto* threads = runtime->value.find("io_threads"))
+      file_.io_threads =
+          read_integer(threads->value, "runtime.io_threads", 0, max_io_threads, 0, errors_);
     if (const auto* scheduling = runtime->value.find("scheduling"))
       read_scheduling(scheduling->value);
     if (const auto* io_uring = runtime->value.find("io_uring"))

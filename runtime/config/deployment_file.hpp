@@ -15,6 +15,7 @@ namespace troupe::config {
 /// Version of the deployment format that this program reads.
 inline constexpr std::int64_t deployment_format = 1;
 
+inline constexpr std::int64_t max_io_threads = 64;
 /// Most reactors, and most components, of one server.
 inline constexpr std::int64_t max_reactors = 256;
 inline constexpr std::size_t max_components = 1000;
@@ -57,6 +58,8 @@ struct deployment_file {
   bool zookeeper_allow_missing_log = false;
   bool zookeeper_has_data = false;
   std::int64_t reactors = 1;
+  place reactors_at;  ///< Where the file sets `reactors`.
+  std::int64_t io_threads = 0;
   scheduling_mode scheduling = scheduling_mode::automatic;
   bool io_uring = true;                   ///< `runtime.io_uring`
   std::chrono::nanoseconds busy_poll{0};  ///< `runtime.busy_poll`

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "runtime/compose/deployment.hpp"
+#include "runtime/observe/load_meter.hpp"
 #include "runtime/reactor/posix_disk.hpp"
 #include "runtime/reactor/reactor.hpp"
 #include "runtime/reactor/reactor_thread.hpp"
@@ -35,10 +36,13 @@ public:
 
 private:
   std::vector<compose::place> places(caf::actor_system& system, const compose::plan& what);
+  void sample_load();
 
   reactor::posix_disk disk_;
   reactor::reactor loop_;
   std::vector<std::unique_ptr<reactor::reactor_thread>> others_;
+  observe::load_meter load_;
+  sdk::timer next_sample_;
   kj::PromiseFulfillerPair<void> finished_;
   compose::outcome outcome_;
   std::unique_ptr<compose::deployment> deployment_;

@@ -8,6 +8,9 @@
 
 namespace troupe::reactor {
 
+/// The clients that are taken to run on the reactor's processors; see `crowd_policy`.
+enum class processor_sharing { none, with_local_clients, with_all_clients };
+
 /// Whoever is woken by a message interrupts others on its processor, by default. That is right for
 /// few clients, who wait for this answer. Where many clients are about to send, a server that is
 /// woken by the first of them comes again and again for one message, and takes the place of those

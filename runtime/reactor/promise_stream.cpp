@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/byte_stream.hpp>
 
 #include "runtime/reactor/loop_event.hpp"
@@ -103,12 +104,26 @@ private:
 std::unique_ptr<byte_stream> make_byte_stream(const ports& ports,
                                               kj::Own<kj::AsyncIoStream> connection,
                                               byte_stream_events& events) {
-  if (auto* secured = dynamic_cast<tls::stream*>(connection.get()))
-    return reactor::make_tls_byte_stream(ports, *secured, events);
+  if (auto* secured = dynamic_cast<tls::stream*>(connection.get())) {
+    auto parts = secured->release();
+    const auto transport = [&](byte_stream_events& inner) {
+      return make_byte_stream(ports, kj::mv(parts.connection), inner);
+    };
+    return reactor::make_tls_byte_stream(std::move(parts.session), transport, events);
+  }
   if (ports.direct_streams) {
     if (auto direct = ports.direct_streams->adopt(connection, events)) return direct;
   }
   return std::make_unique<promise_stream>(kj::mv(connection), events);
+}
+
+std::unique_ptr<byte_stream> make_client_stream(const ports& ports,
+                                                kj::Own<kj::AsyncIoStream> connection,
+                                                byte_stream_events& events) {
+  if (ports.direct_streams) {
+    if (auto offloaded = ports.direct_streams->offload(connection, events)) return offloaded;
+  }
+  return make_byte_stream(ports, kj::mv(connection), events);
 }
 
 void write_all(const ports& ports, std::span<joint_write> what) {

@@ -12,6 +12,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/reactor/io_threads/io_pool.hpp"
 #include "runtime/reactor/thread_manners.hpp"
 
 #include <troupe/client/unfiltered_network.hpp>
@@ -73,6 +74,11 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
         KJ_LOG(FATAL, "the event loop cannot receive wake-ups; restart the server", error);
       })) {
   io_.waitScope.setBusyPollInterval(events_between_polls);
+  if (how.io_threads > 0) {
+    io_pool_ = start_io_pool(how.io_threads, {sharing_, how.io_uring}, io_.unixEventPort, sockets_,
+                             [this](std::size_t others) { served(others); });
+    ports_.direct_streams = io_pool_.get();
+  }
   if (sharing_ != processor_sharing::none) let_others_finish(sharing_, false);
 }
 

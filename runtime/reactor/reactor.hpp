@@ -17,15 +17,14 @@
 
 namespace troupe::reactor {
 
-/// The clients that are taken to run on the reactor's processors; see `crowd_policy`.
-enum class processor_sharing { none, with_local_clients, with_all_clients };
-
 struct reactor_settings {
   processor_sharing sharing = processor_sharing::none;
   /// Where the kernel has it: many messages of sockets in one system call.
   bool io_uring = true;
   /// How long it looks for the next message before it sleeps.
   nanoseconds busy_poll{0};
+  /// Threads for the sockets and the TLS of this reactor's clients.
+  std::size_t io_threads = 0;
 };
 
 /// The event loop of the thread that constructs it, with the real machine behind its ports.
@@ -71,6 +70,7 @@ private:
   worker_threads workers_;
   loop_timers timers_;
   socket_poll sockets_;
+  std::unique_ptr<sdk::direct_streams> io_pool_;  ///< Null without I/O threads.
   run_queue queue_;
   sdk::ports ports_;
   kj::Promise<void> wake_watch_;

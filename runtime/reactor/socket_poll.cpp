@@ -190,7 +190,20 @@ kj::AutoCloseFd make_epoll() {
   return kj::AutoCloseFd{fd};
 }
 
+accepted_socket* socket_below(kj::AsyncIoStream& connection) {
+  auto* const replay = dynamic_cast<replay_stream*>(&connection);
+  return dynamic_cast<accepted_socket*>(replay ? &replay->connection() : &connection);
+}
+
 }  // namespace
+
+std::optional<detached_socket> detach(kj::AsyncIoStream& connection) {
+  auto* const replay = dynamic_cast<replay_stream*>(&connection);
+  auto* const accepted = socket_below(connection);
+  if (accepted && replay) accepted->drop_stream();
+  if (!accepted || !accepted->is_fresh()) return std::nullopt;
+  return detached_socket{accepted->take(), replay ? replay->unread() : std::string{}};
+}
 
 socket_poll::socket_poll(kj::UnixEventPort& port, bool io_uring,
                          std::function<void(std::size_t)> on_served, bool counts_only_local)
@@ -204,21 +217,27 @@ socket_poll::~socket_poll() noexcept = default;
 
 std::unique_ptr<sdk::byte_stream> socket_poll::adopt(kj::Own<kj::AsyncIoStream>& connection,
                                                      sdk::byte_stream_events& events) {
-  auto* const replay = dynamic_cast<replay_stream*>(connection.get());
-  auto* const accepted =
-      dynamic_cast<accepted_socket*>(replay ? &replay->connection() : connection.get());
-  if (accepted && replay) accepted->drop_stream();
-  if (!accepted || !accepted->is_fresh()) return nullptr;
-  auto made = std::make_unique<socket>(epoll_.get(), accepted->take(), events, counts_only_local_);
+  auto detached = detach(*connection);
+  if (!detached) return nullptr;
+  auto made = attach(*detached, events);
+  if (made)
+    connection = nullptr;
+  else
+    socket_below(*connection)->give_back(kj::mv(detached->fd));
+  return made;
+}
+
+std::unique_ptr<sdk::byte_stream> socket_poll::attach(detached_socket& from,
+                                                      sdk::byte_stream_events& events) {
+  auto made = std::make_unique<socket>(epoll_.get(), kj::mv(from.fd), events, counts_only_local_);
   epoll_event wanted{};
   wanted.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
   wanted.data.ptr = made.get();
   if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, made->fd(), &wanted) != 0) {
-    accepted->give_back(made->take());
+    from.fd = made->take();
     return nullptr;
   }
-  if (replay) made->put_back(replay->unread());
-  connection = nullptr;
+  made->put_back(std::exchange(from.unread, {}));
   return made;
 }
 

@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include <kj/async-unix.h>
@@ -17,6 +19,16 @@
 struct epoll_event;
 
 namespace troupe::reactor {
+
+/// A connection that belongs to no event loop, so it can move to another thread.
+struct detached_socket {
+  kj::AutoCloseFd fd;
+  std::string unread;  ///< Input that the listener has already received.
+};
+
+/// Takes the socket out of a plain connection. Leaves a connection intact that is not the operating
+/// system's, or that KJ is using.
+std::optional<detached_socket> detach(kj::AsyncIoStream& connection);
 
 /// An epoll set inside that of the KJ loop. KJ's own streams make, for each arrival, several
 /// promises and a system call that finds nothing left to read; here an arrival is one call of a
@@ -36,6 +48,8 @@ public:
   std::unique_ptr<sdk::byte_stream> adopt(kj::Own<kj::AsyncIoStream>& connection,
                                           sdk::byte_stream_events& events) override;
   void write_all(std::span<sdk::joint_write> what) override;
+  /// Returns null, and leaves `from` intact, if epoll refuses the socket.
+  std::unique_ptr<sdk::byte_stream> attach(detached_socket& from, sdk::byte_stream_events& events);
 
 private:
   void watch();

@@ -12,19 +12,20 @@ namespace {
 /// unsent bytes therefore hold, and the owner can close the stream after its last write.
 class tls_byte_stream final : public sdk::byte_stream, private sdk::byte_stream_events {
 public:
-  tls_byte_stream(const sdk::ports& ports, tls::stream::parts parts,
+  tls_byte_stream(tls::engine session, const transport_factory& make_transport,
                   sdk::byte_stream_events& events)
-      : events_(events), engine_(std::move(parts.session)),
-        transport_(sdk::make_byte_stream(ports, kj::mv(parts.connection),
-                                         static_cast<sdk::byte_stream_events&>(*this))) {
+      : events_(events), engine_(std::move(session)),
+        transport_(make_transport(static_cast<sdk::byte_stream_events&>(*this))) {
     if (engine_.has_input()) read_again_.arm();  // Data came with the end of the handshake.
   }
 
   ~tls_byte_stream() noexcept override {
-    if (unconfirmed_ > 0 || closing_) return;
+    if (!transport_ || unconfirmed_ > 0 || closing_) return;
     engine_.close();
     flush();
   }
+
+  [[nodiscard]] bool has_transport() const noexcept { return transport_ != nullptr; }
 
   [[nodiscard]] bool may_read() const noexcept override {
     return engine_.has_input() || transport_->may_read();
@@ -78,6 +79,8 @@ private:
 
   bool encrypt(std::string_view bytes) {
     while (!bytes.empty() && unconfirmed_ < max_encrypted_at_once) {
+      // An I/O thread may have only the start of the next header.
+      if (message_left_ == 0 && unconfirmed_ > 0 && bytes.size() < max_header_bytes) break;
       if (message_left_ == 0) message_left_ = message_size_ ? message_size_(bytes) : bytes.size();
       const auto chunk = bytes.substr(0, std::min(message_left_, max_encrypted_at_once));
       if (!engine_.write(chunk)) return false;
@@ -114,10 +117,12 @@ private:
 
 }  // namespace
 
-std::unique_ptr<sdk::byte_stream> make_tls_byte_stream(const sdk::ports& ports,
-                                                       tls::stream& secured,
+std::unique_ptr<sdk::byte_stream> make_tls_byte_stream(tls::engine session,
+                                                       const transport_factory& make_transport,
                                                        sdk::byte_stream_events& events) {
-  return std::make_unique<tls_byte_stream>(ports, secured.release(), events);
+  auto stream = std::make_unique<tls_byte_stream>(std::move(session), make_transport, events);
+  if (!stream->has_transport()) return nullptr;
+  return stream;
 }
 
 }  // namespace troupe::reactor

@@ -1,28 +1,19 @@
 #include <troupe/sdk/available_memory.hpp>
 
 #include <algorithm>
-#include <cstddef>
 #include <limits>
-#include <span>
 #include <string>
 #include <string_view>
 
 #include "runtime/internal/classic_stream.hpp"
+#include "runtime/observe/kernel_files.hpp"
 
 namespace troupe::sdk {
 namespace {
 
 constexpr auto unlimited = std::numeric_limits<std::uint64_t>::max();
 
-/// Empty if the file cannot be read.
-std::string read_kernel_file(disk& files, const std::string& path) {
-  const auto file = files.open(path, disk::mode::read);
-  if (!file) return {};
-  std::string text(std::size_t{16} << 10U, '\0');
-  const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
-  text.resize(size ? *size : 0);
-  return text;
-}
+using observe::read_kernel_file;
 
 /// The number after `label`, times `unit`. The kernel writes a word where there is no limit.
 std::uint64_t number_after(const std::string& text, std::string_view label, std::uint64_t unit) {
@@ -33,34 +24,12 @@ std::uint64_t number_after(const std::string& text, std::string_view label, std:
   return rest >> number && number < unlimited / unit ? number * unit : unlimited;
 }
 
-/// The smallest limit of the cgroup `path` and of its ancestors.
-std::uint64_t limit_along(disk& files, const std::string& root, std::string path,
-                          const char* file) {
-  auto limit = unlimited;
-  for (;;) {
-    limit = std::min(limit, number_after(read_kernel_file(files, root + path + file), "", 1));
-    const auto slash = path.rfind('/');
-    if (slash == std::string::npos) return limit;
-    path.resize(slash);
-  }
-}
-
 std::uint64_t cgroup_limit(disk& files) {
-  constexpr std::string_view version_2 = "0::", version_1 = ":memory:";
   auto limit = unlimited;
-  internal::text_input lines{read_kernel_file(files, "/proc/self/cgroup")};
-  for (std::string line; std::getline(lines, line);) {
-    if (line.starts_with(version_2)) {
-      // Above memory.high the kernel throttles the process, which then misses its heartbeats.
-      for (const char* file : {"/memory.max", "/memory.high"}) {
-        limit = std::min(limit,
-                         limit_along(files, "/sys/fs/cgroup", line.substr(version_2.size()), file));
-      }
-    } else if (const auto at = line.find(version_1); at != std::string::npos) {
-      limit = std::min(limit,
-                       limit_along(files, "/sys/fs/cgroup/memory",
-                                   line.substr(at + version_1.size()), "/memory.limit_in_bytes"));
-    }
+  for (const auto& directory : observe::cgroup_directories(files, "memory")) {
+    // Above memory.high the kernel throttles the process, which then misses its heartbeats.
+    for (const char* file : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"})
+      limit = std::min(limit, number_after(read_kernel_file(files, directory + file), "", 1));
   }
   return limit;
 }

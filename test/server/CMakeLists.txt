@@ -1,6 +1,8 @@
 # Servers and ensembles as their operators meet them.
 
 troupe_small_test_program(audit_tests audit security/audit_test.cpp)
+troupe_small_test_program(io_thread_tests io_threads limits/io_threads_test.cpp
+                          limits/load_meter_test.cpp)
 troupe_small_test_program(role_tests roles roles/safety_test.cpp roles/storage_test.cpp)
 troupe_small_test_program(sasl_security_tests sasl security/sasl_test.cpp)
 target_link_libraries(sasl_security_tests PRIVATE troupe_cli)
@@ -131,6 +133,7 @@ troupe_process_test(server:bad_input limits/test_bad_input.py 240)
 troupe_process_test(server:hostile_bytes limits/test_hostile_bytes.py 120)
 troupe_process_test(server:hostile_floods limits/test_hostile_floods.py 120 BUSY)
 troupe_process_test(server:hostile_pace limits/test_hostile_pace.py 120 TIER long)
+troupe_process_test(server:io_threads limits/test_io_threads.py 240)
 troupe_process_test(server:many_children limits/test_many_children.py 240 TIER long)
 troupe_process_test(server:mount_budgets limits/test_mount_budgets.py 120)
 troupe_process_test(server:many_watches limits/test_many_watches.py 60 BUSY)

@@ -285,6 +285,8 @@ class Deployment(Server):
     def command(self):
         line = [str(self.program), "run", str(self.config)]
         chosen_options = {k: v for k, v in self.options.items() if v is not None}
+        if threads := os.environ.get("TROUPE_TEST_IO_THREADS"):
+            chosen_options.setdefault("runtime.io_threads", threads)
         for name, value in {**self.own_settings(), **chosen_options}.items():
             line += ["--set", f"{name}={value}"]
         return line + self.arguments

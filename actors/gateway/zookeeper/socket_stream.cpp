@@ -27,8 +27,8 @@ std::size_t packet_size(std::string_view output) {
 socket_stream::socket_stream(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket,
                              connection& state, stream_owner& owner)
     : state_(state), owner_(owner),
-      socket_(sdk::make_byte_stream(ports, kj::mv(socket),
-                                    static_cast<sdk::byte_stream_events&>(*this))) {
+      socket_(sdk::make_client_stream(ports, kj::mv(socket),
+                                      static_cast<sdk::byte_stream_events&>(*this))) {
   // kazoo reads one packet each time that its socket is readable. A second packet in the same TLS
   // record would stay in its TLS library until the next ping.
   socket_->separate_messages(packet_size);

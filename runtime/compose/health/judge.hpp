@@ -63,6 +63,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"backup_overdue", "backup"},
     {"log_stalled", "log"},
     {"deployment_invalid", "deployment"},
+    {"thread_saturated", "deployment"},
     {"open_port", "open_port"},
     {"open_acl", "open_acl"},
     {"zookeeper_package", "zookeeper_package"},

@@ -113,6 +113,20 @@ void check_process(judgement& judged) {
              "an embedding application's log sink");
 }
 
+void check_serving_thread(judgement& judged) {
+  constexpr std::int64_t max_advised_threads = 4;
+  const auto spare = amount_in(judged.report.status, "spare_processors");
+  // The log and the snapshots need one of them.
+  if (spare < 2) return;
+  judged.add("thread_saturated", severity::info,
+             "its serving thread is saturated, while " + count_text(spare, "processor") +
+                 " are idle",
+             "set `runtime.io_threads: " +
+                 std::to_string(std::min<std::int64_t>(spare - 1, max_advised_threads)) +
+                 "` and restart it. `troupe top` shows the busiest clients. See "
+                 "docs/operate/sizing.md#use-more-cores");
+}
+
 std::string clock_period_text(std::int64_t ms) { return period_text(std::abs(ms / 1000)); }
 
 void check_clock_skew(judgement& judged) {
@@ -157,6 +171,7 @@ void check_clock_step(judgement& judged) {
 void judge_machine(judgement& judged) {
   check_disk(judged);
   check_process(judged);
+  check_serving_thread(judged);
   check_clock_skew(judged);
   check_clock_step(judged);
 }

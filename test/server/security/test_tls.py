@@ -294,6 +294,18 @@ class SingleServer(TlsCase):
                 self.assertNotIn("hunter2", checked.stderr)
 
 
+class WithIoThreads(SingleServer):
+    # These cases test the files and the handshake, in which I/O threads have no part.
+    test_the_java_client_gets_the_identity_that_java_prints = None
+    test_rejected_clients_are_logged_with_the_reason_at_a_bounded_rate = None
+    test_openssl_connects_with_versions_1_2_and_1_3_only = None
+    test_pkcs12_and_encrypted_keys = None
+    test_check_reports_faulty_files = None
+
+    def start(self, *settings):
+        super().start("runtime.io_threads=4", *settings)
+
+
 class RollingSwitch(TlsCase):
 
     def test_an_ensemble_switches_to_tls_in_two_rounds_and_keeps_its_session(self):

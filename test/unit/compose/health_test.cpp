@@ -143,6 +143,7 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{{"tree", "backup_age_ms", "1001"}, {"tree", "backup_max_age_ms", "1000"}},
        "serving: backup_overdue"},
       {{{"process", "log_stalled_ms", "5000"}}, "serving: log_stalled"},
+      {{{"process", "spare_processors", "2"}}, "serving: thread_saturated"},
       {{{"process", "deployment_errors", "a typo"}}, "serving: deployment_invalid"},
       {{{"recipe", "open_port", "0.0.0.0:1"}}, "serving: open_port"},
       {{{"recipe", "open_port", "0.0.0.0:1"}, {"tree", "access_control", "on"}}, "serving"},

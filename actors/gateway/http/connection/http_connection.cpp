@@ -29,7 +29,7 @@ constexpr std::size_t min_progress_bytes = 32 << 10;
 http_connection::http_connection(std::uint64_t number, gateway_context& gateway,
                                  sdk::accepted_connection incoming)
     : number_(number), gateway_(gateway), identity_(gateway.access, incoming),
-      socket_(sdk::make_byte_stream(gateway.ports, kj::mv(incoming.stream), *this),
+      socket_(sdk::make_client_stream(gateway.ports, kj::mv(incoming.stream), *this),
               gateway.read_buffer),
       deadline_(gateway.ports.clock, gateway.ports.timers, [this] { on_deadline(); }),
       parts_{gateway, socket_, identity_, deadline_, [this] { advance(); }},
@@ -40,6 +40,8 @@ http_connection::http_connection(std::uint64_t number, gateway_context& gateway,
 http_connection::~http_connection() { drop_request(); }
 
 void http_connection::writable() {
+  if (std::exchange(is_overdue_, false) && is_writing() && !deadline_.is_set())
+    return on_deadline();
   socket_.unblock();
   advance();
 }
@@ -49,6 +51,8 @@ void http_connection::on_deadline() {
     // The kernel reports room only after a third of its buffer has left, which can take longer.
     socket_.unblock();
     if (flush() && (deadline_.is_set() || !socket_.has_output())) return advance();
+    is_overdue_ = socket_.awaits_write_result();
+    if (is_overdue_) return;
   }
   if (request_)
     request_->expire();

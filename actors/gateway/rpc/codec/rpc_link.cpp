@@ -61,7 +61,7 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->certificate_subject = peer_.certificate_subject;
   context_->certificate_ids = peer_.certificate_ids;
   socket_ =
-      sdk::make_byte_stream(ports, kj::mv(socket), static_cast<sdk::byte_stream_events&>(*this));
+      sdk::make_client_stream(ports, kj::mv(socket), static_cast<sdk::byte_stream_events&>(*this));
   network_ = kj::heap<capnp::TwoPartyVatNetwork>(static_cast<capnp::MessageStream&>(*this),
                                                  capnp::rpc::twoparty::Side::SERVER);
   rpc_ = kj::heap(capnp::makeRpcServer(*network_, new_coordination(context_)));

@@ -49,12 +49,17 @@ public:
   virtual outcome read(std::span<char> to) = 0;
   /// Writes some of `bytes`. After `wait`, the next call must begin with the same bytes.
   virtual outcome write(std::string_view bytes) = 0;
+  /// Whether the last `wait` only means that another thread is trying the write. `writable` then
+  /// follows soon, even if the peer reads nothing.
+  [[nodiscard]] virtual bool awaits_write_result() const noexcept { return false; }
   /// The own side has written everything. False if the peer is gone already.
   virtual bool end_output() = 0;
   [[nodiscard]] virtual std::string error() const = 0;
 
   /// Returns the size, at least 1, of the message that starts `output`. It may exceed the output.
   using message_size = std::size_t (*)(std::string_view output);
+  /// With I/O threads, a `message_size` may see no more than so many bytes of a message.
+  static constexpr std::size_t max_header_bytes = 16;
   /// Under TLS, no record will hold bytes of two messages. Call it before the first write.
   virtual void separate_messages(message_size) {}
 };
@@ -78,6 +83,11 @@ public:
   /// Null if the connection is none of the operating system's; then it is left as it was.
   virtual std::unique_ptr<byte_stream> adopt(kj::Own<kj::AsyncIoStream>& connection,
                                              byte_stream_events& events) = 0;
+  /// Like `adopt`, but moves the connection and its TLS to an I/O thread. Null without one.
+  virtual std::unique_ptr<byte_stream> offload(kj::Own<kj::AsyncIoStream>& /*connection*/,
+                                               byte_stream_events& /*events*/) {
+    return nullptr;
+  }
 };
 
 /// A stream over any connection: a direct one where the reactor can make one, else, as in the
@@ -85,6 +95,12 @@ public:
 std::unique_ptr<byte_stream> make_byte_stream(const ports& ports,
                                               kj::Own<kj::AsyncIoStream> connection,
                                               byte_stream_events& events);
+
+/// Like `make_byte_stream`, for a client's connection. With `runtime.io_threads`, another thread
+/// makes its system calls and runs its TLS. Calls and events stay on the reactor's thread.
+std::unique_ptr<byte_stream> make_client_stream(const ports& ports,
+                                                kj::Own<kj::AsyncIoStream> connection,
+                                                byte_stream_events& events);
 
 /// Writes to many streams, each at most once. Much cheaper than one by one where the kernel takes
 /// several writes in one call.
