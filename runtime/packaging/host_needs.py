@@ -14,7 +14,8 @@ from pathlib import Path
 
 # The host provides the C and C++ runtimes, and OpenSSL so that its security updates apply. It also
 # provides zlib and zstd, because its OpenSSL may need newer ones than the archive would have.
-HOST_LIBRARY = re.compile(r"ld-linux.*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto|z|zstd)\.so.*")
+HOST_LIBRARY = re.compile(
+    r"ld-linux.*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto|z|zstd)\.so.*")
 # The newest symbol versions of RHEL 9.0.
 HOST_VERSIONS = {"GLIBC": "2.34", "GCC": "11.0", "GLIBCXX": "3.4.29", "CXXABI": "1.3.13",
                  "OPENSSL": "3.0.0", "ZLIB": "1.2.9"}

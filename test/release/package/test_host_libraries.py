@@ -1,4 +1,4 @@
-"""The archive and its host's libraries: the check of symbol versions, and the choice of libstdc++."""
+"""The check of the archive's symbol versions, and the program's choice of libstdc++."""
 
 import os
 import re
