@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """`troupe queue consume` with several messages at a time."""
 
+import os
+import pathlib
 import signal
 
 from support.case import main
@@ -10,6 +12,13 @@ from support.servers import wait_until
 
 # Prints its message, and ends when the test has created a file of that name.
 GATED = 'm=$(cat); echo "$m"; until test -e "$TROUPE_QUEUE.$m"; do :; done'
+
+
+def has_ended(pid: str) -> bool:
+    try:
+        return ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return True
 
 
 class Consume(MessagingCase):
@@ -72,6 +81,40 @@ class Consume(MessagingCase):
         consumer = self.background("queue", "consume", self.name, "-n", "1", "--", "sh", "-c", late)
         self.assertEqual(self.started(consumer), ["finished"])
         self.assertEqual(consumer.wait(DEADLINE_S), 0)
+
+    def run_scripts(self, *scripts):
+        self.queue.put_many(scripts)
+        return self.background("queue", "consume", self.name, "--retry-delay", "1h", "--", "sh")
+
+    def test_commands_share_a_keeper_but_no_group_descriptor_or_variable(self) -> None:
+        consumer = self.run_scripts(*['echo $PPID $(cut -d" " -f5 /proc/$$/stat) $$ '
+                                      "$TROUPE_MESSAGE_ID $(ls /proc/self/fd | wc -l)"] * 10)
+        keepers, groups, pids, messages, descriptors = map(
+            set, zip(*(line.split() for line in self.started(consumer, 10))))
+        self.assertLess(len(keepers), 10)
+        self.assertEqual((len(groups), len(messages), descriptors), (10, 10, {"4"}))
+        self.assertFalse(groups & pids, "the leader of a group cannot call setsid")
+
+    def test_each_command_has_its_own_outcome_also_if_its_keeper_dies(self) -> None:
+        consumer = self.run_scripts("exit 3", "true", "kill -9 $PPID", "true", "kill -9 0",
+                                    "echo $PPID")
+        idle_keeper, = self.started(consumer)
+        self.await_in_flight(0)
+        if not has_ended(idle_keeper):
+            os.kill(int(idle_keeper), signal.SIGKILL)
+        wait_until(lambda: has_ended(idle_keeper), "the keeper's end")
+        self.queue.put("echo again")
+        self.assertEqual(self.started(consumer), ["again"])
+        self.await_in_flight(0)
+        self.assertEqual(self.queue.stats().delayed, 3)
+
+    def test_a_killed_consumer_leaves_no_idle_or_reused_keeper_and_no_descendant(self) -> None:
+        for script in ("echo $PPID", "setsid tail -f /dev/null & echo $PPID $$ $!; wait"):
+            consumer = self.run_scripts("true", script)
+            pids = self.line_of(consumer).split()
+            self.await_in_flight(int("wait" in script))
+            consumer.kill()
+            wait_until(lambda: all(map(has_ended, pids)), f"the end of {pids}")
 
     def test_a_slow_command_holds_back_no_ack(self):
         self.queue.put_many(["a", "b", "c"])
