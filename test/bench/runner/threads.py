@@ -16,6 +16,7 @@ from .workloads import PAIRED, run_load
 
 IO_THREADS = {"no I/O threads": 0, "2 I/O threads": 2}
 MAX_TIMES_ZOOKEEPER = {"plain": 0.7, "TLS": 1.0}
+MAX_JIT_PERCENT = 10  # Beyond this, the JVM is not warm, and the comparison favours Troupe.
 # ZooKeeper starts more of these on more processors, so they do not bound its rate.
 ZOOKEEPER_POOLS = ("NIOWorker", "nioEventLoop", "epollEventLoop", "GC Thread", "G1 ", *JIT_THREADS)
 
@@ -50,11 +51,12 @@ def troupe_figures(label: str, server: Server, rounds: list[Round], io_threads: 
 def zookeeper_figures(label: str, rounds: list[Round]) -> Figures:
     ranked = sorted(rounds[0], key=lambda thread: -sum(costs.get(thread, 0) for costs in rounds))
     serial = next(thread for thread in ranked if not thread.name.startswith(ZOOKEEPER_POOLS))
+    jit = sampled(f"{label}, JIT compilers", (100 * jit_share(costs) for costs in rounds), "%")
     return [*(sampled(f"{label}, {role} ({thread.name})", (costs[thread] for costs in rounds), "µs")
               for role, thread in (("busiest serial thread", serial),
                                    ("busiest thread", ranked[0]))),
             sampled(f"{label}, all threads", (sum(costs.values()) for costs in rounds), "µs"),
-            sampled(f"{label}, JIT compilers", (100 * jit_share(costs) for costs in rounds), "%")]
+            jit | {"bound": MAX_JIT_PERCENT, "holds": jit["value"] <= MAX_JIT_PERCENT}]
 
 
 def make_subjects(folder: pathlib.Path, has_tls: bool, kinds: list[str]) -> dict[str, Subject]:
@@ -78,7 +80,11 @@ def measure(link: str, subjects: dict[str, Subject], timing: Timing) -> Figures:
              for name, subject in subjects.items()}
     with contextlib.ExitStack() as stack:
         for name, (server, _) in subjects.items():
-            warm_up_java(stack.enter_context(server).pids, loads[name], timing.max_warm_up_s)
+            # In short rounds, a JVM would spend most of its warm-up on handshakes.
+            seconds = timing.first_warm_up_s if name == "ZooKeeper" else timing.duration_s
+            warm_up_java(stack.enter_context(server).pids,
+                         functools.partial(read_costs, subjects[name], seconds),
+                         timing.max_warm_up_s)
         rounds = [{name: load() for name, load in loads.items()} for _ in range(timing.rounds)]
         ours = [troupe_figures(f"{link}, {name}", subjects[name][0],
                                [costs[name] for costs in rounds], count)
