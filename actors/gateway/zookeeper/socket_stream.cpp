@@ -88,6 +88,14 @@ void socket_stream::write() {
     if (!wrote(socket_->write(bytes))) return;
 }
 
+void socket_stream::flush() {
+  write();
+  while (socket_->finish_write()) {
+    writable();
+    write();
+  }
+}
+
 std::string_view socket_stream::sendable() const {
   return waits_to_write_ ? std::string_view{} : state_.output();
 }

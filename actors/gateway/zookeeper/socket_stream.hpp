@@ -48,7 +48,7 @@ public:
   void advance();
   /// Sends what the socket takes at once. Harmless at any time, but from inside a call to the
   /// owner.
-  void flush() { write(); }
+  void flush();
   /// What the socket takes now, as far as is known, and where to: so that many connections can send
   /// together. `wrote` has to follow.
   [[nodiscard]] std::string_view sendable() const;

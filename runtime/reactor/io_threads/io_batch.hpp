@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <future>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,33 +23,6 @@ inline constexpr std::size_t io_window_bytes = 16 << 10;
 /// A transfer may grow to this size while its thread has less than `io_burst_budget` in transit.
 inline constexpr std::size_t io_burst_bytes = 256 << 10;
 inline constexpr std::size_t io_burst_budget = 1 << 20;
-
-/// From the reactor to the I/O thread.
-namespace io_request {
-
-struct open {
-  detached_socket socket;
-  std::optional<tls::engine> session;
-};
-struct separate_messages {
-  sdk::byte_stream::message_size size_of = nullptr;
-};
-/// The owner regards the payload as written, so the thread keeps what the socket does not take.
-struct write {};
-/// The owner keeps the payload until `io_event::accepted` says how much the socket has taken.
-struct offer {
-  bool is_truncated = false;  ///< The payload may end inside the header of a message.
-};
-/// The owner has read all input up to `io_event::paused`.
-struct resume {};
-struct end_output {};
-struct close {};
-/// Ends the thread. It names no connection.
-struct stop {};
-
-using any = std::variant<open, separate_messages, write, offer, resume, end_output, close, stop>;
-
-}  // namespace io_request
 
 /// From the I/O thread to the reactor.
 namespace io_event {
@@ -75,6 +49,38 @@ using any =
 
 }  // namespace io_event
 
+/// From the reactor to the I/O thread.
+namespace io_request {
+
+struct open {
+  detached_socket socket;
+  std::optional<tls::engine> session;
+};
+struct separate_messages {
+  sdk::byte_stream::message_size size_of = nullptr;
+};
+/// The owner regards the payload as written, so the thread keeps what the socket does not take.
+struct write {};
+/// The owner keeps the payload until `io_event::accepted` says how much the socket has taken.
+struct offer {
+  bool is_truncated = false;  ///< The payload may end inside the header of a message.
+};
+/// The reactor waits for a copy of the last offer's result, which is empty after a failed write.
+struct repeat_result {
+  std::promise<std::optional<io_event::accepted>> answer;
+};
+/// The owner has read all input up to `io_event::paused`.
+struct resume {};
+struct end_output {};
+struct close {};
+/// Ends the thread. It names no connection.
+struct stop {};
+
+using any = std::variant<open, separate_messages, write, offer, repeat_result, resume, end_output,
+                         close, stop>;
+
+}  // namespace io_request
+
 /// A queue of messages whose payloads share one buffer, so a message costs no allocation.
 template <class Message>
 class io_batch {
@@ -87,11 +93,16 @@ public:
   };
 
   void push(std::uint64_t connection, Message message, std::string_view payload) {
+    if (records_.empty()) {
+      records_.reserve(usual_messages);
+      payloads_.reserve(usual_bytes);
+    }
     records_.push_back({connection, std::move(message), payload.size()});
     payloads_.append(payload);
   }
 
   [[nodiscard]] bool empty() const noexcept { return next_ == records_.size(); }
+  [[nodiscard]] std::size_t bytes() const noexcept { return payloads_.size(); }
 
   entry pop() {
     auto& first = records_.at(next_++);
@@ -100,24 +111,9 @@ public:
     return {first.connection, first.message, payload};
   }
 
-  /// Moves the messages of `other` to the end of this batch.
-  void splice(io_batch& other) {
-    if (empty()) std::swap(*this, other);
-    while (!other.empty()) {
-      const auto [connection, message, payload] = other.pop();
-      push(connection, std::move(message), payload);
-    }
-    other.clear();
-  }
-
-  void clear() {
-    records_.clear();
-    payloads_.clear();
-    next_ = offset_ = 0;
-    if (payloads_.capacity() > io_burst_bytes) payloads_.shrink_to_fit();
-  }
-
 private:
+  static constexpr std::size_t usual_messages = 32, usual_bytes = 4000;
+
   struct record {
     std::uint64_t connection = 0;
     Message message;

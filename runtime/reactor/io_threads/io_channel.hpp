@@ -3,7 +3,9 @@
 
 #include <sys/eventfd.h>
 
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <mutex>
 #include <string_view>
@@ -25,17 +27,18 @@ public:
     KJ_REQUIRE(wake_fd_.get() >= 0, "eventfd failed; check the limit of open files (ulimit -n)");
   }
 
-  void put(io_batch<Message>& batch) {
+  void put(io_batch<Message> batch) {
     std::unique_lock lock{mutex_};
     const bool was_empty = waiting_.empty();
-    waiting_.splice(batch);
+    waiting_.push_back(std::move(batch));
     lock.unlock();
     if (was_empty) ::eventfd_write(wake_fd_, 1);
   }
 
-  void take(io_batch<Message>& batch) {
+  void take(std::deque<io_batch<Message>>& batches) {
     const std::lock_guard lock{mutex_};
-    batch.splice(waiting_);
+    for (; !waiting_.empty(); waiting_.pop_front())
+      batches.push_back(std::move(waiting_.front()));
   }
 
   /// Each write is an edge for epoll, so the receiver need not read the counter.
@@ -44,7 +47,7 @@ public:
 private:
   const kj::AutoCloseFd wake_fd_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::mutex mutex_;
-  io_batch<Message> waiting_;
+  std::deque<io_batch<Message>> waiting_;  ///< None is empty.
 };
 
 /// Collects messages until the loop has run the events that are already due.
@@ -56,11 +59,17 @@ public:
   void send(std::uint64_t connection, Message message, std::string_view payload = {}) {
     if (batch_.empty()) flush_due_.arm();
     batch_.push(connection, std::move(message), payload);
+    if (batch_.bytes() >= full_batch_bytes) flush();
   }
-  void flush() { channel_.put(batch_); }
+  void flush() {
+    if (!batch_.empty()) channel_.put(std::exchange(batch_, {}));
+  }
   [[nodiscard]] bool has_unsent() const noexcept { return !batch_.empty(); }
 
 private:
+  /// A larger batch would copy its payloads as it grows, while the other thread is idle.
+  static constexpr std::size_t full_batch_bytes = 64 << 10;
+
   io_channel<Message>& channel_;
   io_batch<Message> batch_;
   loop_event flush_due_{[this] { flush(); }};
@@ -87,25 +96,21 @@ private:
     // KJ drops an edge that no promise awaits, so the next wait starts before the batch is taken.
     waiting_ =
         observer_.whenBecomesReadable().then([this] { woken_.arm(); }).eagerlyEvaluate(nullptr);
-    // A batch frees its memory only at its end, so it must not grow while it is delivered.
-    is_behind_ = !batch_.empty();
-    if (is_behind_) return;
-    channel_.take(batch_);
+    channel_.take(batches_);
     deliver();
   }
 
   void deliver() {
-    for (int count = 0; count < max_messages_per_event && !batch_.empty(); ++count)
-      handle_(batch_.pop());
-    if (!batch_.empty()) return more_.arm();
-    batch_.clear();
-    if (is_behind_) woken_.arm();
+    for (int count = 0; count < max_messages_per_event && !batches_.empty(); ++count) {
+      handle_(batches_.front().pop());
+      if (batches_.front().empty()) batches_.pop_front();
+    }
+    if (!batches_.empty()) more_.arm();
   }
 
   io_channel<Message>& channel_;
   const std::function<void(const entry&)> handle_;
-  io_batch<Message> batch_;
-  bool is_behind_ = false;  ///< The channel has signalled since `batch_` was taken.
+  std::deque<io_batch<Message>> batches_;
   kj::UnixEventPort::FdObserver observer_;
   loop_event woken_{[this] { take(); }};
   loop_event more_{[this] { deliver(); }};

@@ -98,7 +98,8 @@ void io_connection::offer(std::string_view bytes, bool is_truncated) {
   send_backlog();
   const auto spare = is_truncated ? sdk::byte_stream::max_header_bytes : 0;
   const auto taken = backlog_.empty() ? transmit(bytes, spare) : 0;
-  if (!has_failed_) thread_.events.send(id_, io_event::accepted{taken, is_blocked_});
+  last_result_ = {taken, is_blocked_};
+  if (!has_failed_) thread_.events.send(id_, last_result_);
 }
 
 void io_connection::send_backlog() {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,9 @@ public:
   void separate_messages(sdk::byte_stream::message_size size_of);
   void write(std::string_view bytes);
   void offer(std::string_view bytes, bool is_truncated);
+  [[nodiscard]] std::optional<io_event::accepted> last_result() const {
+    return has_failed_ ? std::nullopt : std::optional{last_result_};
+  }
   void resume();
   void end_output();
   /// The owner has closed the connection. Tries to send the backlog, and returns whether that is
@@ -54,6 +58,7 @@ private:
   detached_socket unwatched_;  ///< It has the descriptor if epoll has refused it.
   const int descriptor_;
   std::unique_ptr<sdk::byte_stream> stream_;  ///< Null in that case.
+  io_event::accepted last_result_;
   input_state input_ = input_state::reading;
   std::size_t forwarded_ = 0;  ///< Input since the last `resume`.
   std::size_t burst_ = 0;      ///< This connection's part of `context::burst_bytes`.

@@ -63,6 +63,7 @@ private:
             [&](io_request::separate_messages by) { named().separate_messages(by.size_of); },
             [&](io_request::write) { named().write(request.payload); },
             [&](io_request::offer offer) { named().offer(request.payload, offer.is_truncated); },
+            [&](io_request::repeat_result& to) { to.answer.set_value(named().last_result()); },
             [&](io_request::resume) { named().resume(); },
             [&](io_request::end_output) { named().end_output(); },
             [&](io_request::close) { close(std::move(connections_.extract(id).mapped())); },

@@ -63,6 +63,20 @@ sdk::byte_stream::outcome offloaded_stream::write(std::string_view bytes) {
   return {status::wait};
 }
 
+bool offloaded_stream::finish_write() {
+  if (offered_ == 0) return false;
+  io_request::repeat_result request;
+  auto answer = request.answer.get_future();
+  thread_->requests.send(id_, std::move(request));
+  thread_->requests.flush();
+  const auto result = answer.get();
+  if (!result) return false;
+  ++early_results_;
+  owner_waits_ = false;
+  on_accepted(*result);
+  return true;
+}
+
 bool offloaded_stream::end_output() {
   thread_->requests.send(id_, io_request::end_output{});
   return !has_failed_;
@@ -94,7 +108,10 @@ void offloaded_stream::handle(const io_event::any& event, std::string_view paylo
                                         end_offer();
                                         wake_writer();
                                       },
-                                      [&](io_event::accepted result) { on_accepted(result); },
+                                      [&](io_event::accepted result) {
+                                        if (early_results_ == 0) return on_accepted(result);
+                                        --early_results_;
+                                      },
                                       [&](io_event::writable) {
                                         unreported_.is_blocked = false;
                                         wake_writer();

@@ -35,7 +35,7 @@ public:
   }
   outcome read(std::span<char> to) override;
   outcome write(std::string_view bytes) override;
-  [[nodiscard]] bool awaits_write_result() const noexcept override { return offered_ > 0; }
+  bool finish_write() override;
   bool end_output() override;
   [[nodiscard]] std::string error() const override { return error_; }
   void separate_messages(message_size size_of) override;
@@ -64,6 +64,7 @@ private:
   std::size_t window_ = io_window_bytes;  ///< What may still be written without an offer.
   std::size_t offered_ = 0;               ///< The size of the offer that awaits its result.
   io_event::accepted unreported_;         ///< The part of a result that `write` has yet to return.
+  std::size_t early_results_ = 0;  ///< Results that `finish_write` has taken before their events.
   bool owner_waits_ = false;
   bool has_failed_ = false;  ///< A write has failed.
 };

@@ -64,8 +64,20 @@ struct connection final : sdk::byte_stream_events {
     }
   }
 
-  [[nodiscard]] bool is_full() const {
-    return last_write == status::wait && !stream->awaits_write_result();
+  /// Writes all that the socket takes now.
+  void flush() {
+    writable();
+    while (stream->finish_write())
+      writable();
+  }
+
+  /// Writes small messages until the socket is full. The loop does not run meanwhile.
+  void fill() {
+    while (last_write == status::done) {
+      output += message_of(100, written);
+      flush();
+    }
+    CHECK(written > 4 * reactor::io_window_bytes);
   }
 
   void client_sends(std::string_view bytes) {
@@ -157,17 +169,6 @@ struct rig : test::caf_world {
     }
   }
 
-  /// Writes small messages until the socket is full.
-  void fill(connection& slow) const {
-    run_until([&] {
-      while (slow.last_write == status::done) {
-        slow.output += message_of(100, slow.written);
-        slow.writable();
-      }
-      return slow.is_full();
-    });
-  }
-
   /// Returns after the I/O thread has handled all earlier requests. Requires a single thread.
   void synchronise() {
     auto& probe = connect(false);
@@ -221,6 +222,7 @@ TEST_CASE("random messages arrive whole and in order") {
       if (size_of(rest) <= rest.size()) each.output += rest.substr(0, size_of(rest));
     }
     if (each.last_write == status::done) each.writable();
+    if (random.below(10) == 0) each.flush();
     if (each.input_end == status::end && each.written == each.input.size()) each.stream.reset();
     return false;
   };
@@ -251,7 +253,7 @@ TEST_CASE("an offer that ends inside a header leaves TLS records separate") {
 TEST_CASE("bytes that were reported as written reach a slow reader after the end") {
   rig world;
   auto& slow = world.connect(GENERATE(false, true));
-  world.fill(slow);
+  slow.fill();
   const auto promised = slow.output.substr(0, slow.written);
   CHECK(promised.size() < 1 << 20);
   slow.output = promised;
@@ -265,7 +267,7 @@ TEST_CASE("bytes that were reported as written reach a slow reader after the end
 
 TEST_CASE("a reactor sends the last bytes, and stops despite a client that never reads") {
   rig world;
-  world.fill(world.connect(false));
+  world.connect(false).fill();
   auto& last = world.connect(GENERATE(false, true));
   last.output = "goodbye";
   last.writable();
@@ -297,7 +299,7 @@ TEST_CASE("owners that do not read hold a bounded amount of input") {
 TEST_CASE("a reset ends a waiting write, and the descriptor lasts until the close") {
   rig world;
   auto& lost = world.connect(GENERATE(false, true));
-  world.fill(lost);
+  lost.fill();
   lost.client = nullptr;
   world.run_until(
       [&] { return lost.last_write == status::broken && lost.input_end != status::wait; });

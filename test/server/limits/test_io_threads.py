@@ -15,7 +15,8 @@ from support.servers import wait_until
 
 
 class IoThreads(HttpCase):
-    options = {"runtime.io_threads": "4", "http.request_timeout": "2s"}
+    options = {"runtime.io_threads": "4", "http.request_timeout": "2s",
+               "clients.max_unsent_bytes": "4KiB", "clients.max_unsent_event_bytes": "8KiB"}
 
     def wakeups(self):
         """Returns the context switches of each I/O thread."""
@@ -35,6 +36,14 @@ class IoThreads(HttpCase):
             self.wire().ok(wire.create(f"/spread{number}", b"x" * 300_000))
         wait_until(lambda: all(count > before[name] for name, count in self.wakeups().items()),
                    "work on every thread")
+
+    def test_a_burst_of_events_that_the_socket_takes_closes_no_client(self):
+        listener, writer, path = self.wire(), self.wire(), "/" + "n" * 900
+        writer.ok(wire.create(path, b""))
+        listener.ok(wire.add_watch(path, 0))
+        writer.ok(wire.multi(*[wire.set_data(path, b"x")] * 60))
+        listener.ok(wire.exists(path))
+        self.assertEqual(len(listener.take_events()), 60)
 
     def request_pages(self):
         """Requests more than the kernel's buffers hold. Returns the socket and the count."""

@@ -41,7 +41,8 @@ public:
   [[nodiscard]] bool flush();
   /// Call it on `byte_stream_events::writable`.
   void unblock() noexcept { is_blocked_ = false; }
-  [[nodiscard]] bool awaits_write_result() const noexcept { return stream_->awaits_write_result(); }
+  /// See `byte_stream::finish_write`.
+  bool finish_write() { return stream_->finish_write(); }
 
   /// These return the bytes that were read, or written, since their previous call.
   std::size_t take_received() noexcept { return std::exchange(received_, 0); }

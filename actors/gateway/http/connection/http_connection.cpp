@@ -40,8 +40,6 @@ http_connection::http_connection(std::uint64_t number, gateway_context& gateway,
 http_connection::~http_connection() { drop_request(); }
 
 void http_connection::writable() {
-  if (std::exchange(is_overdue_, false) && is_writing() && !deadline_.is_set())
-    return on_deadline();
   socket_.unblock();
   advance();
 }
@@ -49,10 +47,10 @@ void http_connection::writable() {
 void http_connection::on_deadline() {
   if (is_writing()) {
     // The kernel reports room only after a third of its buffer has left, which can take longer.
-    socket_.unblock();
-    if (flush() && (deadline_.is_set() || !socket_.has_output())) return advance();
-    is_overdue_ = socket_.awaits_write_result();
-    if (is_overdue_) return;
+    do {
+      socket_.unblock();
+      if (flush() && (deadline_.is_set() || !socket_.has_output())) return advance();
+    } while (socket_.finish_write());
   }
   if (request_)
     request_->expire();

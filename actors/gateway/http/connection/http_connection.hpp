@@ -80,8 +80,7 @@ private:
   request_parser parser_;
   phase phase_ = phase::reading_head;
   monotonic_time silent_since_;
-  std::size_t skipped_bytes_ = 0;  ///< In the phase `skipping_body`.
-  bool is_overdue_ = false;  ///< The deadline has passed, and an I/O thread tries a last write.
+  std::size_t skipped_bytes_ = 0;   ///< In the phase `skipping_body`.
   std::size_t progress_bytes_ = 0;  ///< Since `note_progress` last moved the deadline.
   sdk::timer next_turn_;            ///< Continues after the other connections have had a turn.
   std::unique_ptr<request_record> request_;

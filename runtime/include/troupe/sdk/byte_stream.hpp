@@ -49,9 +49,10 @@ public:
   virtual outcome read(std::span<char> to) = 0;
   /// Writes some of `bytes`. After `wait`, the next call must begin with the same bytes.
   virtual outcome write(std::string_view bytes) = 0;
-  /// Whether the last `wait` only means that another thread is trying the write. `writable` then
-  /// follows soon, even if the peer reads nothing.
-  [[nodiscard]] virtual bool awaits_write_result() const noexcept { return false; }
+  /// If the last `wait` only means that an I/O thread is trying the write, blocks until it has
+  /// tried, and returns true. The caller then writes again, and gets no `writable` for that `wait`.
+  /// It never waits for the peer. Use it before a peer is judged by its unsent bytes.
+  virtual bool finish_write() { return false; }
   /// The own side has written everything. False if the peer is gone already.
   virtual bool end_output() = 0;
   [[nodiscard]] virtual std::string error() const = 0;
