@@ -5,13 +5,15 @@ import tomllib
 from dataclasses import dataclass
 
 FILE = pathlib.Path(__file__).with_suffix(".toml")
+KINDS = ("corrected", "wording", "added")
 
 
 @dataclass(frozen=True)
 class Difference:
-    script: str  # Relative to the release's root.
-    case: str  # Class.method
+    script: str  # Or a page of the manual. Relative to the release's root.
+    case: str  # Class.method, or a line of the page's expected output.
     places: frozenset[str]
+    optional_places: frozenset[str]  # Those of `places` that depend on timing.
     reason: str
 
 
@@ -19,8 +21,10 @@ def read(file: pathlib.Path) -> list[Difference]:
     differences = []
     for script, cases in tomllib.loads(file.read_text("utf-8")).items():
         for case, row in cases.items():
-            if set(row) not in ({"at", "corrected"}, {"at", "wording"}) or not all(row.values()):
-                raise SystemExit(f"{file}: {case} needs `at`, and either `corrected` or `wording`")
-            differences.append(Difference(script, case, frozenset(row["at"].split()),
-                                          row.get("corrected") or row["wording"]))
+            words = row.get("at", "").split()
+            places = frozenset(word.removesuffix("?") for word in words)
+            reasons = [row[kind] for kind in KINDS if row.get(kind)]
+            if len(reasons) != 1:
+                raise SystemExit(f"{file}: {case} needs one reason: {', '.join(KINDS)}")
+            differences.append(Difference(script, case, places, places - set(words), reasons[0]))
     return differences

@@ -18,11 +18,13 @@ import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 import differences
 from support import selection, suites
 
 ROOT = selection.TEST_FOLDER.parent
+FAILED_WAIT_S = 60  # An expected failure can be a wait that runs into its limit.
 # A suite is left out if its subject is not the program. The keys match the start of its name.
 LEFT_OUT = {
     "lint:|tidy|bench:|docs:runner": "test the release's linters and test tools",
@@ -37,7 +39,7 @@ class Suite:
     script: Path  # In the release's checkout.
     arguments: list[str]
     environment: dict[str, str]
-    properties: dict[str, object]
+    properties: dict[str, Any]
 
 
 def check_out(commit: str, checkout: Path, build: Path) -> None:
@@ -69,6 +71,7 @@ def registered_suites(build: Path, checkout: Path) -> Iterator[Suite]:
                                 arguments=[str(page)]) for page in pages(checkout))
 
 
+@functools.cache
 def pages(checkout: Path) -> list[Path]:
     """Returns the pages with examples, except those that have a script of their own."""
     return [page for page in (checkout / "README.md", *sorted(checkout.glob("docs/*/*.md")))
@@ -109,8 +112,13 @@ def ctest_entry(suite: Suite, checkout: Path) -> str:
         return " ".join(f"[=[{';'.join(value) if isinstance(value, list) else value}]=]"
                         for value in values)
 
-    environment = suite.environment | {"PYTHONPATH": checkout / "test", "TROUPE_SUITE": suite.name}
+    # Colours depend on the caller's terminal, so the list of differences cannot name them.
+    environment = suite.environment | {"PYTHONPATH": checkout / "test", "TROUPE_SUITE": suite.name,
+                                       "NO_COLOR": "1"}
+    failures = sum(len(row.places) for row in differences.read(differences.FILE)
+                   if checkout / row.script in scripts_of(suite))
     properties = suite.properties | {
+        "TIMEOUT": suite.properties["TIMEOUT"] + failures * FAILED_WAIT_S,
         "WORKING_DIRECTORY": suite.script.parent,
         "ENVIRONMENT": [f"{name}={value}" for name, value in environment.items()]}
     command = quoted(sys.executable, "-W", "ignore", differences.FILE.with_name("run_suite.py"),
@@ -140,6 +148,8 @@ def check_differences(chosen: list[Suite], checkout: Path) -> None:
     scripts = {script for suite in chosen for script in scripts_of(suite)}
     for row in differences.read(differences.FILE):
         script = checkout / row.script
+        if script in pages(checkout):
+            continue
         if script not in scripts or row.case not in cases_of(script, checkout):
             sys.exit(f"{differences.FILE}: no suite runs {row.case} of {row.script}; remove it")
 

@@ -2,12 +2,13 @@
 """usage: run_suite.py DIFFERENCES CHECKOUT SCRIPT [ARGUMENT...]
 
 Runs a script of an earlier release. A case that DIFFERENCES lists must fail at exactly the listed
-places. It continues after a failed assertion, so that a changed wording hides nothing after it.
-The package `support` is the earlier release's here, so this script does not use it.
+places. It continues after a failed assertion or wait, so that a changed wording hides nothing.
+The package `support` is the earlier release's here, so this script does not import it.
 """
 
 import contextlib
 import functools
+import importlib
 import inspect
 import pathlib
 import runpy
@@ -48,24 +49,56 @@ class ListedCase:
             print(f"\n{kind} failure at {place}:\n{''.join(traceback.format_list(frames))}"
                   f"{type(error).__name__}: {error}", file=sys.stderr)
 
+    @contextlib.contextmanager
+    def continuing(self, case: unittest.TestCase) -> Iterator[None]:
+        checks: list[tuple[object, str]] = [
+            (case, name) for name in dir(unittest.TestCase) if name.startswith("assert")]
+        checks += [(module, "wait_until") for module in list(sys.modules.values())
+                   if "wait_until" in getattr(module, "__dict__", ())]
+        with contextlib.ExitStack() as patches:
+            patches.enter_context(mock.patch.object(case, "subTest", self.collecting))
+            for owner, name in checks:
+                patches.enter_context(
+                    mock.patch.object(owner, name, self.collecting()(getattr(owner, name))))
+            yield
+
     def attach(self, case: unittest.TestCase) -> None:
         name = self.difference.case.partition(".")[2]
         method = getattr(case, name)
-        replacements = {name: self.collecting()(getattr(case, name))
-                        for name in dir(unittest.TestCase) if name.startswith("assert")}
 
         @functools.wraps(method)
         def run_method() -> None:
             self.outer_frames = len(traceback.extract_stack())
-            with mock.patch.multiple(case, subTest=self.collecting, **replacements):
-                with self.collecting():
-                    method()
+            with self.continuing(case), self.collecting():
+                method()
             case.assertTrue(self.places, "this case passes; remove it from the differences")
-            case.assertEqual(sorted(self.places), sorted(self.difference.places),
+            case.assertEqual(sorted(self.places | self.difference.optional_places),
+                             sorted(self.difference.places),
                              "the places of the failures differ from the listed ones")
             print(f"differs as listed: {self.difference.reason}", file=sys.stderr)
 
         setattr(case, name, run_method)
+
+
+@contextlib.contextmanager
+def missing_lines(listed: set[str]) -> Iterator[None]:
+    """Requires that the examples of a page print all expected lines but these."""
+    page = importlib.import_module("page")
+    original, missing = page.first_missing, set()
+
+    def first_missing(expected: list[str], output: str) -> object:
+        while (line := original(expected, output)) in listed:
+            missing.add(line)
+            expected = [other for other in expected if other != line]
+        return line
+
+    try:
+        with mock.patch.object(page, "first_missing", first_missing):
+            yield
+    except SystemExit as end:
+        if not end.code and missing != listed:
+            sys.exit(f"the page does not lack {listed - missing}; remove that from the differences")
+        raise
 
 
 def main() -> None:
@@ -81,7 +114,10 @@ def main() -> None:
 
     del sys.argv[:3]
     sys.path[0] = str(script.parent)
-    with mock.patch.object(unittest.TestCase, "run", run):
+    lines = {line for path, line in listed if str(path) in sys.argv[1:]}
+    with mock.patch.object(unittest.TestCase, "run", run), contextlib.ExitStack() as stack:
+        if lines:
+            stack.enter_context(missing_lines(lines))
         runpy.run_path(str(script), run_name="__main__")
 
 

@@ -10,7 +10,7 @@ import unittest
 from support.skips import main
 
 SUITE = """\
-import unittest
+import unittest; from support.servers import wait_until
 class Old(unittest.TestCase):
     def expect(self, text):
         self.assertEqual(text, "old")
@@ -18,6 +18,7 @@ class Old(unittest.TestCase):
         self.expect("new")
         with self.subTest():
             raise KeyError("field")
+        wait_until(bool, "the old text", timeout_s=0)
         self.assertEqual(1, 2)
     def test_passes(self):
         self.expect("old")
@@ -41,19 +42,19 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(done.returncode, code)
 
     def test_listed_failures_pass(self) -> None:
-        self.expect(0, "differs as listed: A reason.", differs="6>4 8 9")
+        self.expect(0, "differs as listed: A reason.", differs="6>4 7? 8? 9 10")
 
     def test_an_unlisted_case_fails(self) -> None:
         self.expect(1, "FAIL: test_differs")
 
     def test_a_listed_failure_hides_no_later_one(self) -> None:
-        self.expect(1, "UNEXPECTED failure at 9", differs="6>4 8")
+        self.expect(1, "UNEXPECTED failure at 10", differs="6>4 8 9")
 
     def test_a_listed_case_must_not_pass(self) -> None:
-        self.expect(1, "this case passes", differs="6>4 8 9", passes="11>4")
+        self.expect(1, "this case passes", differs="6>4 8 9 10", passes="12>4")
 
     def test_a_listed_place_must_not_pass(self) -> None:
-        self.expect(1, "differ from the listed ones", differs="6>4 7 8 9")
+        self.expect(1, "differ from the listed ones", differs="6>4 7 8 9 10")
 
 
 if __name__ == "__main__":
