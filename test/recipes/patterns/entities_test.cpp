@@ -6,6 +6,7 @@
 #include <troupe/patterns/entities.hpp>
 #include <troupe/recipes/group.hpp>
 
+#include "test/recipes/patterns/frozen_entity_messages.hpp"
 #include "test/recipes/patterns/pattern_world.hpp"
 
 namespace troupe::test {
@@ -84,6 +85,51 @@ TEST_CASE("entities: keys keep their frozen partitions") {
   for (std::string key; sample >> std::quoted(key) >> partitions >> partition; ++rows)
     CHECK(groups::partition_of(key, partitions) == partition);
   CHECK(rows == 15);
+}
+
+TEST_CASE("entities: members exchange the frozen messages", "[embed]") {
+  entity_world world;
+  const auto ann = world.add_member("ann");
+  CHECK(world.ask(ann, key_in(0)) == "ann");
+  const auto token = world.started->pop().job.token;
+
+  const auto forwarded = std::make_shared<channel<frozen_entities::forwarded_request>>();
+  const auto old_member = world.keep(world.app.system.spawn([=](caf::event_based_actor* self) {
+    return caf::behavior{
+        [=](std::uint64_t granted, const std::string& name, const caf::message& content) {
+          auto promise = self->make_response_promise();
+          promise.deliver(frozen_entities::moved(key_in(0)));
+          forwarded->push({granted, name, content});
+          return promise;
+        }};
+  }));
+  world.options.connect = [old_member](const std::string&) { return old_member; };
+  const auto bob = world.add_member("bob");
+  CHECK(world.ask(bob, key_in(1)) == "bob");
+  const auto returned = world.begin(bob, key_in(0), "order");
+  const auto sent = forwarded->pop();
+  const auto request_for = [](std::uint32_t partition) {
+    return caf::make_message(key_in(partition), std::string{"order"});
+  };
+  CHECK(std::get<0>(sent) == token);
+  CHECK(std::get<1>(sent) == "carts");
+  CHECK(to_string(std::get<2>(sent)) == to_string(request_for(0)));
+
+  const auto answer_of_ann = [&](std::uint32_t partition) {
+    std::string text;
+    caf::scoped_actor self{world.app.system};
+    self->request(ann, caf::infinite, token, std::string{"carts"}, request_for(partition))
+        .receive([&](const std::string& answer) { text = answer; },
+                 [&](const caf::error& error) { text = to_string(error); });
+    return text;
+  };
+  CHECK(answer_of_ann(0) == "ann");
+  CHECK(answer_of_ann(1) == to_string(frozen_entities::moved(key_in(1))));
+
+  // The returned request waits for the partition's next owner.
+  caf::anon_send_exit(ann, caf::exit_reason::user_shutdown);
+  const auto answer = returned->pop();
+  CHECK((answer ? *answer : to_string(answer.error())) == "bob");
 }
 
 TEST_CASE("entities: a partition moves after its actors have ended", "[embed]") {

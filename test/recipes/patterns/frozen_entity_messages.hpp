@@ -1,0 +1,27 @@
+/// What the members of a group of entities send each other since release 0.6.0. Never change it.
+/// The samples are typed values, because their bytes depend on the version of CAF.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tuple>
+
+#include <caf/error.hpp>
+#include <caf/message.hpp>
+#include <caf/sec.hpp>
+
+namespace troupe::test::frozen_entities {
+
+/// The partition's token, the group, and the request, which begins with the key.
+using forwarded_request = std::tuple<std::uint64_t, std::string, caf::message>;
+
+/// The answer of the member `ann` for a key that it does not own.
+inline caf::error moved(const std::string& key) {
+  return caf::make_error(caf::sec::runtime_error, std::string{"entity_moved"},
+                         "the request for the key " + key +
+                             " of the group carts has failed at ann: the partition has moved; "
+                             "send it to the next owner",
+                         std::string{}, std::uint16_t{1003}, std::uint64_t{0}, std::uint64_t{0});
+}
+
+}  // namespace troupe::test::frozen_entities
