@@ -61,9 +61,17 @@ constexpr std::size_t large_alignment = 4096;
   return cached != nullptr ? cached : mi_malloc_aligned(size, large_alignment);
 }
 
+/// mimalloc leaves the link to the next free block in a new block's first word. That block is
+/// seldom in the processor's cache, so the next allocation of this size would wait for it. Every
+/// block has room for the link, and prefetching a wrong address is harmless.
+void* prefetch_successor(void* memory) noexcept {
+  __builtin_prefetch(*static_cast<void* const volatile*>(memory), 1);
+  return memory;
+}
+
 void* allocate(std::size_t size) {
   auto* const memory = size < large_block_bytes ? mi_malloc(size) : allocate_large(size);
-  return memory != nullptr ? memory : allocate_after_failure(size);
+  return memory != nullptr ? prefetch_successor(memory) : allocate_after_failure(size);
 }
 
 void return_to_system(const block_cache::block& block) noexcept {

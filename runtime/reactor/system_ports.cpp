@@ -4,6 +4,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -46,10 +47,16 @@ std::string system_entropy::secret(std::size_t size) {
 }
 
 std::uint64_t system_entropy::number() {
-  std::uint64_t value = 0;
-  const auto bytes = secret(sizeof value);
-  std::copy(bytes.begin(), bytes.end(), reinterpret_cast<char*>(&value));
-  return value;
+  // Each recipe call takes a number, so one system call fetches many.
+  thread_local std::array<std::uint64_t, 32> numbers{};
+  thread_local std::size_t unused = 0;
+  if (unused == 0) {
+    static const int error = ::pthread_atfork(nullptr, nullptr, [] { unused = 0; });
+    TROUPE_CHECK(error == 0, "a forked child discards its parent's numbers");
+    secret(sizeof numbers).copy(reinterpret_cast<char*>(numbers.data()), sizeof numbers);
+    unused = numbers.size();
+  }
+  return numbers[--unused];
 }
 
 struct worker_threads::lane {

@@ -3,12 +3,12 @@
 #include <array>
 
 #include <openssl/evp.h>
-#include <openssl/sha.h>
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
 
 #include "runtime/internal/numbers.hpp"
+#include "runtime/internal/sha256.hpp"
 
 namespace troupe {
 namespace {
@@ -69,12 +69,18 @@ std::string_view find_token(std::string_view text) noexcept {
   return {};
 }
 
-std::string token_hash(std::string_view token) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+internal::sha256_digest internal::sha256(std::string_view text) {
+  // `SHA256` and `EVP_sha256` look the algorithm up for each hash, which doubles its cost.
+  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  sha256_digest digest{};
   const int hashed =
-      EVP_Digest(token.data(), token.size(), hash.data(), nullptr, EVP_sha256(), nullptr);
+      EVP_Digest(text.data(), text.size(), digest.data(), nullptr, algorithm, nullptr);
   TROUPE_CHECK(hashed == 1, "OpenSSL must offer SHA-256");
-  return internal::hex_bytes(hash);
+  return digest;
+}
+
+std::string token_hash(std::string_view token) {
+  return internal::hex_bytes(internal::sha256(token));
 }
 
 }  // namespace troupe

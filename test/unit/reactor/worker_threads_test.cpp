@@ -143,6 +143,14 @@ TEST_CASE("system entropy: secrets have the size asked for, and differ") {
   CHECK(entropy.secret(16) != entropy.secret(16));
 }
 
+TEST_CASE("system entropy: numbers do not repeat") {
+  reactor::system_entropy entropy;
+  std::set<std::uint64_t> numbers;
+  for (int i = 0; i < 1000; ++i)
+    numbers.insert(entropy.number());
+  CHECK(numbers.size() == 1000);
+}
+
 TEST_CASE("system clock: monotonic time does not go back") {
   const reactor::system_clock clock;
   auto last = clock.now();

@@ -6,22 +6,17 @@
 #include <utility>
 
 #include <openssl/crypto.h>
-#include <openssl/sha.h>
 
 #include <troupe/base/login_policy.hpp>
 #include <troupe/base/text.hpp>
+
+#include "runtime/internal/sha256.hpp"
 
 namespace troupe::http {
 namespace {
 
 constexpr std::string_view line_blanks = " \t\r";
 constexpr std::string_view hash_prefix = "sha256:";
-
-token_table::hash hash_token(std::string_view token) {
-  token_table::hash hash{};
-  SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), hash.data());
-  return hash;
-}
 
 result<token_table::hash> parse_hash(std::string_view digits) {
   const failure invalid{"sha256: must be followed by 64 hexadecimal digits"};
@@ -32,7 +27,7 @@ result<token_table::hash> parse_hash(std::string_view digits) {
     if (std::from_chars(pair, pair + 2, hash[i], 16).ptr != pair + 2) return invalid;
   }
   // `sha256sum` of an unset shell variable gives this hash.
-  if (hash == hash_token("") || hash == hash_token("\n"))
+  if (hash == internal::sha256("") || hash == internal::sha256("\n"))
     return failure{"this is the hash of an empty token"};
   return hash;
 }
@@ -48,7 +43,7 @@ result<token_table::hash> parse_token(std::string_view word) {
     return failure{"the token is shorter than " + std::to_string(token_table::min_token_bytes) +
                    " characters"};
   }
-  return hash_token(word);
+  return internal::sha256(word);
 }
 
 }  // namespace
@@ -102,7 +97,7 @@ result<token_table> token_table::parse(std::string_view text) {
 }
 
 const token_table::entry* token_table::find(std::string_view token) const {
-  const auto presented = hash_token(token);
+  const auto presented = internal::sha256(token);
   const entry* found = nullptr;
   for (const auto& each : entries_)
     if (CRYPTO_memcmp(each.token_hash.data(), presented.data(), presented.size()) == 0)

@@ -1,16 +1,15 @@
 #include "actors/gateway/http/api/headers.hpp"
 
 #include <algorithm>
-#include <array>
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 #include <absl/strings/match.h>
-#include <openssl/sha.h>
 
 #include <troupe/base/session_password.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
+#include "runtime/internal/sha256.hpp"
 
 namespace troupe::http {
 namespace {
@@ -147,8 +146,7 @@ std::uint64_t request_id_for_key(const api_request& request, const std::string& 
     for (const auto& [scheme, name] : request.caller.verified)
       text = "\n" + scheme + ':' + std::to_string(name.size()) + ':' + name + text;
   }
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  const auto digest = internal::sha256(text);
   std::uint64_t id = 0;
   for (std::size_t i = 0; i < sizeof id; ++i)
     id = id << 8 | digest[i];
