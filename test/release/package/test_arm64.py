@@ -2,7 +2,8 @@
 
 usage: test_arm64.py ARCHIVE SYSROOT
 
-qemu keeps this machine's memory order, so the test cannot find a missing fence.
+qemu keeps this machine's memory order, so the test cannot find a missing fence. It refuses
+PR_SET_CHILD_SUBREAPER, so the emulated program cannot run a command under a lock or as a task.
 """
 
 import os
@@ -91,7 +92,6 @@ class MixedEnsemble(unittest.TestCase):
         self.expect_names_everywhere()
         for member in self.ensemble.running:
             self.assertNotIn("snapshot_unusable", self.ensemble.log_path(member).read_text())
-        self.assertEqual(self.troupe(2, "lock", "a", "--", "echo", "held", arm=True), "held\n")
 
 
 if __name__ == "__main__":
