@@ -96,6 +96,9 @@ int revoke(const lock_wish& wish, lock_calls& door, workplace& at) {
   const wait_notice notice{at.err, "the holder of " + wish.path + " to release it"};
   const auto revoked = door.call(locks::revoke{wish.path, wish.revoke, wish.force, grace});
   if (!revoked) return refused(at, wish.path, revoked.error());
+  if (!wish.force && grace == milliseconds{0})
+    at.err << "troupe: this only asks the holder of " << harmless(wish.path)
+           << " to release it; add --force to take the lock away\n";
   at.show.done();
   return exit_ok;
 }

@@ -124,6 +124,7 @@ class Locks(unittest.TestCase):
         waiter = self.start("/locks/d", "--", "echo", "my turn")
         servers.wait_until(lambda: len(self.claims("/locks/d")) == 2, "somebody waits")
         token = self.claims("/locks/d")[0]["token"]
+        self.assertIn("add --force", self.run_it("/locks/d", "--revoke", token)[2])
         code, _, err = self.run_it("/locks/d", "--revoke", token, "--force")
         self.assertEqual(code, 0, err)
         _, err = holder.communicate(timeout=DEADLINE_S)
