@@ -100,7 +100,7 @@ void add_room_finding(const tree& of, wall_time now,
   const auto limits = of.preparing().room().recent_limits(now);
   health::add_finding(
       facts,
-      {"idle_data_removed", "half-full limits that remove idle objects or consumed messages",
+      {"quota_idle_data_removed", "half-full limits that remove idle objects or consumed messages",
        "no action is needed, unless ZooKeeper clients watch idle objects or new consumer groups "
        "need old messages; then raise the limit"},
       limits.size());
@@ -108,7 +108,7 @@ void add_room_finding(const tree& of, wall_time now,
   for (std::size_t i = 0; i < limits.size() && i < max_named; ++i)
     names += (i == 0 ? "" : ", ") + limits[i];
   if (!names.empty())
-    facts.emplace_back(std::string{sdk::finding_detail_prefix} + "idle_data_removed", names);
+    facts.emplace_back(std::string{sdk::finding_detail_prefix} + "quota_idle_data_removed", names);
 }
 
 }  // namespace troupe::tree

@@ -35,7 +35,7 @@ private:
   sdk::metrics& metrics_;
 };
 
-/// Adds the finding `idle_data_removed`. `now` is calendar time.
+/// Adds the finding `quota_idle_data_removed`. `now` is calendar time.
 void add_room_finding(const tree& of, wall_time now,
                       std::vector<std::pair<std::string, std::string>>& facts);
 

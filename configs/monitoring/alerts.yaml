@@ -613,8 +613,7 @@ groups:
       - alert: TroupeRecipeFinding
         expr: >-
           max by (job, component, finding) (troupe_health_finding{component!="",
-          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|trigger_backlog|discovery_service_down|restore_hook_failed",
-          finding!="idle_data_removed"}) == 1
+          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|trigger_backlog|discovery_service_down|restore_hook_failed"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -101,7 +101,7 @@ void finding_relay::relay(const std::vector<troupe::health::ensemble_finding>& f
   present.reserve(findings.size());
   for (const auto& found : findings) {
     // Removing idle data is normal operation.
-    if (found.name != "idle_data_removed") present.push_back(sighting_of(found));
+    if (found.name != "quota_idle_data_removed") present.push_back(sighting_of(found));
   }
   sightings_.observe(context_.elapsed_now().ms, present);
   // After an error, the next poll finds the same difference to the ledger.

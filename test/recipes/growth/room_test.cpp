@@ -117,7 +117,7 @@ TEST_CASE("room: idle objects stay until their quota is half full and then go ol
   at.let_a_day_pass();
   at.use_every_kind("a-new");
   CHECK(at.objects_named("a-3") == every_kind);
-  CHECK_FALSE(at.has_finding("tree idle_data_removed"));
+  CHECK_FALSE(at.has_finding("tree quota_idle_data_removed"));
   REQUIRE(at.write_kib("/a/large", 25) == error_code::ok);
   for (int step = 0; at.objects_named("a-3") != no_kind; ++step) {
     REQUIRE(step < 13);
@@ -125,7 +125,7 @@ TEST_CASE("room: idle objects stay until their quota is half full and then go ol
     at.site.ensemble().run_for(1100ms);
   }
   CHECK(at.objects_named("a-1") == every_kind);
-  CHECK(at.has_finding("tree idle_data_removed"));
+  CHECK(at.has_finding("tree quota_idle_data_removed"));
   at.use_queue("a-1");
   REQUIRE(at.write_kib("/a/more", 30) == error_code::ok);
   at.site.ensemble().run_for(2s);
@@ -257,7 +257,7 @@ TEST_CASE("room: consumed messages stay until their quota is half full") {
   at.publish_and_consume(100);
   at.site.ensemble().run_for(6s);
   CHECK(at.kept_messages() == 29);
-  CHECK(at.has_finding("tree idle_data_removed"));
+  CHECK(at.has_finding("tree quota_idle_data_removed"));
   // The topic keeps a quarter of the quota in any case, and the rest refuses no write.
   CHECK(at.write_kib("/a/large", 190) == error_code::quota_exceeded);
   CHECK(at.write_kib("/a/large", 180) == error_code::ok);

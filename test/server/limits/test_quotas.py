@@ -379,7 +379,7 @@ class Teams(QuotaCase):
         self.api.acquire("/troupe/locks/shop-l").ok()
         wait_until(lambda: self.call("topics", "stats", topic="shop-small")["messages"] == 64,
                    "the removal of consumed messages")
-        wait_until(lambda: "idle_data_removed" in self.findings(), "the finding")
+        wait_until(lambda: "quota_idle_data_removed" in self.findings(), "the finding")
 
     def test_a_late_group_gets_the_consumed_messages_while_there_is_room(self):
         self.call("topics", "publish", topic="shop-log", messages=[{"data": "x" * 4000}] * 6)

@@ -130,7 +130,8 @@ class RealMetrics(unittest.TestCase):
                 rules = [rule for rule in GROUP["rules"]
                          if covers(rule, finding, finding in of_recipes)]
                 # A single server and a member each have their own rule for the disk.
-                self.assertEqual(len(rules), 2 if finding in ("disk_full", "disk_stalled") else 1)
+                expected = {"disk_full": 2, "disk_stalled": 2, "quota_idle_data_removed": 0}
+                self.assertEqual(len(rules), expected.get(finding, 1))
                 self.assertTrue(all(rule["annotations"]["description"] for rule in rules))
                 self.assertIn(f"`{finding}`", manual)
 

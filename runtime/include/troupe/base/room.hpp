@@ -66,7 +66,7 @@ public:
   /// `surplus` objects more than half of its own limit on their number.
   [[nodiscard]] virtual std::vector<due_object> due(const std::string& mount, std::uint64_t surplus,
                                                     std::size_t max) = 0;
-  /// Feeds the finding `idle_data_removed`.
+  /// Feeds the finding `quota_idle_data_removed`.
   virtual void note_removal(const std::string& limit, wall_time elapsed) = 0;
 
 protected:

@@ -29,7 +29,7 @@ export const concernsWork = ({ check }: Finding): boolean => check === "recipe";
 /** The tone "info" marks a finding that needs no attention. */
 export function toneOf(finding: Finding): Tone {
   if (finding.severity === "critical") return "bad";
-  return finding.name === "idle_data_removed" ? "info" : "warn";
+  return finding.name === "quota_idle_data_removed" ? "info" : "warn";
 }
 
 function serverLink({ name }: Finding, isAdmin: boolean): Child {
