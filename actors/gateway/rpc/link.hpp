@@ -75,6 +75,8 @@ public:
     for (auto rest = sendable(); !rest.empty(); rest = sendable())
       wrote(socket().write(rest));
   }
+  /// Waits for the writes of an I/O thread, until the socket is full or has taken all output.
+  virtual void finish_writes() = 0;
   /// Does all else that can be done. Never from inside a call to the owner.
   virtual void advance() = 0;
   /// Nothing is left to do: the link may be destroyed.

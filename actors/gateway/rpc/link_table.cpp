@@ -145,6 +145,10 @@ void link_table::write_together() {
 void link_table::advance(link& changed) {
   changed.advance();
   if (changed.done()) return remove(changed);
+  recount(changed);
+}
+
+void link_table::recount(link& changed) {
   const auto held = changed.held();
   counters_.held_bytes += held - changed.counted;
   changed.counted = held;
@@ -184,6 +188,11 @@ void link_table::remove(link& gone) {
 }
 
 void link_table::end_largest() {
+  for (const auto& [number, connection] : links_) {
+    connection->finish_writes();
+    recount(*connection);
+  }
+  if (counters_.held_bytes <= gateway_.limits.held_bytes) return;
   // Ending a link a second time would free nothing.
   const auto held = [](const auto& entry) {
     return entry.second->why().empty() ? entry.second->counted : 0;

@@ -83,6 +83,7 @@ private:
   void advance(link& changed);
   void remove(link& gone);
   void end_largest();
+  void recount(link& changed);
   void log_closing(const link& gone);
   void log_left_out(sdk::log_budget& budget, const char* event, monotonic_time now);
 

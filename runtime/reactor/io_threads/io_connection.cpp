@@ -1,6 +1,6 @@
 #include "runtime/reactor/io_threads/io_connection.hpp"
 
-#include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <span>
@@ -122,11 +122,12 @@ void io_connection::end_output() {
 bool io_connection::linger() {
   reset_window();
   input_ = input_state::ended;
+  // Unread input, such as a ping, would make the close reset the connection and discard its output.
+  auto& buffer = thread_.read_buffer;
+  const auto discarded = ::recv(descriptor_, buffer.data(), io_window_bytes, MSG_DONTWAIT);
+  const bool is_flooding = std::cmp_equal(discarded, io_window_bytes);
   send_backlog();
-  if (backlog_.empty() || has_failed_) return false;
-  // Closing a socket with unread input resets the connection, which discards its output anyway.
-  int unread = 0;
-  return ::ioctl(descriptor_, FIONREAD, &unread) == 0 && unread == 0;
+  return !backlog_.empty() && !has_failed_ && !is_flooding;
 }
 
 }  // namespace troupe::reactor

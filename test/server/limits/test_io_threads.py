@@ -2,8 +2,11 @@
 """`runtime.io_threads`. `./dev check io-threads` runs the other suites with that option."""
 
 import contextlib
+import http.client
 import pathlib
+import re
 import socket
+import subprocess
 import time
 import unittest
 
@@ -13,10 +16,13 @@ from support.http import HttpCase
 from support.secure import run_troupe
 from support.servers import wait_until
 
+SOCKETS = pathlib.Path("/proc/net/tcp")
+
 
 class IoThreads(HttpCase):
     options = {"runtime.io_threads": "4", "http.request_timeout": "2s",
-               "clients.max_unsent_bytes": "4KiB", "clients.max_unsent_event_bytes": "8KiB"}
+               "clients.max_unsent_bytes": "4KiB", "clients.max_unsent_event_bytes": "8KiB",
+               "http.max_held_bytes": "16MiB", "native.max_held_bytes": "1MiB"}
 
     def wakeups(self):
         """Returns the context switches of each I/O thread."""
@@ -45,6 +51,45 @@ class IoThreads(HttpCase):
         listener.ok(wire.exists(path))
         self.assertEqual(len(listener.take_events()), 60)
 
+    def test_a_burst_of_responses_that_the_sockets_take_closes_no_client(self):
+        writer, readers = self.wire(), []
+        for number in range(300):
+            writer.ok(wire.create(f"/large{number}", b"%5d" % number * 10_000))
+            readers.append(http.client.HTTPConnection("127.0.0.1", self.http.port, timeout=60))
+            self.addCleanup(readers[-1].close)
+            readers[-1].request("GET", "/v1/tree/zookeeper")
+            readers[-1].getresponse().read()
+        self.server.pause()
+        self.addCleanup(self.server.unpause)
+        for number, reader in enumerate(readers):
+            reader.request("GET", f"/v1/tree/large{number}?consistency=local")
+        self.server.unpause()
+        for reader in readers:
+            self.assertEqual(len(reader.getresponse().read()), 50_000)
+
+    def test_a_burst_of_native_replies_that_the_sockets_take_closes_no_client(self):
+        port = int(re.search(r"listening component=native .*port=(\d+)", self.server.log())[1])
+        shells = []
+        for number in range(6):
+            self.wire().ok(wire.create(f"/native{number}", b"%d" % number * 300_000))
+            shell = self.enterContext(subprocess.Popen(
+                [servers.troupe_program(), "--server", f"127.0.0.1:{port}", "shell"],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+            self.addCleanup(shell.kill)
+            print("ls /zookeeper", file=shell.stdin, flush=True)
+            shell.stdout.readline()
+            shells.append(shell)
+        self.server.pause()
+        self.addCleanup(self.server.unpause)
+        for number, shell in enumerate(shells):
+            print(f"get /native{number}", file=shell.stdin, flush=True)
+        unread = rf":{port:04X} \S+ 01 \w+:0*[1-9A-F]"
+        wait_until(lambda: len(re.findall(unread, SOCKETS.read_text())) >= len(shells), "requests")
+        self.server.unpause()
+        for shell in shells:
+            self.assertGreater(len(shell.communicate(timeout=60)[0]), 300_000)
+        self.assertNotIn("exceed max_held_bytes", self.server.log())
+
     def request_pages(self):
         """Requests more than the kernel's buffers hold. Returns the socket and the count."""
         count = (12 << 20) // len(self.http.get("/metrics")[-1])
@@ -59,7 +104,7 @@ class IoThreads(HttpCase):
     def is_open(self, link):
         """Whether the server's end is in the state ESTABLISHED."""
         ends = f":{self.http.port:04X} 0100007F:{link.getsockname()[1]:04X} 01 "
-        return ends in pathlib.Path("/proc/net/tcp").read_text()
+        return ends in SOCKETS.read_text()
 
     def test_a_slow_reader_outlasts_clients_that_do_not_read(self):
         slow, count = self.request_pages()

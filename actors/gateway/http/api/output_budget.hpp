@@ -56,6 +56,8 @@ public:
       : limit_(limit), aborts_(std::move(aborts)) {}
 
   [[nodiscard]] std::size_t held() const noexcept { return held_; }
+  /// Whether further output must not wait for an I/O thread, where it would count as unread.
+  [[nodiscard]] bool is_tight() const noexcept { return held_ > limit_ / 4; }
 
 private:
   void enforce_limit();

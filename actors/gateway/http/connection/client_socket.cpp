@@ -79,13 +79,14 @@ void client_socket::consume_output(std::size_t bytes) {
   if (borrowed_.empty() && text_.capacity() > max_idle_capacity) text_.shrink_to_fit();
 }
 
-bool client_socket::flush() {
+bool client_socket::flush(bool is_urgent) {
+  if (is_urgent && stream_->finish_write()) unblock();
   while (!is_blocked_ && has_output()) {
     const auto [what, bytes] = stream_->write(next_output());
     if (what == sdk::byte_stream::status::done)
       consume_output(bytes);
     else if (what == sdk::byte_stream::status::wait)
-      is_blocked_ = true;
+      is_blocked_ = !is_urgent || !stream_->finish_write();
     else
       return false;
   }

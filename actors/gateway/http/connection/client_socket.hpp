@@ -38,11 +38,10 @@ public:
   void borrow(std::string_view bytes);
   [[nodiscard]] bool has_output() const noexcept { return !text_.empty() || !borrowed_.empty(); }
   /// Writes as much as the stream takes. Returns false if the connection is lost.
-  [[nodiscard]] bool flush();
+  /// @param is_urgent waits for the writes of an I/O thread; see `byte_stream::finish_write`.
+  [[nodiscard]] bool flush(bool is_urgent = false);
   /// Call it on `byte_stream_events::writable`.
   void unblock() noexcept { is_blocked_ = false; }
-  /// See `byte_stream::finish_write`.
-  bool finish_write() { return stream_->finish_write(); }
 
   /// These return the bytes that were read, or written, since their previous call.
   std::size_t take_received() noexcept { return std::exchange(received_, 0); }

@@ -47,10 +47,8 @@ void http_connection::writable() {
 void http_connection::on_deadline() {
   if (is_writing()) {
     // The kernel reports room only after a third of its buffer has left, which can take longer.
-    do {
-      socket_.unblock();
-      if (flush() && (deadline_.is_set() || !socket_.has_output())) return advance();
-    } while (socket_.finish_write());
+    socket_.unblock();
+    if (flush() && (deadline_.is_set() || !socket_.has_output())) return advance();
   }
   if (request_)
     request_->expire();
@@ -187,7 +185,9 @@ bool http_connection::await_request() {
 
 bool http_connection::flush() {
   if (!socket_.has_output()) return true;
-  const bool is_connected = socket_.flush();
+  const bool is_overdue = is_writing() && !deadline_.is_set();
+  const bool is_connected =
+      socket_.flush(is_overdue || (gateway_.api && gateway_.api->output.is_tight()));
   if (const auto sent = socket_.take_sent(); sent > 0) {
     identity_.report(gateway_.traffic, gateway_.ports.clock.now(), socket_.take_received(), sent);
     if (is_writing()) note_progress(sent);

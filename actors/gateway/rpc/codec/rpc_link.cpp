@@ -324,6 +324,13 @@ void rpc_link::wrote(const sdk::byte_stream::outcome& what) {
   }
 }
 
+void rpc_link::finish_writes() {
+  while (socket_->finish_write()) {
+    writable();
+    link::write();
+  }
+}
+
 void rpc_link::writable() {
   waits_to_write_ = false;
   changed();

@@ -27,6 +27,7 @@ public:
   [[nodiscard]] std::string_view sendable() const noexcept override;
   [[nodiscard]] sdk::byte_stream& socket() noexcept override { return *socket_; }
   void wrote(const sdk::byte_stream::outcome& what) override;
+  void finish_writes() override;
   void advance() override;
   [[nodiscard]] bool done() const noexcept override { return done_; }
   void end(std::string why, bool warn) override;
