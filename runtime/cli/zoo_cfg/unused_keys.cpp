@@ -26,6 +26,8 @@ constexpr ignorable_keys ignorable[] = {
     {"forceSync syncEnabled observer.syncEnabled", "Troupe syncs every write to disk"},
     {"autopurge.purgeInterval", "Troupe always removes its old snapshots and logs"},
     {"localSessionsEnabled localSessionsUpgradingEnabled", "every session is global"},
+    {"nio.numSelectorThreads nio.numWorkerThreads",
+     "Troupe's threads for sockets are set with --set runtime.io_threads=N"},
     {"leaderServes", "the leader always serves clients"},
     {"observerMasterPort observerMaster.*", "observers connect to the leader"},
     {"allowSaslFailedClients", "Troupe closes a connection whose login fails"},

@@ -30,6 +30,7 @@ class Security(ZooCfgCase):
             self.convert(self.write(ENSEMBLE + "server.1=127.0.0.1:2888:3888\n"
                                     f"server.2=zk2:2888:3888\n{defaults}{more}", 1))
             self.assertNotIn("unknown key", self.warnings)
+            self.assertRegex(self.warnings, "numWorkerThreads.*runtime.io_threads")
 
     def test_other_values_of_those_keys_are_honoured_or_reported(self):
         for line in ("fips-mode=true", "IPAuthenticationProvider.usexforwardedfor=true",
