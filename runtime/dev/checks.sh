@@ -81,7 +81,7 @@ command_thread_test() {
   (($# <= 1)) || die "usage: ./dev check threads [PATTERN]"
   install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
   if must "the sanitizer build" "$root/build/tsan.log" \
-    build_tests tsan unit_tests actor_tests pattern_tests io_thread_tests; then
+    build_tests tsan unit_tests actor_tests pattern_tests io_thread_tests program_and_plugins; then
     # These kinds of unit tests use Troupe's real threads. Only a real worker has the thread that
     # writes task logs.
     local units='.*embed|adapter|byte stream|client actors|fault |handler scopes|hung calls|locale'
