@@ -103,9 +103,9 @@ def check_content(development, server):
           f"dependencies are found out: {depends.strip()[:60]}…")
 
 
-def check_archive(server, tree):
+def check_archive(build, tree):
     """`./dev archive-test` runs the archive on other systems; this checks its content."""
-    run(ROOT / "runtime/packaging/archive_tree.sh", server, tree)
+    run(ROOT / "runtime/packaging/archive_tree.sh", build, tree, platform.machine(), "", "")
     loaded = dict(re.findall(r"(\S+) => (.*) \(0x", run("ldd", tree / "bin/troupe")))
     from_host = {name.split(".")[0] for name, path in loaded.items()
                  if not path.startswith(str(tree))}
@@ -165,7 +165,7 @@ def main():
         packages = make_packages(build, folder)
         development, _, server = packages
         check_content(development, server)
-        check_archive(server, folder / "with a space")
+        check_archive(build, folder / "with a space")
         check_manual(folder / "with a space/share/doc/troupe")
         check_policy(*packages)
         prefix = as_root()
