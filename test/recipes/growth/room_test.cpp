@@ -136,7 +136,7 @@ TEST_CASE("room: idle objects stay until their quota is half full and then go ol
 
 TEST_CASE("room: no limit refuses a write because of idle objects") {
   const auto [options, quota_kib] = GENERATE(table<options_by_component, std::size_t>(
-      {{{}, 100},
+      {{options_by_component{}, 100},
        {{{"queues", "max_queues=30"}}, 1000},
        {{{"queues", "max_mount_bytes=64KiB"}}, 1000},
        {{{"tree", "enforce_quota=true max_bytes=1MiB"}}, 10'000}}));
