@@ -23,9 +23,9 @@ class RunCase(CommandCase):
     def tasks(self, words, **options):
         return self.troupe("tasks", *words.split(), **options)
 
-    def work(self, *jobs):
+    def work(self, *jobs, load=0):
         worker = self.enterContext(subprocess.Popen(
-            [troupe_program(), "worker", "--shell", "--slots", "4",
+            [troupe_program(), "worker", "--shell", "--slots", "4", f"--load={load}",
              *(f"--job={job}" for job in jobs)], env=self.environment, cwd=self.home,
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
         self.addCleanup(worker.terminate)
@@ -54,6 +54,17 @@ class RunCase(CommandCase):
         self.environment.pop("TROUPE_AUTH_TOKEN", None)
         self.troupe("user", "add", user)
         self.environment["TROUPE_AUTH_TOKEN"] = self.troupe("token", "create", user).stdout.strip()
+
+
+class Workers(RunCase):
+
+    def test_only_a_terminal_includes_the_stated_load(self):
+        self.work("absent", load=50)
+        listed = wait_until(lambda: self.json("tasks", "workers")["workers"], "the worker")
+        self.assertRegex(self.on_terminal("workers"), r"0x\w+ +4 +0 +50\b")
+        self.assertRegex(self.tasks("workers").stdout, r"0x\w+ +4 +0 +0\b")
+        self.assertEqual(listed[0]["load"], "0")
+        self.assertEqual(json.loads(self.on_terminal("workers --json"))["workers"], listed)
 
 
 class RunOrder(RunCase):

@@ -265,6 +265,20 @@ void print_waiting(const task_wish& wish, workplace& at, const table_line& colum
   add_missing_kinds(at, all);
 }
 
+/// A terminal shows the load that the scheduler compares. Scripts rely on that of the tasks alone.
+void print_workers(const table_line& columns, const std::vector<table_line>& lines,
+                   const std::map<std::string, std::int64_t>& total_loads, workplace& at) {
+  if (::isatty(STDOUT_FILENO) == 0 || lines.empty()) {
+    at.show.lines("workers", columns, lines);
+    return;
+  }
+  const auto rows = objects_of_table(columns, lines);
+  auto shown = rows;
+  for (auto& row : shown)
+    row["load"] = std::to_string(total_loads.at(row["worker"].get<std::string>()));
+  at.show.record(json_line({{"workers", rows}}), table_text(shown, columns));
+}
+
 /// Adds what only the scheduler knows to the lines that were read from znodes, and prints them.
 void print_jobs(table_line columns, const std::vector<table_line>& lines, const task_wish& wish,
                 task_door& door, workplace& at) {
@@ -376,15 +390,18 @@ std::optional<std::vector<scheduler::worker_record>> active_workers(const std::s
 }
 
 int show_workers(const task_wish& wish, task_door&, workplace& at) {
+  const table_line columns{"worker", "session", "slots",    "tasks",  "load",
+                           "used",   "labels",  "draining", "problem"};
+  std::map<std::string, std::int64_t> total_loads;
   return show_folder(
-      wish, at, "workers", "inbox",
-      {"worker", "session", "slots", "tasks", "load", "used", "labels", "draining", "problem"},
-      [](const std::string& name, const read_result& node, const read_result* inbox) {
+      wish, at, "workers", "inbox", columns,
+      [&](const std::string& name, const read_result& node, const read_result* inbox) {
         const auto parsed = scheduler::read_worker(node.data.view());
         const auto record = parsed ? *parsed : scheduler::worker_record{0, 0, {}, {}, false};
         holding_state has;
         if (inbox) has = holding_state_in(inbox->data.view()).value_or(has);
         const auto tasks = inbox ? inbox->stat.num_children : 0;
+        total_loads[name] = has.load + record.load;
         return table_line{to_string(node.stat.ephemeral_owner),
                           std::to_string(record.slots),
                           std::to_string(tasks),
@@ -393,7 +410,8 @@ int show_workers(const task_wish& wish, task_door&, workplace& at) {
                           joined_by_commas(record.labels),
                           draining_cell(record, node),
                           worker_problem(name, node)};
-      });
+      },
+      [&](const auto& lines) { print_workers(columns, lines, total_loads, at); });
 }
 
 int show_pools(const task_wish& wish, task_door&, workplace& at) {
