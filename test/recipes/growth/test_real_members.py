@@ -12,6 +12,7 @@ import re
 import statistics
 import time
 import unittest
+from unittest import mock
 
 from support.access import closed_ensemble
 from support.case import main
@@ -25,6 +26,9 @@ OWN_OPTIONS = ("log retain=30s snapshot_log_bytes=1MiB first_segment_bytes=256Ki
 # The growth from one quarter to the next that counts as level: a share, and an amount.
 TOLERANCES = {"memory_kib": (0.02, 256), "descriptors": (0, 2), "disk_kib": (0.1, 512),
               "znodes": (0.05, 10)}
+# Otherwise the resident memory includes a varying number of mimalloc's free pages.
+PROMPT_RELEASE = {"MIMALLOC_PAGE_RESET": "1", "MIMALLOC_DECOMMIT_DELAY": "0",
+                  "MIMALLOC_SEGMENT_DECOMMIT_DELAY": "0", "MIMALLOC_PURGE_DELAY": "0"}
 
 
 def sections(kind):
@@ -120,6 +124,7 @@ class Team:
 class RealMembers(unittest.TestCase):
 
     def setUp(self):
+        self.enterContext(mock.patch.dict(os.environ, PROMPT_RELEASE))
         self.ensemble, self.access = self.enterContext(closed_ensemble(list(settings())))
         self.access.troupe("auth", "apply", "-", stdin=json.dumps(
             {"teams": {"careful": {"quota": "512KiB"}, "careless": {"quota": "512KiB"}}}))
@@ -179,8 +184,7 @@ class RealMembers(unittest.TestCase):
                        for quarter in quarters]
             print(f"member {member}, {name} by quarter: {medians}")
             share, amount = TOLERANCES[name]
-            # The allocator moves resident memory up or down by 1 MiB at times. A leak adds to it
-            # in every quarter.
+            # Fragmentation adds to the resident memory in single steps, a leak in every quarter.
             compared = medians[1:] if name == "memory_kib" else medians[2:]
             growth = [new - old * (1 + share) for old, new in itertools.pairwise(compared)]
             with self.subTest(member=member, name=name):
