@@ -19,8 +19,9 @@ if(TROUPE_FUZZ)
   list(TRANSFORM commands PREPEND "${PROJECT_SOURCE_DIR}/runtime/cli/")
   add_library(fuzz_subjects STATIC ${importer} ${commands} ${target_sources} ${support_sources})
   target_link_libraries(fuzz_subjects PUBLIC troupe_testing troupe_zoo_cfg ZLIB::ZLIB
-                                             PkgConfig::SNAPPY)
-  target_include_directories(fuzz_subjects SYSTEM PRIVATE "${TROUPE_GENERATED_SCHEMA_DIR}")
+                                             "${SNAPPY_LIBRARY}")
+  target_include_directories(fuzz_subjects SYSTEM PRIVATE "${TROUPE_GENERATED_SCHEMA_DIR}"
+                                                          "${SNAPPY_INCLUDE_DIR}")
   foreach(target IN LISTS fuzz_targets)
     add_executable(fuzz_${target} entry.cpp)
     target_compile_definitions(fuzz_${target} PRIVATE TROUPE_FUZZ_TARGET=${target})

@@ -76,6 +76,11 @@ class Configure(unittest.TestCase):
                 self.assertRegex("\n".join(errors), f"{part} needs .*{package}.* -DTROUPE_{option}")
         self.assertEqual([error for error in errors if "did not find. Install" not in error], [])
 
+    @unittest.skipUnless(shutil.which("clang++-19"), "clang-19 is not installed")
+    def test_the_fuzz_preset_finds_its_libraries(self) -> None:
+        self.configure("--preset", "fuzz")
+        self.assertIn("fuzz_zookeeper_files", self.products())
+
     def test_a_wrong_selection_is_refused(self) -> None:
         for recipes, error in (("queue,locks", '"locks", which is not a recipe.* group, lock, '),
                                ("", "is empty"), ("lock;dns", "Add discovery, or remove dns")):
