@@ -23,7 +23,7 @@ DURATION_S = 60 * float(os.environ.get("TROUPE_GROWTH_MINUTES", "10"))
 OWN_OPTIONS = ("log retain=30s snapshot_log_bytes=1MiB first_segment_bytes=256KiB",
                "log segment_bytes=256KiB", "groups max_groups=80", "queues max_queues=60",
                "services max_services=60")
-# The growth from one quarter to the next that counts as level: a share, and an amount.
+# The growth from the third quarter to the fourth that counts as level: a share, and an amount.
 TOLERANCES = {"memory_kib": (0.02, 256), "descriptors": (0, 2), "disk_kib": (0.1, 512),
               "znodes": (0.05, 10)}
 # Otherwise the resident memory includes a varying number of mimalloc's free pages.
@@ -184,11 +184,8 @@ class RealMembers(unittest.TestCase):
                        for quarter in quarters]
             print(f"member {member}, {name} by quarter: {medians}")
             share, amount = TOLERANCES[name]
-            # Fragmentation adds to the resident memory in single steps, a leak in every quarter.
-            compared = medians[1:] if name == "memory_kib" else medians[2:]
-            growth = [new - old * (1 + share) for old, new in itertools.pairwise(compared)]
             with self.subTest(member=member, name=name):
-                self.assertLessEqual(min(growth), amount)
+                self.assertLessEqual(medians[3], medians[2] * (1 + share) + amount)
 
 
 if __name__ == "__main__":
