@@ -186,6 +186,10 @@ std::string newest_runs_table(std::vector<tasks::run_facts> runs, std::size_t li
 std::string explanation_report(const std::string& job, const json_value& fields) {
   if (fields.contains("run")) return run_report(job, fields);
   auto text = fields.contains("job") ? job_report(fields.at("job")) : "";
+  if (fields.contains("job") && fields.contains("no_runs")) {
+    text += "\nThe scheduler dropped or held these runs. `troupe tasks runs " + harmless(job) +
+            "` shows any that a backfill has started since.\n";
+  }
   for (const auto& range : fields.value("no_runs", json_value::array())) {
     auto line = "no run " + range.value("first", "");
     if (range.at("last") != range.at("first")) line += " to " + range.value("last", "");

@@ -70,6 +70,8 @@ TEST_CASE("explanation: the report for a terminal starts with the failure", "[co
   CHECK_THAT(report(corpus_text("job") + "no run k-7: \x1b was active\n"),
              Catch::StartsWith("job etl: paused\n") &&
                  Catch::EndsWith("no run k-7: \\x1b was active\n"));
+  CHECK_THAT(report(corpus_text("job")), Catch::Contains("a backfill has started since"));
+  CHECK_THAT(report("job etl last=-"), !Catch::Contains("a backfill"));
 }
 
 TEST_CASE("explanation: mutated texts keep the fuzz target's properties", "[commands]") {
