@@ -199,7 +199,7 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
   std::ifstream file(path, std::ios::binary);
   if (!file) {
     return refuse(path, std::string{"the file cannot be opened: "} + std::strerror(errno),
-                  "give the path of a readable deployment file, such as configs/single.yaml");
+                  "give the path of a readable deployment file; share/troupe/configs has some");
   }
   // A byte order mark and one byte more than allowed show that the file is too large.
   std::string text(config::yaml_limits{}.max_bytes + 4, '\0');

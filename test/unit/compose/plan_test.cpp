@@ -153,7 +153,7 @@ TEST_CASE("files that cannot be read are named with the reason", "[compose]") {
   };
   CHECK(errors("no/such/file.yaml") ==
         "no/such/file.yaml: error: the file cannot be opened: No such file or directory\n"
-        "      = hint: give the path of a readable deployment file, such as configs/single.yaml\n"
+        "      = hint: give the path of a readable deployment file; share/troupe/configs has some\n"
         "1 error; nothing was started\n");
   const auto folder = std::filesystem::temp_directory_path().string();
   CHECK(errors(folder).starts_with(folder + ": error: this is a directory"));
