@@ -125,8 +125,10 @@ if(NOT TROUPE_TESTS)
 endif()
 
 add_library(tsan_kj_mutex OBJECT EXCLUDE_FROM_ALL support/tsan_kj_mutex.cpp)
+add_library(tsan_caf_mailbox OBJECT EXCLUDE_FROM_ALL support/tsan_caf_mailbox.cpp)
 if(TROUPE_SANITIZE STREQUAL "thread")
   target_sources(troupe_client PRIVATE $<TARGET_OBJECTS:tsan_kj_mutex>)
+  target_sources(troupe PRIVATE $<TARGET_OBJECTS:tsan_caf_mailbox>)
 endif()
 
 # python3-kazoo belongs to Debian's interpreter, whatever else comes first in PATH.
