@@ -17,6 +17,8 @@ PR_SET_CHILD_SUBREAPER = 36
 SIOCSIFFLAGS = 0x8914
 IFF_UP = 1
 
+# The command for new namespaces. Root needs no user namespace, and cannot make one in a chroot.
+UNSHARE = ("unshare",) if os.getuid() == 0 else ("unshare", "--map-root-user")
 _libc = ctypes.CDLL(None, use_errno=True)
 
 

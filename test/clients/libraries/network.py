@@ -7,6 +7,7 @@ import tempfile
 
 from scenario import wait_until
 from support import programs
+from support.isolation import UNSHARE
 
 ADDRESSES = ("127.0.0.2", "127.0.0.3", "127.0.0.4")  # No certificate has one of them.
 # No health check or retry helps the clients.
@@ -51,7 +52,7 @@ class Hosts:
         self.resolve_to(*ADDRESSES)
         # By default, the JVM keeps the result of a lookup for 30 s.
         self.launcher = ["env", "JAVA_TOOL_OPTIONS=-Dsun.net.inetaddr.ttl=1",
-                         "unshare", "--map-root-user", "--mount", "sh", "-c",
+                         *UNSHARE, "--mount", "sh", "-c",
                          'mount --bind "$0" /etc/hosts && exec "$@"', self._file]
         tried = subprocess.run([*self.launcher, "true"], capture_output=True, text=True)
         if tried.returncode != 0:

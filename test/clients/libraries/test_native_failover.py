@@ -11,6 +11,7 @@ import unittest
 from support import programs, servers
 from support.case import main
 from support.ensemble import Ensemble
+from support.isolation import UNSHARE
 from support.ports import free_port
 from support.secure import environment, run_troupe
 
@@ -57,7 +58,7 @@ class NativeFailover(unittest.TestCase):
     def give_localhost_three_addresses(self):
         hosts = self.folder / "hosts"
         hosts.write_text("".join(f"{address} localhost\n" for address in ADDRESSES))
-        self.launcher = ["unshare", "--map-root-user", "--mount", "sh", "-c",
+        self.launcher = [*UNSHARE, "--mount", "sh", "-c",
                          'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
         tried = subprocess.run([*self.launcher, "true"], capture_output=True, text=True)
         if tried.returncode != 0:

@@ -9,6 +9,8 @@ import unittest
 from collections.abc import Sequence
 from pathlib import Path
 
+from support.isolation import UNSHARE
+
 
 def files_of(*patterns: str) -> list[Path]:
     """The files of the installed Debian packages whose names match."""
@@ -24,7 +26,7 @@ def files_of(*patterns: str) -> list[Path]:
 def run(*command: str | Path, hidden: Sequence[Path] = (), status: int = 0) -> str:
     """Runs `command` in an empty folder, and returns its output with single spaces."""
     if hidden:
-        command = ("unshare", "--map-root-user", "--mount", sys.executable, __file__, *command)
+        command = (*UNSHARE, "--mount", sys.executable, __file__, *command)
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run(command, cwd=folder, input="\n".join(map(str, hidden)), text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)

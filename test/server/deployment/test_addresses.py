@@ -11,9 +11,10 @@ import unittest
 
 from support import servers, skips, wire
 from support.ensemble import Ensemble
+from support.isolation import UNSHARE
 
 INSIDE = "TROUPE_TEST_IN_NAMESPACE"
-UNSHARE = ["unshare", "--net", "--mount"] + ([] if os.getuid() == 0 else ["--map-root-user"])
+PRIVATE = [*UNSHARE, "--net", "--mount"]
 
 
 def run(*command):
@@ -67,10 +68,10 @@ def main():
         skips.main()
     if not shutil.which("ip"):
         skips.skip_suite("iproute2 is not installed")
-    probe = subprocess.run([*UNSHARE, "mount", "--bind", "/etc/hosts", "/etc/hosts"], check=False)
+    probe = subprocess.run([*PRIVATE, "mount", "--bind", "/etc/hosts", "/etc/hosts"], check=False)
     if probe.returncode != 0:
         skips.skip_suite("this user cannot create network and mount namespaces")
-    os.execvpe("unshare", [*UNSHARE, sys.executable, "-B", *sys.argv], {**os.environ, INSIDE: "1"})
+    os.execvpe("unshare", [*PRIVATE, sys.executable, "-B", *sys.argv], {**os.environ, INSIDE: "1"})
 
 
 if __name__ == "__main__":

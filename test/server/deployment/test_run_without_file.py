@@ -15,6 +15,7 @@ import urllib.request
 
 from support import servers
 from support.case import main
+from support.isolation import UNSHARE
 from support.ports import free_port
 from support.secure import run_troupe
 
@@ -128,11 +129,11 @@ class Shipped(RunCase):
 
     def test_it_listens_on_loopback_and_says_where_its_data_is(self):
         """The server has its own network namespace, because it takes the default ports."""
-        if subprocess.run(["unshare", "-rn", "true"], check=False).returncode != 0:
+        if subprocess.run([*UNSHARE, "--net", "true"], check=False).returncode != 0:
             self.skipTest("network namespaces are not permitted")
         log = self.folder / "log"
         with log.open("w") as output:
-            self.spawn("unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$0" run',
+            self.spawn(*UNSHARE, "--net", "sh", "-c", 'ip link set lo up && exec "$0" run',
                        servers.troupe_program(), stderr=output)
         servers.wait_until(lambda: log.read_text().count("listening") >= 3, "the three ports")
         self.assertIn(f"the data directory is {self.folder}/data\n", log.read_text())
