@@ -8,7 +8,18 @@ if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
 endif()
 if(TARGET Troupe::server)
   _troupe_require_package(config valijson libvalijson-dev)
+  # Debian 13's pkgconf takes seconds to walk Abseil's dependencies, and CMake calls it many times.
+  # A shared RE2 needs only its direct dependencies.
+  find_library(TROUPE_RE2_LIBRARY re2)
+  set(traverse_depth "$ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH}")
+  if(TROUPE_RE2_LIBRARY MATCHES "\\.so$")
+    set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} 3)
+  endif()
   _troupe_require_module(config RE2 re2 libre2-dev)
+  unset(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH})
+  if(traverse_depth)
+    set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} ${traverse_depth})
+  endif()
 endif()
 if(TARGET PkgConfig::RE2)
   # Its -pthread defines a macro, for which GCC would reject the shared precompiled header.
