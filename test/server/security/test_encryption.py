@@ -228,13 +228,17 @@ class Encryption(AccidentCase):
 
     @upgrades_from("0.1.0")
     def test_the_old_program_refuses_the_new_formats(self):
-        for options in (self.encrypted, {"log.compression": "zstd"}):
+        # From feature level 4 on, the identity file stops the old program before it reads the log.
+        held, segment = {"broadcast.max_level": 3}, "a newer program wrote this segment"
+        for options, error in (({**held, **self.encrypted}, segment),
+                               ({**held, "log.compression": "zstd"}, segment),
+                               (self.encrypted, "this is valid data of feature level")):
             directory = self.filled(options).data_dir
             before = contents(directory)
             old = self.single({"log.damage": "replace"}, data_dir=directory)
             done = subprocess.run([PREVIOUS_PROGRAM, *old.command()[1:]], capture_output=True,
                                   text=True, check=False, timeout=30)
-            self.assertIn("a newer program wrote this segment", done.stderr)
+            self.assertIn(error, done.stderr)
             # It takes the lock and removes unfinished files first.
             kept = {name: data for name, data in before.items() if not name.endswith(".tmp")}
             self.assertEqual({**contents(directory), "lock": b""}, {**kept, "lock": b""})
