@@ -106,7 +106,7 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
     "task costs": (RESULT, [
         ("task-instructions", "instructions per task of a one-slot worker",
          "{task of a one-slot worker}"),
-        ("task-crowd", "processor time per task beside 10 idle workers and unmatched jobs",
+        ("task-crowd", "processor time per lone run, beside 10 idle workers and unmatched jobs",
          "{task in a small crowd} µs"),
         ("task-crowd", "beside 1,000 of each, against 10",
          "{task in a large crowd / task in a small crowd}"),
