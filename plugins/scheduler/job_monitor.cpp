@@ -9,8 +9,16 @@
 namespace scheduler {
 namespace {
 
-constexpr duration missed_finding_ms = 3'600'000;
 constexpr troupe::milliseconds refresh_period{60'000};
+
+/// Returns how much longer a fire time that was dropped at `noticed` is reported.
+troupe::milliseconds remaining_finding_time(instant noticed, instant now) {
+  constexpr duration missed_finding_ms = 3'600'000;
+  // A time in the future comes from a clock that was wrong.
+  const auto age = now - noticed;
+  const bool is_recent = noticed != 0 && age >= 0 && age < missed_finding_ms;
+  return troupe::milliseconds{is_recent ? missed_finding_ms - age : 0};
+}
 
 /// Prometheus uses the label `job` for the scrape.
 troupe::sdk::metric_labels labels_of_job(const job_health& health) {
@@ -43,10 +51,8 @@ void job_monitor::update(const job_survey& survey, troupe::monotonic_time now) {
                   "quota that `troupe quota` shows, or else max_mount_bytes or tree.max_bytes"}});
     }
     entry.health = health;
-    // A time in the future comes from a clock that was wrong.
-    const auto age = survey.now - health.last_missed;
-    const bool is_recent = health.last_missed != 0 && age >= 0 && age < missed_finding_ms;
-    entry.missed_until = now + troupe::milliseconds{is_recent ? missed_finding_ms - age : 0};
+    entry.missed_until = now + remaining_finding_time(health.last_missed, survey.now);
+    entry.lost_until = now + remaining_finding_time(health.last_lost, survey.now);
     show(entry);
   }
   // A deleted job may have made room for another.
@@ -162,7 +168,8 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
                                    troupe::monotonic_time now) const {
   job_notes missing, holding;
   for (const auto& [job, entry] : jobs_) {
-    if (now < entry.missed_until) missing.try_emplace(job);
+    if (now < entry.missed_until)
+      missing[job] = now < entry.lost_until ? "it may have run before a restore" : "";
     if (!entry.health.held.empty()) holding[job] = entry.health.held;
   }
   add_job_finding(facts,

@@ -50,6 +50,7 @@ private:
     job_health health = {};
     bool has_series = false;
     troupe::monotonic_time missed_until = {};  ///< The finding lasts until then.
+    troupe::monotonic_time lost_until = {};    ///< The finding mentions a restore until then.
     std::uint64_t failed_runs = 0;
   };
 

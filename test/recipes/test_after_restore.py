@@ -3,6 +3,8 @@
 
 import contextlib
 import json
+import os
+import pty
 import re
 import shutil
 import signal
@@ -13,7 +15,7 @@ from kazoo.client import KazooClient
 
 from support.api import Api
 from support.case import main
-from support.commands import CommandCase
+from support.commands import DEADLINE_S, CommandCase
 from support.ports import free_port
 from support.python_package import troupe
 from support.release import PREVIOUS_PROGRAM, upgrades_from
@@ -65,10 +67,22 @@ class AfterRestore(CommandCase):
         yield
         self.process.send_signal(signal.SIGCONT)
 
-    def held_finding(self):
+    def finding(self, name):
         findings = self.api.page("/health").json["ensemble_findings"]
-        return "".join(found["message"] for found in findings
-                       if found["name"] == "scheduler_runs_held")
+        return "".join(found["message"] for found in findings if found["name"] == name)
+
+    def held_finding(self):
+        return self.finding("scheduler_runs_held")
+
+    def dismiss_all_on_terminal(self, expected):
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        done = subprocess.run([troupe_program(), "tasks", "dismiss", "--all"], stderr=theirs,
+                              stdout=subprocess.PIPE, env=self.environment, timeout=DEADLINE_S,
+                              check=True)
+        self.assertEqual(done.stdout, b"")
+        self.read_until(ours, expected)
 
     def runs(self, job):
         return {run["run"] for run in self.call("tasks", "list_runs", job=job)["runs"]}
@@ -94,11 +108,29 @@ class AfterRestore(CommandCase):
         self.background("worker", "--shell", "--job=pay")
         line = wait_until(lambda: re.search(second + r" (\d+)\n", paid.read_text()), "the backfill")
         self.assertGreater(int(line[1]), 1 << 32)
-        self.troupe("tasks", "dismiss", "--all")
+        self.dismiss_all_on_terminal("job pay: dismissed ")
         wait_until(lambda: not self.held_finding(), "the end of the finding", poll_s=0.2)
+        self.dismiss_all_on_terminal("no job has held fire times")
         self.assertEqual(self.runs("pay") & {first, second, third}, {second})
         self.restore("saved --replace --run-missed")
         wait_until(lambda: self.runs("pay") >= {first, second, third}, "the missed runs")
+
+    def test_the_finding_says_that_a_dropped_fire_time_may_have_run(self):
+        self.define("mail", {"name": "t", "command": "true"}, schedule="@every 1s",
+                    misfire="skip", misfire_tolerance="1s")
+        self.addCleanup(self.troupe, "tasks", "delete", "mail")
+        self.back_up()
+        known = self.runs("mail")
+        wait_until(lambda: len(self.runs("mail") - known) >= 4, "four runs", poll_s=0.2)
+        self.restore()
+        self.define("busy", {"name": "t", "command": "true"}, schedule="@every 1s",
+                    overlap="forbid")
+        self.addCleanup(self.troupe, "tasks", "delete", "busy")
+        wait_until(lambda: "busy" in self.finding("scheduler_runs_missed"), "the finding",
+                   poll_s=0.2)
+        message = self.finding("scheduler_runs_missed")
+        self.assertIn("mail (it may have run before a restore)", message)
+        self.assertNotIn("busy (", message)
 
     def test_a_paused_job_backfills_lost_fire_times_with_force(self):
         self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s")

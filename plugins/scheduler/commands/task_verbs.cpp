@@ -91,8 +91,8 @@ tasks::start_run_result request_start(const task_wish& wish, const std::string& 
   // A leader before 0.3.0 would ignore the field. It also lacks this method, which lists nothing.
   if (door.call_if_supported(tasks::list_waiting{"~", wish.mount}))
     if (auto started = door.call_if_supported(request)) return *std::move(started);
-  throw call_refused("--priority needs release 0.6.0 and feature level 6 on the servers, so no run "
-                     "was started; upgrade them, or leave it out");
+  throw call_refused("--priority needs release 0.6.0 on all members, so no run was started; "
+                     "upgrade them, or leave it out");
 }
 
 int run(const task_wish& wish, task_door& door, workplace& at) {
@@ -171,11 +171,15 @@ int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
 int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
   if (!wish.on.job.empty()) return act(tasks::action::dismiss_held, wish, door, at);
   if (!wish.all) return wrong(at, "name a JOB, or pass --all");
+  bool found = false;
   for (const auto& listed : all_jobs(wish.mount, door)) {
     if (listed.held_fire_times == 0) continue;
     door.call(tasks::control{
         .action = tasks::action::dismiss_held, .job = listed.job, .mount = wish.mount});
+    tell_terminal(at, "job " + listed.job + ": dismissed its held fire times");
+    found = true;
   }
+  if (!found) tell_terminal(at, "no job has held fire times");
   at.show.done();
   return exit_ok;
 }

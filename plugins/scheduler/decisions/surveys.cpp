@@ -48,8 +48,11 @@ job_health health_of_job(book& with, const std::string& job) {
   health.is_unannounced = is_recent_incident(with, incidents.unannounced_at);
   health.is_always_replaced = incidents.replaced_runs >= 3 && !record->paused;
   if (const auto* const dropped = with.dropped(job)) {
-    for (const auto& range : dropped->ranges)
-      if (!range.repeated && !range.dismissed) health.last_missed = range.noticed;
+    for (const auto& range : dropped->ranges) {
+      if (range.repeated || range.dismissed) continue;
+      health.last_missed = range.noticed;
+      if (range.restored) health.last_lost = range.noticed;
+    }
   }
   return health;
 }

@@ -23,6 +23,7 @@ struct job_health {
   bool is_overdue = false;  ///< It has missed an SLA in the last hour, or that run is still active.
   bool is_unannounced = false;  ///< In the last hour, a failure has not reached its `on_failure`.
   bool is_always_replaced = false;
+  instant last_lost = 0;  ///< Like `last_missed`, for the fire times of a restore's lost interval.
 };
 
 struct job_survey {
