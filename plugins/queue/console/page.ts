@@ -18,8 +18,6 @@ interface Stats {
 
 const MESSAGES_PER_PAGE = 25;
 const IDLE_AGE_MS = 600_000;
-const REPAIR_TABS: Record<string, string> =
-  { queue_dead_letters: "dead", queue_stalled: "in-flight" };
 
 function isIdle({ in_flight, next_age_ms }: Stats): boolean {
   return in_flight === 0 && next_age_ms >= IDLE_AGE_MS;
@@ -194,7 +192,7 @@ const page: Page = {
   icon: "M3 7h4v10H3zM10 7h4v10h-4zM17 12h5M19.5 9.5 22 12l-2.5 2.5",
   tile,
   repairHref: (context, finding, { name }) =>
-    context.href("queue", name, REPAIR_TABS[finding] ?? "ready"),
+    context.href("queue", name, finding === "queue_dead_letters" ? "dead" : "ready"),
   render(context) {
     const { ui, route: [view, name = "", tab = "ready", after = ""] } = context;
     if (view === undefined || view === "after") return listView(context);
