@@ -178,7 +178,8 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
                   "has failed", jobs_with(&job_health::failing));
   add_job_finding(facts,
                   {"scheduler_runs_missed", "jobs that have recently missed a fire time",
-                   "run `troupe tasks explain JOB`, and backfill the runs that you need"},
+                   "run `troupe tasks explain JOB`, and backfill the runs that you need. This "
+                   "finding ends an hour after the miss was noticed, also if you backfill"},
                   "has missed a fire time", missing);
   add_job_finding(
       facts,

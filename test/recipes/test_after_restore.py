@@ -74,11 +74,11 @@ class AfterRestore(CommandCase):
     def held_finding(self):
         return self.finding("scheduler_runs_held")
 
-    def dismiss_all_on_terminal(self, expected):
+    def dismiss_on_terminal(self, *words, expected):
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
-        done = subprocess.run([troupe_program(), "tasks", "dismiss", "--all"], stderr=theirs,
+        done = subprocess.run([troupe_program(), "tasks", "dismiss", *words], stderr=theirs,
                               stdout=subprocess.PIPE, env=self.environment, timeout=DEADLINE_S,
                               check=True)
         self.assertEqual(done.stdout, b"")
@@ -99,7 +99,7 @@ class AfterRestore(CommandCase):
         self.assertRegex(wait_until(self.held_finding, "the finding", poll_s=0.2), r"pay \(\w+ to ")
         wait_until(lambda: self.runs("pay") - known, "a later fire time", poll_s=0.2)
         self.assertIn("it is held", self.troupe("tasks", "explain", "pay").stdout)
-        self.troupe("tasks", "dismiss", "pay", first)
+        self.dismiss_on_terminal("pay", first, expected=f"job pay: dismissed {first}")
         self.assertIn("no held", self.troupe("tasks", "dismiss", "pay", first, code=3).stderr)
         backfill = self.troupe("tasks", "backfill", "pay", first, second)
         self.assertIn("leaving out 1 fire time", backfill.stderr)
@@ -108,9 +108,9 @@ class AfterRestore(CommandCase):
         self.background("worker", "--shell", "--job=pay")
         line = wait_until(lambda: re.search(second + r" (\d+)\n", paid.read_text()), "the backfill")
         self.assertGreater(int(line[1]), 1 << 32)
-        self.dismiss_all_on_terminal("job pay: dismissed ")
+        self.dismiss_on_terminal("--all", expected="job pay: dismissed all held fire times")
         wait_until(lambda: not self.held_finding(), "the end of the finding", poll_s=0.2)
-        self.dismiss_all_on_terminal("no job has held fire times")
+        self.dismiss_on_terminal("--all", expected="no job has held fire times")
         self.assertEqual(self.runs("pay") & {first, second, third}, {second})
         self.restore("saved --replace --run-missed")
         wait_until(lambda: self.runs("pay") >= {first, second, third}, "the missed runs")
@@ -131,6 +131,8 @@ class AfterRestore(CommandCase):
         message = self.finding("scheduler_runs_missed")
         self.assertIn("mail (it may have run before a restore)", message)
         self.assertNotIn("busy (", message)
+        wait_until(lambda: "also if you backfill" in self.troupe(
+            "doctor", "--ignore", "open_port").stdout, "doctor's advice", poll_s=0.2)
 
     def test_a_paused_job_backfills_lost_fire_times_with_force(self):
         self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s")

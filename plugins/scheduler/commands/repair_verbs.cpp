@@ -1,7 +1,9 @@
-/// The commands that make up for runs: `rerun`, `succeed`, `skip` and `backfill`.
+/// The commands that make up for runs: `rerun`, `succeed`, `skip`, `backfill` and `dismiss`.
 #include <algorithm>
 #include <cstdlib>
 #include <ostream>
+#include <string>
+#include <vector>
 
 #include <troupe/commands/times.hpp>
 
@@ -119,6 +121,28 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
     print_backfill(*reply, range, wish, at);
   else
     at.show.record("{}", "starting the missing runs of " + wish.on.job + " " + range + "\n");
+  return exit_ok;
+}
+
+int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
+  std::vector<std::string> jobs;
+  if (!wish.on.job.empty()) {
+    jobs.push_back(wish.on.job);
+  } else if (wish.all) {
+    for (const auto& listed : all_jobs(wish.mount, door))
+      if (listed.held_fire_times != 0) jobs.push_back(listed.job);
+  } else {
+    at.err << "troupe: name a JOB, or pass --all\n";
+    return exit_usage;
+  }
+  const auto& run = wish.on.run;
+  for (const auto& job : jobs) {
+    door.call(tasks::control{
+        .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = wish.mount});
+    tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
+  }
+  if (jobs.empty()) tell_terminal(at, "no job has held fire times");
+  at.show.done();
   return exit_ok;
 }
 

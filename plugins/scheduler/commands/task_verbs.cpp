@@ -168,21 +168,6 @@ int remove(const task_wish& wish, task_door& door, workplace& at) {
 int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::stop_backfill, wish, door, at);
 }
-int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
-  if (!wish.on.job.empty()) return act(tasks::action::dismiss_held, wish, door, at);
-  if (!wish.all) return wrong(at, "name a JOB, or pass --all");
-  bool found = false;
-  for (const auto& listed : all_jobs(wish.mount, door)) {
-    if (listed.held_fire_times == 0) continue;
-    door.call(tasks::control{
-        .action = tasks::action::dismiss_held, .job = listed.job, .mount = wish.mount});
-    tell_terminal(at, "job " + listed.job + ": dismissed its held fire times");
-    found = true;
-  }
-  if (!found) tell_terminal(at, "no job has held fire times");
-  at.show.done();
-  return exit_ok;
-}
 int skip(const task_wish& wish, task_door& door, workplace& at) {
   return mark_task(tasks::action::skip_task, wish, door, at);
 }

@@ -72,6 +72,7 @@ std::optional<std::vector<scheduler::worker_record>> active_workers(const std::s
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);
+int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at);
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at);
 /// Skips a task, or marks it as succeeded.
 int mark_task(tasks::action action, const task_wish& wish, task_door& door, workplace& at);
