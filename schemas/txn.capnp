@@ -28,6 +28,7 @@ enum MemberSupport {
   level4 @4;
   level5 @5;
   level6 @6;
+  level7 @7;
 }
 
 enum TxnKind {
