@@ -6,6 +6,8 @@ import os
 import pathlib
 import subprocess
 import time
+from collections.abc import Callable
+from typing import TypeVar, cast
 
 from kazoo.client import KazooClient
 
@@ -19,6 +21,7 @@ FROZEN_0_2 = FROZEN.with_name("release-0.2.0")
 FROZEN_0_3 = FROZEN.with_name("release-0.3.0")
 FROZEN_0_4 = FROZEN.with_name("release-0.4.0")
 FROZEN_0_5 = FROZEN.with_name("release-0.5.0")
+FROZEN_0_6 = FROZEN.with_name("release-0.6.0")
 STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
@@ -27,8 +30,14 @@ PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
 PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else None
 HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
-PROGRAM_LEVEL = 6  # The feature level of this tree.
+PROGRAM_LEVEL = 7  # The feature level of this tree.
 SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
+Test = TypeVar("Test")
+
+
+def releases_since(release: str) -> list[str]:
+    """Returns this release and each later one, without the release of this tree."""
+    return [f"0.{level}.0" for level in range(int(release.split(".")[1]), PROGRAM_LEVEL)]
 
 
 def upgrades_from(*releases):
@@ -37,6 +46,11 @@ def upgrades_from(*releases):
         test.upgrades_from = releases
         return test
     return mark
+
+
+def upgrades_since(release: str) -> Callable[[Test], Test]:
+    """Like `upgrades_from`, for this release and each later one."""
+    return cast(Callable[[Test], Test], upgrades_from(*releases_since(release)))
 
 
 def make_leader(ensemble, number):
@@ -49,6 +63,11 @@ def make_leader(ensemble, number):
         assert response.status in (200, 409, 503, 504), response.body
         return False
     servers.wait_until(leads, f"member {number} to lead", 30, 0.1)
+
+
+def frozen_since(release: str) -> list[pathlib.Path]:
+    """Returns the frozen folders of this release and each later one."""
+    return [FROZEN.with_name(f"release-{each}") for each in releases_since(release)]
 
 
 def expected_of(frozen, name):

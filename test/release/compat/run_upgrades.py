@@ -12,7 +12,7 @@ def main() -> None:
     count, failures = 0, []
     environment = os.environ | {"PYTHONPATH": str(selection.TEST_FOLDER)}
     for script in suites.scripts():
-        if "@upgrades_from(" not in script.read_text():
+        if "@upgrades_" not in script.read_text():
             continue
         names = [name for name, releases in selection.list_cases(script, environment).items()
                  if releases and selection.applies(releases)]

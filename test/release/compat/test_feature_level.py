@@ -12,10 +12,11 @@ from support.accidents import TRIMMED_LOG
 from support.api import Api
 from support.case import main
 from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PROGRAM_LEVEL,
-                             upgrades_from)
+                             upgrades_since)
 from support.restores import HistoryCase
 
-HOLD = "broadcast.max_level=5"
+HELD_LEVEL = PROGRAM_LEVEL - 1
+HOLD = f"broadcast.max_level={HELD_LEVEL}"
 CREATE = {"operations": [{"op": "create", "path": "/keyed-", "sequential": True}]}
 WITHOUT_RECIPES = """troupe: 1
 node: { id: 1, data_dir: ./data }
@@ -77,13 +78,13 @@ class Rise(LevelCase):
         self.restart(ensemble, 1, TRIMMED_LOG)
         self.restart(ensemble, 2, TRIMMED_LOG)
         self.expect_obstacle(ensemble, "member 3 has max_level")
-        self.expect_level(ensemble, 5)
-        self.assertEqual(str(self.ask(ensemble, 1, "status")["feature_level"]), "5")
+        self.expect_level(ensemble, HELD_LEVEL)
+        self.assertEqual(int(self.ask(ensemble, 1, "status")["feature_level"]), HELD_LEVEL)
 
         ensemble.end(3, signal.SIGTERM)
         self.expect_obstacle(ensemble, "member 3 is absent")
         diagnosis = self.ask(ensemble, ensemble.wait(), "doctor")
-        self.assertEqual(diagnosis["feature_level"], 5)
+        self.assertEqual(diagnosis["feature_level"], HELD_LEVEL)
         self.assertEqual([found["members"] for found in diagnosis["findings"]
                           if found["check"] == "level"], [[3]])
 
@@ -118,8 +119,9 @@ class Rise(LevelCase):
 
     def test_a_single_server(self):
         server = self.single({"broadcast.max_level": "3"})
-        for option, level in (("3", 3), ("4", 4), ("3", 4), ("5", 5), ("6", 6), ("5", 6)):
-            server.set_option("broadcast.max_level", option)
+        rises = [(level, level) for level in range(5, PROGRAM_LEVEL + 1)]
+        for option, level in ((3, 3), (4, 4), (3, 4), *rises, (HELD_LEVEL, PROGRAM_LEVEL)):
+            server.set_option("broadcast.max_level", str(option))
             server.start()
             self.create(server.address, [])
             self.assertEqual(marked_level(server.data_dir), level)
@@ -147,7 +149,7 @@ class Rise(LevelCase):
         servers.wait_until(lambda: marked_level(server.data_dir) == 4, "the directory's mark")
 
 
-@upgrades_from("0.3.0", "0.4.0", "0.5.0")
+@upgrades_since("0.3.0")
 class WithPreviousRelease(LevelCase):
 
     def previous_ensemble(self):
@@ -167,7 +169,7 @@ class WithPreviousRelease(LevelCase):
         return run(PREVIOUS_PROGRAM, "backup", "restore", self.save(ensemble, 1), "--data-dir",
                    pathlib.Path(ensemble.folder, "restored"))
 
-    @upgrades_from("0.4.0", "0.5.0")
+    @upgrades_since("0.4.0")
     def test_an_upgraded_follower_shows_the_findings_of_an_older_leader(self):
         ensemble = self.stopped_ensemble(["tree.enforce_quota=true"])
         ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)

@@ -22,7 +22,7 @@ from support.case import Worker, main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, expect
 from support.release import (DEADLINE_S, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PROGRAM_LEVEL,
-                             upgrades_from)
+                             upgrades_since)
 from support.servers import wait_until
 
 QUEUE = "work"
@@ -114,7 +114,7 @@ def consume_with_kazoo(ensemble, journal, stop):
         client.close()
 
 
-@upgrades_from("0.3.0", "0.4.0", "0.5.0")
+@upgrades_since("0.3.0")
 class SharedQueue(unittest.TestCase):
 
     def setUp(self):

@@ -16,7 +16,7 @@ from support.ensemble import Ensemble
 from support.ports import free_port
 from support.recipe_load import Caller, expect_same_result
 from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM,
-                             PREVIOUS_RELEASE, PROGRAM_LEVEL, upgrades_from)
+                             PREVIOUS_RELEASE, PROGRAM_LEVEL, upgrades_from, upgrades_since)
 from support.restores import HistoryCase
 from support.secure import run_troupe
 
@@ -53,7 +53,7 @@ class RollingUpgrade(AccidentCase):
         self.assertEqual(self.answer_to_old_hello(ensemble), REFUSAL)
         self.assertEqual(self.created(ensemble.address(3)), list(range(10)))
 
-    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
+    @upgrades_since("0.3.0")
     def test_a_new_worker_serves_old_members(self):
         ensemble = Ensemble()
         self.addCleanup(ensemble.remove)
@@ -224,7 +224,7 @@ class Downgrade(AccidentCase):
                 expect_same_result(caller.post(*request), first, request[0])
         self.assertEqual(caller.post("/recipes/queues/stats", {"queue": "q"})["ready"], 3)
 
-    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
+    @upgrades_since("0.3.0")
     def test_the_previous_release_is_refused_once_max_level_is_gone(self):
         def wait_for_level(level):
             servers.wait_until(lambda: all(ensemble.facts(number, "tree")["feature_level"] == level
@@ -258,7 +258,7 @@ class Downgrade(AccidentCase):
         self.assertEqual(self.created(ensemble.address(3)), list(range(3)))
 
 
-@upgrades_from("0.2.0", "0.3.0", "0.4.0", "0.5.0")
+@upgrades_since("0.2.0")
 class RestoreDuringUpgrade(HistoryCase):
 
     def test_members_of_the_previous_release_are_evidence(self):
@@ -285,7 +285,7 @@ class RestoreDuringUpgrade(HistoryCase):
 
 class DoctorDuringUpgrade(DoctorCase):
 
-    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
+    @upgrades_since("0.3.0")
     def test_a_member_of_the_previous_release(self):
         ensemble = self.ensemble()
         ensemble.programs[3] = PREVIOUS_PROGRAM

@@ -9,13 +9,13 @@ from kazoo.client import KazooClient
 
 from support.case import main
 from support.ensemble import Ensemble
-from support.release import HOLD_PREVIOUS_LEVEL, PREVIOUS_PROGRAM, upgrades_from
+from support.release import HOLD_PREVIOUS_LEVEL, PREVIOUS_PROGRAM, upgrades_since
 
 SHORT_LOG = ("log.segment_bytes=64KiB", "log.first_segment_bytes=16KiB", "log.snapshots_kept=1",
              "log.snapshot_log_bytes=64KiB", "broadcast.keep_bytes=4KiB")
 
 
-@upgrades_from("0.4.0", "0.5.0")
+@upgrades_since("0.4.0")
 class Snapshots(unittest.TestCase):
 
     def client(self, hosts):

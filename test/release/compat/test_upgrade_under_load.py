@@ -13,7 +13,7 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, RecipeLoad, expect, expect_same_result
 from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, SUPER_USER,
-                             make_leader, upgrades_from)
+                             make_leader, upgrades_since)
 
 MAX_STEPS = 12
 
@@ -97,7 +97,7 @@ def keep_lock(caller):
         yield caller.post("/txn", {"operations": [{"op": "guard", "path": path, "token": token}]})
 
 
-@upgrades_from("0.2.0", "0.3.0", "0.4.0", "0.5.0")
+@upgrades_since("0.2.0")
 class UpgradeUnderLoad(unittest.TestCase):
 
     def setUp(self):
@@ -193,7 +193,7 @@ class UpgradeUnderLoad(unittest.TestCase):
                         (self.upgrade, 2), (self.lead, 2), (self.lead, 3),
                         (self.upgrade, 3), (self.lead, 3), (self.crash, 3))
 
-    @upgrades_from("0.3.0", "0.4.0", "0.5.0")
+    @upgrades_since("0.3.0")
     def test_max_level_keeps_the_way_back(self):
         self.take_steps(*((self.upgrade_and_hold, number) for number in (1, 2, 3)),
                         (self.lead, 1), (self.crash, 1),

@@ -14,6 +14,7 @@ from support.commands import DEADLINE_S
 from support.doctor import SLOW_SYNC, DoctorCase
 from support.pki import Authority
 from support.ports import free_port
+from support.release import PROGRAM_LEVEL
 from support.servers import SUPER_DIGEST, SUPER_LOGIN
 
 AS_ADMIN = ("--auth", f"digest:{SUPER_LOGIN}")
@@ -33,7 +34,7 @@ class SingleServer(DoctorCase):
         server = self.serve()
         self.expect([])
         self.assertEqual(self.troupe("doctor").stdout,
-                         "OK: no findings on the single server; feature level 6\n")
+                         f"OK: no findings on the single server; feature level {PROGRAM_LEVEL}\n")
         self.assertRegex(self.troupe("recipe", "list").stdout,
                          r"/troupe/locks +locks +recipe\.lock +lock [\d.]+ +[\d.]+\w*B +none\n")
         self.assertEqual(self.troupe("recipe", "resume", "locks").stdout,
@@ -102,7 +103,8 @@ class Members(DoctorCase):
         leader = ensemble.start_all()
         self.expect([], *AS_ADMIN)
         self.assertEqual(self.troupe("doctor", *AS_ADMIN).stdout,
-                         f"OK: no findings on 3 members; member {leader} leads; feature level 6\n")
+                         f"OK: no findings on 3 members; member {leader} leads; "
+                         f"feature level {PROGRAM_LEVEL}\n")
         self.assertIn("--auth", self.expect(["unknown quarantine", "unknown report"])["report"])
         self.assertIsNone(self.recipes()["locks"]["bytes"])
         self.troupe("recipe", "resume", "locks", code=3)

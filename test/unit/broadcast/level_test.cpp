@@ -85,12 +85,11 @@ TEST_CASE("feature level: a learner lowers its requirement only with its leader'
 }
 
 TEST_CASE("feature level: every level survives the released flags", "[level]") {
+  static constexpr int end = static_cast<int>(program_level) + 1;
   join request;
-  request.offer.program = GENERATE(feature_level::v0_1, feature_level::v0_2, feature_level::v0_3,
-                                   feature_level::v0_4, feature_level::v0_5, feature_level::v0_6);
+  request.offer.program = static_cast<feature_level>(GENERATE(range(1, end)));
   request.offer.max_level = feature_level::v0_3;
-  const auto required = GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4,
-                                 feature_level::v0_5, feature_level::v0_6);
+  const auto required = static_cast<feature_level>(GENERATE(0, range(3, end)));
   const auto decoded = codec::decode(codec::encode({1, request, {}, required}));
   REQUIRE(decoded);
   CHECK(std::get<join>(decoded->body).offer.program == request.offer.program);

@@ -14,8 +14,8 @@ namespace troupe::storage {
 
 TEST_CASE("identity file: the error names the corruption in every format version", "[storage]") {
   testing::sim_disk disk{1};
-  const auto level = GENERATE(feature_level::none, feature_level::v0_3, feature_level::v0_4,
-                              feature_level::v0_5, feature_level::v0_6);
+  const auto level =
+      static_cast<feature_level>(GENERATE(0, range(3, static_cast<int>(program_level) + 1)));
   REQUIRE_FALSE(write_identity(disk, {{3}, 7, level}));
   const auto stored = read_small_file(disk, identity_file);
   auto text = (*stored).value();

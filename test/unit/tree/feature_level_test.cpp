@@ -63,7 +63,7 @@ TEST_CASE("feature level: level 4 is required for good, also after a snapshot", 
 TEST_CASE("feature level: a level stays until every member offers the next, which is permanent",
           "[level]") {
   const auto limit = GENERATE(level_limit::older_release, level_limit::max_level);
-  const auto old = GENERATE(feature_level::v0_4, feature_level::v0_5);
+  const auto old = static_cast<feature_level>(GENERATE(range(4, static_cast<int>(program_level))));
   const auto next = static_cast<feature_level>(static_cast<int>(old) + 1);
   const level_status held{old, limit, {2}};
   fixture server, restarted;
@@ -100,12 +100,8 @@ TEST_CASE("feature level: a decision's refusal names the member", "[level]") {
 }
 
 TEST_CASE("feature level: the stored codes are those of the formats", "[level]") {
-  const auto [level, code] = GENERATE(table<feature_level, int>({{feature_level::none, 0},
-                                                                 {feature_level::v0_3, 1},
-                                                                 {feature_level::v0_2, 2},
-                                                                 {feature_level::v0_4, 4},
-                                                                 {feature_level::v0_5, 5},
-                                                                 {feature_level::v0_6, 6}}));
+  const int code = GENERATE(0, 1, 2, range(4, static_cast<int>(program_level) + 1));
+  const auto level = code == 1 ? feature_level::v0_3 : static_cast<feature_level>(code);
   CHECK(int{codec::code_of_level(level)} == code);
   CHECK(codec::level_of_code(static_cast<std::uint16_t>(code)) == level);
   txn newer;
