@@ -106,12 +106,13 @@ std::string calling_user(call_context& in) {
 void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
                      calls::StartRunResults::Builder results) {
   const auto job = job_param(params);
-  const auto reply =
-      request_run(in.with, {job, string_of(params.getKey()), string_of(params.getParameters()),
-                            params.getNow(), calling_user(in), params.getPriority()});
+  const auto reply = request_run(
+      in.with, {job, string_of(params.getKey()), string_of(params.getParameters()), params.getNow(),
+                calling_user(in), params.getPriority(), params.getAllowEmpty()});
   results.setRun(text_of(reply.run));
   results.setBegun(reply.begun);
   results.setReusedKey(reply.reused_key);
+  results.setUsedDefault(reply.used_default);
   results.setWaiting(text_of(waiting_reason(in.with, job, reply.run)));
 }
 

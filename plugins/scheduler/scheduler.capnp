@@ -24,14 +24,17 @@ interface Scheduler {
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
                parameters :Data, now :Bool $Recipe.addedIn(5),
-               priority :Int32 = -1 $Recipe.addedIn(6))
+               priority :Int32 = -1 $Recipe.addedIn(6), allowEmpty :Bool $Recipe.addedIn(7))
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
-               reusedKey :Bool $Recipe.addedIn(5)) $Recipe.sessionless;
+               reusedKey :Bool $Recipe.addedIn(5), usedDefault :Bool $Recipe.addedIn(7))
+           $Recipe.sessionless;
   # Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
   # starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
   # earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
+  # The job's `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps
+  # them empty; it needs feature level 7.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -267,6 +270,8 @@ struct TaskDetails {
   # How far the masking of secrets may change the result: any, words or none. Empty below level 5.
   workerKind @14 :Text $Recipe.addedIn(6);
   # The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+  fannedOut @15 :Bool $Recipe.addedIn(7);
+  # The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
 }
 
 struct EvictionRecord {

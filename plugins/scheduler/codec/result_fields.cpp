@@ -100,6 +100,7 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   to.setWorkerKind(
       worker_kind_name(needed_kind(task.definition.command, task.definition.needs.labels)));
   to.setItems(record.items);
+  to.setFannedOut(task.fanned_out);
   to.setProgress(data_of(record.progress));
   to.setResult(data_of(record.result));
   if (!record.attempts.empty()) to.setError(text_of(record.attempts.back().error));

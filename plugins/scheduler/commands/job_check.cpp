@@ -9,6 +9,7 @@
 #include "commands/apply_plan.hpp"
 #include "commands/crontab.hpp"
 #include "commands/json_output.hpp"
+#include "commands/script_warnings.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -53,6 +54,15 @@ std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
   return warnings;
 }
 
+/// Returns the warnings that do not concern the schedule.
+std::vector<std::string> task_warnings(const scheduler::job_definition& job) {
+  auto warnings = size_warnings(job);
+  for (const auto& task : job.tasks)
+    if (auto warning = script_warning(task.name, task.command))
+      warnings.push_back(*std::move(warning));
+  return warnings;
+}
+
 /// Whether `repeat_dst` would add a fire time at one of the zone's next two clock changes.
 bool omits_repeated_time(const scheduler::schedule& schedule, scheduler::instant now) {
   auto repeating = schedule;
@@ -70,7 +80,7 @@ bool omits_repeated_time(const scheduler::schedule& schedule, scheduler::instant
 }
 
 result<schedule_preview> preview_schedule(const scheduler::job_definition& job) {
-  schedule_preview preview{{}, size_warnings(job), job.zone};
+  schedule_preview preview{{}, task_warnings(job), job.zone};
   auto text = job.schedule;
   if (auto error = scheduler::move_zone_prefix(text, preview.zone)) return *error;
   const auto zone =
@@ -174,7 +184,7 @@ std::vector<std::string> job_warnings(const scheduler::job_definition& job) {
 std::string describe_schedule(const std::string& encoded_job) {
   const auto job = scheduler::decode_job(encoded_job);
   if (!job) return {};
-  if (job->schedule.empty()) return preview_text({{}, size_warnings(*job), {}});
+  if (job->schedule.empty()) return preview_text({{}, task_warnings(*job), {}});
   const auto preview = preview_schedule(*job);
   if (preview) return preview_text(*preview);
   return "warning: this machine cannot compute the fire times: " +

@@ -21,6 +21,7 @@
 #include "commands/run_reports.hpp"
 #include "commands/task_verbs.hpp"
 #include "commands/wait_reporter.hpp"
+#include "core/runs/cut_result.hpp"
 #include "core/znodes/layout.hpp"
 
 namespace troupe::cli {
@@ -293,7 +294,7 @@ int show_result(const task_wish& wish, task_door& door, workplace& at) {
   if (!task) return missing_task(wish, door, at);
   if (task->expanded && task->items == 0)
     return no_result(wish, "its fan-out has no items; check the task that its for_each names", at);
-  if (task->expanded)
+  if (task->expanded || (task->items > 0 && task->state == task_state::succeeded))
     return no_result(wish,
                      "it is fanned out; name one of its tasks, such as " + wish.on.task + "~0", at);
   if (task->state != task_state::succeeded)
@@ -304,7 +305,12 @@ int show_result(const task_wish& wish, task_door& door, workplace& at) {
   json_value object{{"job", wish.on.job}, {"run", wish.on.run}, {"task", wish.on.task}};
   const auto encoded = base64_if_binary(task->result);
   object[encoded ? "result_base64" : "result"] = encoded.value_or(task->result);
+  const auto cut = scheduler::cut_reason(task->result);
+  if (!cut.empty()) object["cut"] = true;
   at.show.record(json_line(object), task->result);
+  if (!cut.empty())
+    at.err << "troupe: warning: the result is cut: " << harmless(std::string{cut})
+           << "; store large output elsewhere, and return its location\n";
   return exit_ok;
 }
 

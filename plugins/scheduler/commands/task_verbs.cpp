@@ -86,11 +86,15 @@ tasks::start_run_result request_start(const task_wish& wish, const std::string& 
                            .parameters = parameters,
                            .mount = wish.mount,
                            .now = starts_now(wish)};
-  if (!wish.run_priority) return door.call(request);
-  request.priority = static_cast<std::int32_t>(*wish.run_priority);
+  request.allow_empty = wish.allow_empty && parameters.empty();
+  if (!wish.run_priority && !request.allow_empty) return door.call(request);
+  if (wish.run_priority) request.priority = static_cast<std::int32_t>(*wish.run_priority);
   // A leader before 0.3.0 would ignore the field. It also lacks this method, which lists nothing.
   if (door.call_if_supported(tasks::list_waiting{"~", wish.mount}))
     if (auto started = door.call_if_supported(request)) return *std::move(started);
+  if (request.allow_empty)
+    throw call_refused("--allow-empty needs release 0.7.0 on all members and feature level 7, so "
+                       "no run was started; upgrade them, or leave it out");
   throw call_refused("--priority needs release 0.6.0 on all members, so no run was started; "
                      "upgrade them, or leave it out");
 }
@@ -106,6 +110,9 @@ int run(const task_wish& wish, task_door& door, workplace& at) {
   if (got.started && got.reused_key)
     at.err << "troupe: an earlier run had the key " << key << ", and all tasks run again; set "
            << "`unique_keys: true` in the job to prevent this\n";
+  if (got.used_default && wish.parameters.is_given())
+    at.err << "troupe: warning: the parameters are empty, so the run " << got.run
+           << " has the job's default parameters; --allow-empty passes an empty value\n";
   report_waiting(got.run, got.waiting, at);
   if (!got.waiting.empty())
     tell_terminal(at, "`troupe tasks run " + wish.on.job + " --key " + key + " --now` starts it");
@@ -377,6 +384,8 @@ void add_beginnings(declarer& to) {
           "the scheduler's keep_runs, or with unique_keys for history_days (default: a new key)")
       ->check(not_empty_word);
   add_value(run_command, "--parameters", to.wish().parameters, "Input for all tasks of the run");
+  run_command.add_flag("--allow-empty", to.wish().allow_empty,
+                       "Keep empty parameters empty, instead of using the job's default");
   run_command
       .add_option("--priority", to.wish().run_priority,
                   "The priority of all its tasks; 9 is the highest (default: each task's own)")

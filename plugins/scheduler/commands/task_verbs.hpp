@@ -41,6 +41,7 @@ struct task_wish {
   std::vector<std::string> paths;
   std::string crontab, job_set, prefix;
   bool dry_run = false, prune = false, user_column = false, cron_defaults = false;
+  bool allow_empty = false;
 };
 
 /// For the help and the errors of `apply` and `define`.

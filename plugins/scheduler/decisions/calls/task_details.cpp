@@ -24,6 +24,8 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
                        job.grace};
   if (with.tree().has_level(troupe::feature_level::v0_5))
     details.allowed = allowed_masking(job, details.definition, false);
+  details.fanned_out = name.task == details.definition.name &&
+                       (details.definition.shards > 0 || !details.definition.each_of.empty());
   return details;
 }
 

@@ -118,7 +118,8 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   with.begun_tasks += tasks_at_first(definition);
   with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
   add_active_run(with, job, offer.run);
-  const auto parameters = offer.parameters.empty() ? definition.parameters : offer.parameters;
+  const auto parameters =
+      offer.parameters.empty() && !offer.allow_empty ? definition.parameters : offer.parameters;
   if (!parameters.empty()) {
     with.create_later(with.paths().run(job, offer.run) + "/~params", std::string{parameters});
     with.copied += parameters.size();

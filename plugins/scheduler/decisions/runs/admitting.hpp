@@ -17,6 +17,7 @@ struct run_offer {
   std::string_view parameters = {};
   std::string user = {};
   std::int32_t priority = no_priority;
+  bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is

@@ -117,6 +117,8 @@ run_reply request_run(book& with, const run_request& request) {
                "\" is not a valid key; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
   }
   if (request.priority != no_priority) check_priority(request.priority);
+  if (request.allow_empty)
+    with.tree().require_level(troupe::feature_level::v0_7, "a run with `allow_empty`");
   if (request.parameters.size() > most_parameters) {
     refuse(error_code::bad_arguments,
            "the parameters have " + std::to_string(request.parameters.size()) + " bytes; at most " +
@@ -143,7 +145,9 @@ run_reply request_run(book& with, const run_request& request) {
                                            "ended runs have moved to the history");
   }
   const run_offer offer{{run_source::manual, request.now}, run, with.now(),
-                        request.parameters, request.user, request.priority};
+                        request.parameters, request.user, request.priority, request.allow_empty};
+  const bool uses_default =
+      request.parameters.empty() && !request.allow_empty && !definition.parameters.empty();
   if (offer_run(with, request.job, offer) == admission::refuse) {
     refuse(error_code::quota_exceeded,
            "job \"" + request.job + "\" has reached its limit of " +
@@ -155,7 +159,7 @@ run_reply request_run(book& with, const run_request& request) {
                     : ""));
   }
   settle(with);
-  return {run, true, reuses_key};
+  return {run, true, reuses_key, uses_default};
 }
 
 void delete_job(book& with, const std::string& job) {

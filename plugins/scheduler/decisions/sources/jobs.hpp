@@ -36,13 +36,15 @@ struct run_request {
   bool now = false;        ///< The run does not wait its turn, even if it exists already.
   std::string user = {};
   std::int32_t priority = no_priority;  ///< Replaces the priorities of all tasks.
+  bool allow_empty = false;             ///< The job's parameters do not replace empty ones.
 };
 
 /// Returns the run's name, and whether this began it.
 struct run_reply {
   std::string run;
   bool begun = false;
-  bool reused_key = false;  ///< An earlier run had the key.
+  bool reused_key = false;    ///< An earlier run had the key.
+  bool used_default = false;  ///< The new run has the job's parameters, which are not empty.
 };
 run_reply request_run(book& with, const run_request& request);
 

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iostream>
 #include <iterator>
+#include <mutex>
 #include <random>
 #include <set>
 #include <thread>
 
+#include "core/runs/cut_result.hpp"
 #include "pool/jobs/renewed_session.hpp"
 #include "pool/jobs/run_monitor.hpp"
 
@@ -16,8 +19,16 @@ struct detail::job_client_state {
   job_client_state(client::settings settings, std::string mount)
       : session(std::move(settings), std::move(mount)) {}
 
+  /// Returns true only once for each job.
+  bool should_warn_of_default(const std::string& job_name) {
+    const std::lock_guard lock{mutex};
+    return warned_jobs.insert(job_name).second;
+  }
+
   renewed_session session;
   run_monitor monitor{session};
+  std::mutex mutex;  ///< Guards `warned_jobs`.
+  std::set<std::string> warned_jobs;
 };
 
 namespace {
@@ -29,8 +40,13 @@ using wait_clock = detail::run_monitor::clock;
 /// Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's
 /// runs.
 constexpr std::uint32_t small_run_tasks = 8;
-/// The reason of a task that has succeeded through its items.
-constexpr std::string_view fanned_out = "upstream_done";
+
+/// A server before 0.7.0 does not set `fanned_out`.
+bool is_fanned_out(const describe_task_result& details) {
+  return details.fanned_out || details.items > 0 || details.reason == "upstream_done";
+}
+
+void warn(const std::string& text) { std::clog << "troupe: warning: " + text + "\n"; }
 
 call_error run_refusal(run_error code, std::string message) {
   return {fault::refused, std::string{name_of(code)}, std::move(message)};
@@ -52,6 +68,12 @@ call_error missing_run(const run_handle& run, const call_error& cause) {
 std::string failure_reason(const task_facts& dead) {
   if (dead.attempts.empty()) return dead.reason;
   const auto& last = dead.attempts.back().reason;
+  // Only the loss of its worker ends an attempt with this reason.
+  if (last == "attempts_exhausted") {
+    return "the worker " + dead.attempts.back().worker +
+           " was lost during the last attempt, and max_losses allows no more; check whether the "
+           "task crashes or blocks the worker's process";
+  }
   return dead.reason + "; the last attempt " +
          (last.ends_with("_timeout") ? "timed out" : "ended") + " (" + last + ")";
 }
@@ -89,18 +111,37 @@ public:
   }
 
   /// Waits for the run's end, and returns the task or the reason why it has no result.
-  call_result<named_task> succeeded_task(const std::string& name) {
+  call_result<named_task> finished_task(const std::string& name) {
     auto found = select_task(name);
     // The run may just have been archived or deleted.
     if (!found && found.error().is(fault::no_node)) return select_task(name);
     return found;
   }
 
+  [[nodiscard]] std::string result_of(const named_task& found) const {
+    if (const auto reason = ::scheduler::cut_reason(found.details.result); !reason.empty()) {
+      warn("the result of task " + found.name + " of " + title_ + " is cut: " +
+           std::string{reason} + "; store large output elsewhere, and return its location");
+    }
+    return found.details.result;
+  }
+
+  /// An item can fail after its fan-out was marked as succeeded or skipped.
+  call_result<std::string> item_result(const std::string& name) {
+    auto item = read_task(name);
+    if (!item) return item.error();
+    if (item->state == "succeeded" || item->state == "skipped")
+      return result_of({name, *std::move(item)});
+    const auto ended = await_end();
+    if (!ended) return ended.error();
+    return explain_missing_result(*ended, name, item->state);
+  }
+
+private:
   call_result<describe_task_result> read_task(const std::string& name) {
     return read(describe_task{.job = run_.job(), .run = run_.name(), .task = name});
   }
 
-private:
   template <class Request>
   call_result<result_for<Request>> read(const Request& request) {
     for (;; std::this_thread::sleep_for(detail::outage_pause)) {
@@ -132,9 +173,21 @@ private:
     auto details = read_task(*name);
     if (!details) return details.error();
     if (details->state == "succeeded") return named_task{*name, *std::move(details)};
-    if (!has_succeeded) return explain_failure(*ended, wanted);
-    return run_refusal(run_error::no_result, "task " + *name + " of " + title_ + " is " +
-                                                 details->state + ", so it has no result");
+    if (details->state == "skipped" && details->items > 0) {
+      // One skipped item makes a fan-out skipped. If it never began, its rule has skipped all
+      // items.
+      const auto first = read_task(*name + "~0");
+      if (!first) return first.error();
+      if (first->reason != "upstream_rule") return named_task{*name, *std::move(details)};
+    }
+    return explain_missing_result(*ended, *name, details->state);
+  }
+
+  call_error explain_missing_result(const describe_run_result& ended, const std::string& name,
+                                    const std::string& task_state) {
+    if (ended.summary->state != state::succeeded) return explain_failure(ended, name);
+    return run_refusal(run_error::no_result, "task " + name + " of " + title_ + " is " +
+                                                 task_state + ", so it has no result");
   }
 
   /// Among the run's dead tasks, prefers `wanted`.
@@ -221,9 +274,10 @@ call_result<state> run_handle::wait(milliseconds timeout) const {
 }
 
 call_result<std::string> run_handle::result(const result_options& options) const {
-  const auto found = run_reader{*client_, *this, options.timeout}.succeeded_task(options.task);
+  run_reader reader{*client_, *this, options.timeout};
+  const auto found = reader.finished_task(options.task);
   if (!found) return found.error();
-  if (found->details.reason != fanned_out) return found->details.result;
+  if (!is_fanned_out(found->details)) return reader.result_of(*found);
   return run_refusal(run_error::no_result,
                      "task " + found->name + " of " + title_of(*this) +
                          " is fanned out; call `results`, or name an item such as " + found->name +
@@ -232,16 +286,20 @@ call_result<std::string> run_handle::result(const result_options& options) const
 
 call_result<std::vector<std::string>> run_handle::results(const result_options& options) const {
   run_reader reader{*client_, *this, options.timeout};
-  const auto found = reader.succeeded_task(options.task);
+  const auto found = reader.finished_task(options.task);
   if (!found) return found.error();
-  if (found->details.reason != fanned_out) return std::vector{found->details.result};
+  if (!is_fanned_out(found->details)) return std::vector{reader.result_of(*found)};
   std::vector<std::string> all;
   for (std::uint32_t index = 0; index < found->details.items; ++index) {
-    auto item = reader.read_task(found->name + "~" + std::to_string(index));
+    auto item = reader.item_result(found->name + "~" + std::to_string(index));
     if (!item) return item.error();
-    all.push_back(std::move(item->result));
+    all.push_back(*std::move(item));
   }
   return all;
+}
+
+bool run_handle::is_cut(std::string_view result) noexcept {
+  return !::scheduler::cut_reason(result).empty();
 }
 
 std::optional<call_error> run_handle::cancel() const {
@@ -265,9 +323,26 @@ call_result<run_handle> job_handle::start(const start_options& options) const {
                           .key = started.key(),
                           .parameters = options.parameters,
                           .now = options.now,
-                          .priority = options.priority};
+                          .priority = options.priority,
+                          .allow_empty =
+                              options.parameters.empty() && options.allow_empty.value_or(false)};
+  const auto accept = [&](const start_run_result& reply) {
+    if (reply.used_default && !options.allow_empty && client_->should_warn_of_default(name_)) {
+      warn("the parameters are empty, so " + title_of(started) +
+           " has the job's default parameters; set allow_empty to true to pass an empty value, or "
+           "to false to choose the default");
+    }
+    return started;
+  };
   const auto first = client_->session.call(request);
-  if (first) return started;
+  if (first) return accept(*first);
+  if (request.allow_empty && first.error().is(fault::unimplemented)) {
+    return error_of(fault::unimplemented,
+                    title_of(started) +
+                        " was not started, because allow_empty needs release 0.7.0 on all members "
+                        "and feature level 7; upgrade them, or omit it (" +
+                        first.error().message + ")");
+  }
   if (options.priority && first.error().is(fault::unimplemented)) {
     return error_of(fault::unimplemented,
                     title_of(started) +
@@ -279,7 +354,7 @@ call_result<run_handle> job_handle::start(const start_options& options) const {
     return first.error();
   // The key makes this safe, also in a new session.
   const auto second = client_->session.call(request);
-  if (second) return started;
+  if (second) return accept(*second);
   return error_of(fault::connection_lost,
                   title_of(started) + " may have started; start it again with the key " +
                       started.key() + " (" + to_string(second.error()) + ")");

@@ -38,6 +38,9 @@ struct start_options {
   /// From 0 to 9, highest first. It replaces the priorities of the run's tasks.
   std::optional<std::int32_t> priority = {};
   bool now = false;  ///< Ignores the job's `overlap`. A task that waits for its own job needs this.
+  /// Decides what empty `parameters` mean. True passes them, and needs feature level 7. False uses
+  /// those of the job. So does the default, but it warns once per job on `std::clog`.
+  std::optional<bool> allow_empty = {};
 };
 
 struct result_options {
@@ -55,11 +58,14 @@ public:
   /// Waits for the run's end, also through outages. The result is never `state::active`.
   [[nodiscard]] call_result<state> wait(milliseconds timeout = wait_forever) const;
   /// Waits as `wait` does, and returns a task's result. A failed or cancelled run gives an error,
-  /// unless the named task has succeeded.
+  /// unless the named task has succeeded. A cut result causes a warning on `std::clog`.
   [[nodiscard]] call_result<std::string> result(const result_options& options = {}) const;
-  /// Like `result`, but returns one result for each item of a fanned-out task, in order.
+  /// Like `result`, but returns one result for each item of a fanned-out task, in order. An item
+  /// that was skipped or marked as succeeded has an empty result.
   [[nodiscard]] call_result<std::vector<std::string>>
   results(const result_options& options = {}) const;
+  /// Whether `troupe worker` has cut this result of a command at the size limit.
+  [[nodiscard]] static bool is_cut(std::string_view result) noexcept;
   /// Cancels the run, unless it has ended. `wait` returns once its tasks have stopped.
   [[nodiscard]] std::optional<call_error> cancel() const;
 
@@ -76,7 +82,8 @@ private:
 class job_handle {
 public:
   /// After `fault::connection_lost` the run may have started; start it again with the same key.
-  [[nodiscard]] call_result<run_handle> start(const start_options& options = {}) const;
+  [[nodiscard]] call_result<run_handle> start(const start_options& options = {
+                                                  .allow_empty = false}) const;
   /// Returns the handle of the run that was started with `key`. Sends no request.
   [[nodiscard]] run_handle run(std::string key) const { return {client_, name_, std::move(key)}; }
 
