@@ -19,6 +19,8 @@ class Run:
     wait = blocking(jobs.Run.wait)
     result = blocking(jobs.Run.result)
     results = blocking(jobs.Run.results)
+    json = blocking(jobs.Run.json)
+    is_cut = staticmethod(jobs.Run.is_cut)
     cancel = blocking(jobs.Run.cancel)
 
 
@@ -30,13 +32,15 @@ class Job:
         self._core = core
 
     def start(self, parameters: object = None, *, key: str | None = None,
-              priority: int | None = None) -> Run:
+              priority: int | None = None, allow_empty: bool = False) -> Run:
         """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
 
         If `key` has a run already, that run is returned unchanged. The default key is random. A
         `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
+        The job's parameters also replace empty ones, with a warning, unless `allow_empty` is set.
         """
-        return Run(run(self._core.start(parameters, key=key, priority=priority)))
+        return Run(run(self._core.start(parameters, key=key, priority=priority,
+                                        allow_empty=allow_empty)))
 
     def run(self, key: str) -> Run:
         """Returns the handle of the run that was started with this key. It sends no request."""

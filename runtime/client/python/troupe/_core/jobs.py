@@ -5,6 +5,7 @@ import json
 import time
 import uuid
 from collections.abc import Callable
+from typing import Any
 
 from .._errors import (Error, NoNode, NoResult, OutcomeUnknown, RunCancelled, RunFailed, RunTimeout,
                        SessionExpired)
@@ -15,10 +16,17 @@ from .calls import UNSUPPORTED, Calls
 from .components import Component
 from .run_monitor import RunMonitor
 from .session import Sessions
+from .task_results import CUT_ADVICE, checked_result, cut_reason, is_fanned_out
 
 # Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's runs.
 SMALL_RUN_TASKS = 8
-FANNED_OUT = "upstream_done"  # The reason of a task that has succeeded through its items.
+
+
+def _newest_need(fields: Json) -> str:
+    """Says what a request to start a run needs of the servers, or returns ""."""
+    if "allow_empty" in fields:
+        return "allow_empty needs release 0.7.0 on all members and feature level 7"
+    return "a priority needs release 0.6.0 on all members" if "priority" in fields else ""
 
 
 class Job:
@@ -33,11 +41,12 @@ class Job:
         self._call = Calls(sessions.shared, component, job=name)
 
     async def start(self, parameters: object = None, *, key: str | None = None,
-                    priority: int | None = None) -> "Run":
+                    priority: int | None = None, allow_empty: bool = False) -> "Run":
         """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
 
         If `key` has a run already, that run is returned unchanged. The default key is random. A
         `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
+        The job's parameters also replace empty ones, with a warning, unless `allow_empty` is set.
         """
         run = self.run(uuid.uuid4().hex if key is None else key)
         fields: Json = {"key": run.key}
@@ -50,22 +59,28 @@ class Job:
                 raise Error(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)",
                             {"code": "bad_request"})
             fields["priority"] = priority
+        is_empty = parameters is not None and not fields["parameters"]
+        if is_empty and allow_empty:
+            fields["allow_empty"] = True
         try:
-            await self._call("start_run", **fields)
+            reply = await self._call("start_run", **fields)
         except (OutcomeUnknown, SessionExpired):
-            await self._start_again(run, fields)
+            reply = await self._start_again(run, fields)
         except Error as error:
-            if priority is None or error.code not in UNSUPPORTED:
+            need = _newest_need(fields)
+            if not need or error.code not in UNSUPPORTED:
                 raise
-            raise Error(f"{run} was not started, because a priority needs release 0.6.0 on all "
-                        f"members; upgrade them, or omit it ({error})",
-                        {"code": "unimplemented"}) from error
+            raise Error(f"{run} was not started, because {need}; upgrade them, or omit it "
+                        f"({error})", {"code": "unimplemented"}) from error
+        if is_empty and reply.get("used_default"):
+            log.warning("the parameters are empty, so %s has the job's default parameters; pass "
+                        "allow_empty=True for an empty value, or None for the default", run)
         return run
 
-    async def _start_again(self, run: "Run", fields: Json) -> None:
+    async def _start_again(self, run: "Run", fields: Json) -> Json:
         """The key makes this safe, also in a new session."""
         try:
-            await self._call("start_run", **fields)
+            return await self._call("start_run", **fields)
         except Error as error:
             raise OutcomeUnknown(f"{run} may have started; start it again with the key {run.key} "
                                  f"({error})", {"key": run.key}) from error
@@ -99,23 +114,43 @@ class Run:
         """Waits as `wait` does, and returns the result of `task`, or else of the only final task.
 
         Raises RunFailed or RunCancelled, unless the named task has succeeded. Raises NoResult for a
-        skipped or fanned-out task, among several final tasks, and for a run in the history.
+        skipped or fanned-out task, among several final tasks, and for a run in the history. A cut
+        result causes a warning; see `is_cut`.
         """
-        name, details = await _ResultReader(self, timeout).succeeded_task(task)
-        if details["reason"] == FANNED_OUT:
-            raise NoResult(f"task {name} of {self} is fanned out; call `results`, or name an item "
-                           f"such as {name}~0")
-        return bytes_in(details, "result")
+        name, details = await _ResultReader(self, timeout).single_task(task)
+        return checked_result(details, f"task {name} of {self}")
+
+    async def json(self, task: str | None = None, *, timeout: float | None = None) -> Any:
+        """Like `result`, but decodes JSON. An empty result gives None.
+
+        Also raises NoResult if the result is cut or is not JSON.
+        """
+        name, details = await _ResultReader(self, timeout).single_task(task)
+        result, subject = bytes_in(details, "result"), f"the result of task {name} of {self}"
+        if reason := cut_reason(result):
+            raise NoResult(f"{subject} is cut: {reason}; {CUT_ADVICE}")
+        try:
+            return json.loads(result) if result else None
+        except ValueError as error:
+            raise NoResult(f"{subject} is not JSON ({error}); `result` returns its "
+                           "bytes") from error
 
     async def results(self, task: str | None = None, *,
                       timeout: float | None = None) -> list[bytes]:
-        """Like `result`, but returns one result for each item of a fanned-out task, in order."""
+        """Like `result`, but returns one result for each item of a fanned-out task, in order.
+
+        An item that was skipped or marked as succeeded has an empty result.
+        """
         reader = _ResultReader(self, timeout)
-        name, details = await reader.succeeded_task(task)
-        if details["reason"] != FANNED_OUT:
-            return [bytes_in(details, "result")]
-        return [bytes_in(await reader.task(f"{name}~{index}"), "result")
-                for index in range(details["items"])]
+        name, details = await reader.finished_task(task)
+        if not is_fanned_out(details):
+            return [checked_result(details, f"task {name} of {self}")]
+        return [await reader.item_result(f"{name}~{index}") for index in range(details["items"])]
+
+    @staticmethod
+    def is_cut(result: bytes) -> bool:
+        """Whether `troupe worker` has cut this result of a command at the size limit."""
+        return bool(cut_reason(result))
 
     async def cancel(self) -> None:
         """Cancels the run, unless it has ended. `wait` returns once its tasks have stopped."""
@@ -154,6 +189,10 @@ def _failure_reason(dead: Json) -> str:
     if not dead["attempts"]:
         return str(dead["reason"])
     last = dead["attempts"][-1]["reason"]
+    if last == "attempts_exhausted":  # Only the loss of its worker ends an attempt in this way.
+        return (f"the worker {dead['attempts'][-1]['worker']} was lost during the last attempt, "
+                "and max_losses allows no more; check whether the task crashes or blocks the "
+                "worker's process")
     verb = "timed out" if last.endswith("_timeout") else "ended"
     return f"{dead['reason']}; the last attempt {verb} ({last})"
 
@@ -168,13 +207,27 @@ class _ResultReader:
         self._sessions = run._job._sessions
         self._outage = Outage(f"the wait for {run}", self._sessions.limits, log.warning)
 
-    async def succeeded_task(self, name: str | None) -> tuple[str, Json]:
+    async def finished_task(self, name: str | None) -> tuple[str, Json]:
         """Waits for the run's end. Returns the task's name and details, or raises why it cannot."""
         ended = await self._run._await_end(self._timeout)
         try:
             return await self._select(ended, name)
         except NoNode:  # The run may just have been archived or deleted.
             return await self._select(await self._run._await_end(self._timeout), name)
+
+    async def single_task(self, wanted: str | None) -> tuple[str, Json]:
+        name, details = await self.finished_task(wanted)
+        if is_fanned_out(details):
+            raise NoResult(f"task {name} of {self._run} is fanned out; call `results`, or name an "
+                           f"item such as {name}~0")
+        return name, details
+
+    async def item_result(self, name: str) -> bytes:
+        """An item can fail after its fan-out was marked as succeeded or skipped."""
+        item = await self.task(name)
+        if item["state"] not in ("succeeded", "skipped"):
+            await self._refuse(await self._run._await_end(self._timeout), name, item)
+        return checked_result(item, f"task {name} of {self._run}")
 
     async def task(self, name: str) -> Json:
         return await self._read("describe_task", run=self._run.name, task=name)
@@ -188,10 +241,18 @@ class _ResultReader:
                            "no results; read them sooner, or raise the option keep_runs")
         name = name or await self._final_task(ended)
         details = await self.task(name)
-        if details["state"] != "succeeded":
-            await self._require_success(ended, name)
-            raise NoResult(f"task {name} of {self._run} is {details['state']}, so it has no result")
+        if details["state"] != "succeeded" and not await self._is_partly_skipped(name, details):
+            await self._refuse(ended, name, details)
         return name, details
+
+    async def _is_partly_skipped(self, name: str, details: Json) -> bool:
+        """One skipped item makes a fan-out skipped. If it never began, its rule has skipped all."""
+        return bool(details["state"] == "skipped" and details["items"]
+                    and (await self.task(f"{name}~0"))["reason"] != "upstream_rule")
+
+    async def _refuse(self, ended: Json, name: str, details: Json) -> None:
+        await self._require_success(ended, name)
+        raise NoResult(f"task {name} of {self._run} is {details['state']}, so it has no result")
 
     async def _require_success(self, ended: Json, wanted: str | None) -> None:
         if ended["summary"]["state"] == "succeeded":

@@ -62,8 +62,9 @@ class Command:
     async def leader(self, path):
         return (await self.client.leader(path) or b"").decode()
 
-    async def start(self, job, data, key, priority=None):
-        run = await self.client.job(job).start(data, key=key or None, priority=priority)
+    async def start(self, job, data, key, priority=None, allow_empty=False, use_default=False):
+        run = await self.client.job(job).start(None if use_default else data, key=key or None,
+                                               priority=priority, allow_empty=allow_empty)
         return run.key
 
     async def wait(self, job, key, timeout_ms=None):
@@ -76,6 +77,13 @@ class Command:
 
     async def results(self, job, key, task=None):
         return [result.decode() for result in await self.client.job(job).run(key).results(task)]
+
+    async def is_cut(self, job, key):
+        run = self.client.job(job).run(key)
+        return [run.is_cut(result) for result in await run.results()]
+
+    async def json(self, job, key):
+        return await self.client.job(job).run(key).json()
 
     async def cancel(self, job, key):
         await self.client.job(job).run(key).cancel()

@@ -136,6 +136,8 @@ private:
     if (op == "start") {
       troupe::tasks::start_options options{.parameters = text("data"), .key = text("key")};
       if (fields_.contains("priority")) options.priority = fields_.at("priority").get<int>();
+      if (fields_.value("allow_empty", false)) options.allow_empty = true;
+      if (fields_.value("use_default", false)) options.allow_empty = false;
       return value_of(job.start(options)).key();
     }
     const auto run = job.run(text("key"));
@@ -143,6 +145,12 @@ private:
     if (op == "wait") return std::string{name_of(value_of(run.wait(timeout)))};
     if (op == "result") return value_of(run.result({optional_text("task"), timeout}));
     if (op == "results") return value_of(run.results({optional_text("task"), timeout}));
+    if (op == "is_cut") {
+      auto answers = json::array();
+      for (const auto& result : value_of(run.results()))
+        answers.push_back(troupe::tasks::run_handle::is_cut(result));
+      return answers;
+    }
     if (const auto error = run.cancel()) throw command_error{error->code, error->message};
     return nullptr;
   }

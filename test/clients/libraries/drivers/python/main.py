@@ -61,8 +61,9 @@ class Command:
     def leader(self, path):
         return (self.client.leader(path) or b"").decode()
 
-    def start(self, job, data, key, priority=None):
-        run = self.client.job(job).start(data, key=key or None, priority=priority)
+    def start(self, job, data, key, priority=None, allow_empty=False, use_default=False):
+        run = self.client.job(job).start(None if use_default else data, key=key or None,
+                                         priority=priority, allow_empty=allow_empty)
         return run.key
 
     def wait(self, job, key, timeout_ms=None):
@@ -75,6 +76,13 @@ class Command:
 
     def results(self, job, key, task=None):
         return [result.decode() for result in self.client.job(job).run(key).results(task)]
+
+    def is_cut(self, job, key):
+        run = self.client.job(job).run(key)
+        return [run.is_cut(result) for result in run.results()]
+
+    def json(self, job, key):
+        return self.client.job(job).run(key).json()
 
     def cancel(self, job, key):
         self.client.job(job).run(key).cancel()
