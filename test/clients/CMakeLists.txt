@@ -102,9 +102,9 @@ if(TARGET plugin_scheduler)
                             TopicConsumers Balancers)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
-  add_executable(cpp_driver libraries/drivers/cpp/main.cpp)
+  add_executable(cpp_driver libraries/drivers/cpp/main.cpp libraries/drivers/cpp/work.cpp)
   target_link_libraries(cpp_driver PRIVATE Troupe::recipes Troupe::lock_client Troupe::job_client
-                                           nlohmann_json::nlohmann_json)
+                                           Troupe::task_pool nlohmann_json::nlohmann_json)
   troupe_do_not_optimise(cpp_driver)
 endif()
 

@@ -21,6 +21,8 @@
 #include <troupe/recipes/queue.hpp>
 #include <troupe/recipes/sync.hpp>
 
+#include "work.hpp"
+
 namespace {
 
 namespace native = troupe::client;
@@ -232,13 +234,23 @@ private:
 
 int main() {
   std::unique_ptr<connection> server;
+  native::settings settings;
   std::map<std::string, command> commands;
+  std::map<std::string, driver::work_command> pools;
   for (std::string line; std::getline(std::cin, line);) {
     const auto fields = json::parse(line);
     const auto op = fields.at("op").get<std::string>();
     auto& next = commands.try_emplace(fields.at("id").get<std::string>(), fields).first->second;
     if (op == "connect") {
       server = std::make_unique<connection>(fields);
+      settings = settings_of(fields);
+      next.emit("done");
+    } else if (op == "work") {
+      pools.try_emplace(
+          fields.at("id").get<std::string>(), settings, fields,
+          [&next](const char* event, json details) { next.emit(event, std::move(details)); });
+    } else if (const auto pool = pools.find(fields.value("target", "")); pool != pools.end()) {
+      pool->second.control(fields);
       next.emit("done");
     } else if (op == "stop") {
       commands.at(fields.at("target").get<std::string>()).stop(*server);

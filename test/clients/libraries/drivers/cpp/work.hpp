@@ -1,0 +1,30 @@
+/// The command `work` of the C++ driver, which runs an actor pool.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <troupe/client/settings.hpp>
+
+namespace driver {
+
+using emit_function = std::function<void(const char* event, nlohmann::json fields)>;
+
+class work_command {
+public:
+  /// Starts the pool. Its end is the command's last event.
+  work_command(const troupe::client::settings& servers, const nlohmann::json& fields,
+               emit_function emit);
+
+  /// Executes `finish`, `log` or `stop`.
+  void control(const nlohmann::json& fields);
+
+  struct state;
+
+private:
+  std::shared_ptr<state> state_;
+};
+
+}  // namespace driver
