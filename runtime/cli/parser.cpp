@@ -16,6 +16,7 @@
 #include "runtime/cli/help/outline.hpp"
 #include "runtime/cli/help/usage.hpp"
 #include "runtime/cli/max_wait_synonym.hpp"
+#include "runtime/internal/local_path.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -97,6 +98,12 @@ public:
   argument_spec* only_before_program() override {
     precedes_program_ = true;
     return this;
+  }
+  argument_spec* local_path() override {
+    return check([](const std::string& word) {
+      const auto problem = internal::url_in_place_of_path(word);
+      return problem ? problem->reason + "; " + problem->hint : std::string{};
+    });
   }
 
   [[nodiscard]] argument_info describe(bool is_positional) const {

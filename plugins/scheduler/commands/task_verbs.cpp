@@ -334,10 +334,12 @@ void add_apply(declarer& to) {
   apply.footer(job_file_sample);
   apply.example("tasks apply --crontab /etc/crontab --dry-run");
   apply.add_option("-f,PATH", to.wish().paths, "Job files, or directories that contain them")
+      ->local_path()
       ->check(not_empty_word);
   auto* const table =
       apply.add_option("--crontab", to.wish().crontab, "Read this crontab, or - for stdin")
           ->type_name("FILE")
+          ->local_path()
           ->check(not_empty_word);
   apply
       .add_flag("--user-column", to.wish().user_column,
@@ -374,6 +376,7 @@ void add_beginnings(declarer& to) {
   to.add("define", "Create or update a job from a YAML or JSON file", define, "etl.yaml")
       .footer(job_file_sample)
       ->add_option("FILE", to.wish().file, "The job file, or - for stdin")
+      ->local_path()
       ->required();
   auto& run_command =
       to.about(to.add("run", "Start a run of a job", run, "etl --key first --wait"), 1, 1);

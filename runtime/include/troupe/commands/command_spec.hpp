@@ -63,6 +63,10 @@ public:
   /// a short option that the user may have meant for the program, as in `make -n`.
   virtual argument_spec* only_before_program() = 0;
 
+  /// For a file or directory on this machine: rejects a URL, such as `s3://bucket/name`, which the
+  /// system would take for a path below the directory `s3:`.
+  virtual argument_spec* local_path() = 0;
+
 protected:
   ~argument_spec() = default;
 };
