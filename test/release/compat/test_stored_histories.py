@@ -8,7 +8,7 @@ import unittest
 from support import interfaces
 from support.case import main
 from support.import_case import ImportCase
-from support.release import FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, expected_of
+from support.release import FROZEN_0_3, expected_of, frozen_since
 from support.restores import HistoryCase
 from support.secure import run_troupe
 from support.servers import troupe_program, wait_until
@@ -18,8 +18,7 @@ CONTEXT = expected_of(FROZEN_0_3, "context")
 
 
 def released(kind):
-    return {name for frozen in (FROZEN_0_3, FROZEN_0_4, FROZEN_0_5)
-            for name in expected_of(frozen, kind)}
+    return {name for frozen in frozen_since("0.3.0") for name in expected_of(frozen, kind)}
 
 
 class Members(HistoryCase):

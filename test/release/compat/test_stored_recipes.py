@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The current program opens the data of releases 0.2.0 to 0.5.0, and answers as they did."""
+"""The current program opens the data of releases 0.2.0 to 0.6.0, and answers as they did."""
 
 import json
 import shutil
@@ -9,8 +9,9 @@ import unittest
 from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
 from support.case import main
 from support.old_runs import STORIES, player_of
-from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, Server,
-                             assert_same_tree, dump_tree, expected_of, report_task, task_counts)
+from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, FROZEN_0_6,
+                             Server, assert_same_tree, dump_tree, expected_of, frozen_since,
+                             report_task, task_counts)
 from support.servers import troupe_program, wait_until
 from support.webhooks import Receiver
 
@@ -33,7 +34,8 @@ class Release020(unittest.TestCase):
             for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
                 done = subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
                                       timeout=DEADLINE_S, check=True, stderr=subprocess.PIPE)
-            self.assertEqual(b"below feature level 5" in done.stderr, self.frozen != FROZEN_0_5)
+            self.assertEqual(b"below feature level 5" in done.stderr,
+                             self.frozen not in frozen_since("0.5.0"))
         else:
             shutil.copytree(self.frozen / source, self.server.data_dir)
         if source == "encrypted":
@@ -289,6 +291,93 @@ class Additions050(unittest.TestCase):
         for path in ("/troupe/locks/expired/pool", "/troupe/locks/idle/pool"):
             self.session.call("locks", "acquire_permits", path=path, count=1).ok()
             self.assertEqual(self.server.api.get(f"/tree{path}").ok().body, b"3")
+
+
+class Release060(Release050):
+    """The same work at feature level 6."""
+
+    frozen = FROZEN_0_6
+
+
+class Additions060(unittest.TestCase):
+    """Indexed runs, unconfirmed stops, a fixed group, and idle data under quotas."""
+
+    maxDiff = None
+    context = expected_of(FROZEN_0_6, "additions")
+    call, replay = Release020.call, Release020.replay
+
+    def open(self, **options: str) -> None:
+        self.server = Server(troupe_program(), FROZEN_0_6 / "additions.yaml", self.context["time"])
+        self.server.options |= options
+        self.server.log_in(self.context["token"])
+        shutil.copytree(FROZEN_0_6 / "additions", self.server.data_dir)
+        self.enterContext(self.server).wait_for_recipes()
+        self.session = self.server.api.with_headers(self.context["session"])
+
+    def exists(self, path: str) -> bool:
+        return self.server.api.get(f"/tree{path}").status != 404
+
+    def finish_runs(self, job: str, count: int) -> list[str]:
+        """Returns the keys in the order in which a worker with one slot has got them."""
+        def assignments() -> list[dict[str, str]]:
+            return list(worker.call("tasks", "poll", worker=job).ok().json["assignments"])
+
+        worker, keys = self.server.api.session(), []
+        worker.call("tasks", "register", worker=job, jobs=[job], features=["no-commands"]).ok()
+        for _ in range(count):
+            task, = wait_until(assignments, f"a task of {job}")
+            report = {key: task[key] for key in ("name", "attempt", "fence")}
+            worker.call("tasks", "report", worker=job,
+                        reports=[report | {"state": "succeeded"}]).ok()
+            keys.append(task["run"].removeprefix("k-"))
+        self.assertEqual(self.call("tasks", "list_runs", job=job, state="active")["runs"], [])
+        return keys
+
+    def test_answers_are_unchanged(self) -> None:
+        self.open()
+        self.replay(self.context["reads"], MESSAGES | AGES | {"version"})
+        self.replay(self.context["writes"], MESSAGES | GENERATED)
+
+    def test_indexed_runs_finish_by_priority_or_in_line(self) -> None:
+        self.open()
+        priorities = self.context["priorities"]
+        keys = self.finish_runs("backlog", len(priorities) + 2)
+        self.assertEqual(set(keys), {*priorities, "old-0", "old-1"})
+        self.assertEqual([priorities[key] for key in keys if key in priorities],
+                         sorted(priorities.values(), reverse=True))
+        self.assertEqual(self.finish_runs("line", 3), ["c", "b", "a"])
+
+    def test_a_retry_and_a_run_wait_until_the_stored_stops_are_confirmed(self) -> None:
+        self.open()
+        self.assertTrue(self.call("tasks", "describe_run", job="deleted",
+                                  run="k-b")["summary"]["waiting"])
+        self.assertEqual(task_counts(self.server.api, "slow", "k-a"), {"cancelling": 1})
+        self.session.call("tasks", "report", worker="w2", reports=[
+            attempt | {"state": "cancelled"} for attempt in self.context["stopping"].values()]).ok()
+        report_task(self.session, "deleted.k-b.t", "succeeded")
+        report_task(self.session, "slow.k-a.t", "succeeded")
+
+    def test_idle_queues_and_consumed_messages_make_room_under_their_quotas(self) -> None:
+        def queues_have_gone() -> bool:
+            self.server.api.call("queues", "put", queue="team-live", data="x" * 500)
+            return not any(self.exists(f"/troupe/queues/{queue}")
+                           for queue in self.context["idle_queues"])
+
+        def messages_have_gone() -> bool:
+            self.server.api.call("topics", "publish", topic="team-news", data="x" * 500)
+            return bool(self.call("topics", "stats", topic="team-news")["first_offset"] >= 6)
+
+        self.open()
+        wait_until(queues_have_gone, "the removal of the idle queues", 120, 0.05)
+        wait_until(messages_have_gone, "the removal of the consumed messages", 120, 0.05)
+        unread = self.call("topics", "read", topic="team-news", offset=6)["messages"][:2]
+        self.assertEqual([message["data"] for message in unread], ["6" * 300, "7" * 300])
+        self.assertTrue(all(map(self.exists, self.context["idle"])), "these have no quota")
+
+    def test_idle_objects_expire(self) -> None:
+        paths = self.context["idle"]
+        self.open(**{f"{path.split('/')[2]}.keep_idle": "1s" for path in paths})
+        wait_until(lambda: not any(map(self.exists, paths)), "the removals", 60, 0.1)
 
 
 class Comparison(unittest.TestCase):

@@ -90,6 +90,21 @@ def keep_level_5(caller: Caller) -> Iterator[None]:
         yield expect(bool(run["waiting"]), step > 0, "whether the run waits")
 
 
+def keep_level_6(caller: Caller) -> Iterator[None]:
+    """A leader below level 6 refuses a `max_active` above 100, and a fixed group."""
+    caller.call("tasks/define_job", job={"name": "many", "max_active": 200, "tasks": [
+        {"name": "t", "labels": ["absent"]}]})
+    member = {"group": "fixed", "member": "ann"}
+    joined = caller.call("groups/join", fixed_partitions=1, **member)
+    grant, = caller.call("groups/assignment", incarnation=joined["incarnation"], **member)["owned"]
+    for count in itertools.count(1):
+        caller.post("/txn", {"operations": [
+            {"op": "guard", "path": f"{joined['guard_prefix']}0", "token": grant["token"]}]})
+        caller.call("tasks/start_run", job="many", key=str(count), priority=count % 10)
+        runs = caller.call("tasks/list_runs", job="many", state="active")["runs"]
+        yield expect(len(runs), count, "the active runs")
+
+
 def keep_lock(caller):
     path = "/troupe/locks/kept"
     token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
@@ -116,6 +131,8 @@ class UpgradeUnderLoad(unittest.TestCase):
             self.kept.append(keep_level_4(self.caller()))
         if PREVIOUS_LEVEL >= 5:
             self.kept.append(keep_level_5(self.caller()))
+        if PREVIOUS_LEVEL >= 6:
+            self.kept.append(keep_level_6(self.caller()))
         self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
         self.in_session, self.sessionless = self.caller(), self.caller()
         self.sessionless.headers = {}
