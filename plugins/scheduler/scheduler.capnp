@@ -213,6 +213,9 @@ struct WorkerFacts {
   sinceMs @3 :Int64 $Recipe.timestamp;  # The time of the registration.
   tasks @4 :UInt32;             # The number of assigned tasks.
   assignments @5 :List(Text);   # The first 20 assigned tasks, as JOB.RUN.TASK.
+  hungSlots @6 :UInt32 $Recipe.addedIn(7);  # Hung handlers take these slots; `slots` omits them.
+  hung @7 :List(Text) $Recipe.addedIn(7);   # The tasks of the first 8 hung handlers.
+  stalled @8 :Bool $Recipe.addedIn(7);      # The worker has not started a task in time.
 }
 
 struct RunFacts {
@@ -645,6 +648,8 @@ struct HoldingRecord {
   spread @7 :List(Amount);      # tasks that are spread, by what they are counted with
   users @8 :List(Text);         # The users of access control that `session` belongs to.
   unrestricted @9 :Bool;        # The session has every grant.
+  stalledAt @10 :Int64;         # When it last did not start a task in time; elapsed time.
+  workingSlots @11 :UInt32;     # The slots that it was using then.
 }
 
 struct ClassRecord {
@@ -652,6 +657,7 @@ struct ClassRecord {
   weight @1 :UInt32;
   obstacle @2 :Text;
   job @3 :Text;
+  overtaken @4 :Bool;           # The last start went to a lower priority that had waited longer.
 }
 
 struct PoolRecord {

@@ -34,7 +34,7 @@ ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}],
                 "Status": [{"receiver"}],
                 "TakeResult": [{"stale"}],
                 "TaskDetails": [{"fanned_out"}],
-                "WorkerFacts": [{"features"}],
+                "WorkerFacts": [{"features"}, {"hung", "hung_slots", "stalled"}],
                 "View": [{"gap"}],
                 "ViewsResult": [{"restored"}]}
 
