@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"time"
 
@@ -42,6 +43,10 @@ type Options struct {
 	SessionTimeout time.Duration // By default 10 s. The server may grant another.
 	Timeout        time.Duration // For the attempts of one call, beside its wait; by default 10 s.
 	MaxOutage      time.Duration // For the reconnection of a long-running call; by default unlimited.
+
+	// WaitForServer makes Connect wait through an outage as a long-running call does, instead of
+	// failing after Timeout.
+	WaitForServer bool
 
 	Logf func(format string, arguments ...any) // Receives warnings; by default log.Printf.
 }
@@ -89,11 +94,26 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.runs = newRunMonitor(c)
 	c.shared = c.newRenewedSession(false)
-	if _, err := c.shared.get(ctx); err != nil {
+	if err := c.open(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+// open opens the first session. Even with WaitForServer, a wrong port is an error.
+func (c *Client) open(ctx context.Context) (permanent error) {
+	if err := c.retry(ctx, "the client", func() error {
+		_, err := c.shared.get(ctx)
+		if err != nil && (!c.options.WaitForServer || strings.Contains(err.Error(), wrongAddress)) {
+			permanent = err
+			return nil
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	return permanent
 }
 
 // Close ends all sessions with their locks and ephemeral znodes, and all calls and handlers. It

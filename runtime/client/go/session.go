@@ -42,6 +42,9 @@ type Session struct {
 	mutex     sync.Mutex
 	confirmed time.Time // The server expires the session no earlier than Timeout after this.
 	reason    *Error    // Why the session has ended; set once.
+	awake     time.Time // When the process was last seen to run.
+
+	blocked time.Duration // Positive if a blocked process has missed the keepalives; set with reason.
 }
 
 func (c *Client) openSession(ctx context.Context) (*Session, error) {
@@ -64,7 +67,7 @@ func (c *Client) openSession(ctx context.Context) (*Session, error) {
 		return nil, err
 	}
 	s := &Session{ID: opened.ID, Timeout: time.Duration(opened.TimeoutMs) * time.Millisecond,
-		client: c, token: opened.Token, confirmed: answer.sent, deleted: make(chan struct{})}
+		client: c, token: opened.Token, confirmed: answer.sent, awake: time.Now(), deleted: make(chan struct{})}
 	s.mark = c.transport.seen.mark()
 	s.ctx, s.cancel = context.WithCancel(c.ctx)
 	if c.sessions.Store(s, nil); c.ctx.Err() != nil {
@@ -75,6 +78,9 @@ func (c *Client) openSession(ctx context.Context) (*Session, error) {
 	go s.startSpares()
 	go func() {
 		for sleep(s.Context(), shorter(s.remaining(), checkInterval)) {
+			s.mutex.Lock()
+			s.awake = time.Now()
+			s.mutex.Unlock()
 		}
 	}()
 	return s, nil
@@ -206,6 +212,12 @@ func (s *Session) end(reason *Error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.reason == nil {
+		if delay := since(s.awake) - checkInterval; reason.Code == ErrSessionExpired.Code &&
+			since(s.confirmed) >= s.Timeout && delay >= s.Timeout/4 {
+			s.blocked = delay.Round(100 * time.Millisecond)
+			reason = newError(ErrSessionExpired, "session %d has expired, because this process was blocked "+
+				"for at least %v and sent no keepalive", s.ID, s.blocked)
+		}
 		s.reason = reason
 		s.cancel()
 		if reason.Code != ErrClosed.Code { // Client.Close still waits for a closed one's deletion.

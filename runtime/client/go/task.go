@@ -1,7 +1,6 @@
 package troupe
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,9 +33,10 @@ type Task struct {
 	Env     map[string]string // The job's variables, overridden by the task's.
 	Secrets map[string]string // Their values are masked in the log, the result and errors.
 
-	worker *worker
-	cancel context.CancelFunc
-	mask   mask
+	worker   *worker
+	stop     context.CancelFunc
+	progress progress
+	mask     mask
 
 	masking     string // How far masking may change the result. Empty below feature level 5.
 	commandNote string
@@ -110,10 +110,14 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	select {
 	case w.slots <- struct{}{}:
 	case <-ctx.Done():
-		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
+		return t.reportUnstarted()
+	}
+	if !t.progress.stage.CompareAndSwap(stageWaiting, stageStarting) {
+		<-w.slots
+		return t.reportUnstarted()
 	}
 	w.turns.acquire(ctx, t)
-	reportedIn := w.session.Load()
+	t.progress.reportedIn.Store(w.session.Load())
 	if err = nil; ctx.Err() == nil {
 		err = t.report(w.ctx, w, api.TasksReport{State: "running"})
 	}
@@ -126,10 +130,11 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	}
 	w.unreported.Add(1)
 	defer w.unreported.Add(-1)
-	outcome, isGraceOver := t.execute(ctx, reportedIn, time.Duration(details.WorkerGraceMs)*time.Millisecond)
+	outcome, isGraceOver := t.execute(ctx, time.Duration(details.WorkerGraceMs)*time.Millisecond)
 	if outcome.State == "cancelled" && isGraceOver {
 		// A lost task needs no report: the scheduler retries it, and counts no failure.
-		if details, err = t.Describe(w.ctx, t.Task); err != nil || details.State == "lost" {
+		if details, err = t.Describe(w.ctx, t.Task); err != nil ||
+			details.State != "running" && details.State != "cancelling" {
 			return err
 		}
 		outcome = t.failure(&TaskError{Class: "worker-restarted",
@@ -141,13 +146,30 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	return err
 }
 
+func (t *Task) reportUnstarted() error {
+	w, report := t.worker, api.TasksReport{State: "cancelled"}
+	if t.progress.stage.Load() == stageReturned {
+		report.Note = noSlotNote
+		if details, err := t.Describe(w.ctx, t.Task); err == nil { // It tells whether the server takes a note.
+			t.masking = details.Masking
+		}
+	}
+	return t.report(w.ctx, w, report)
+}
+
+func (t *Task) cancel() {
+	t.progress.cancelledAt.CompareAndSwap(nil, api.Ptr(time.Now()))
+	t.stop()
+}
+
 func (t *Task) releaseSlot() {
+	t.progress.stage.CompareAndSwap(stageStarting, stageStopping)
 	t.worker.turns.release(t)
 	<-t.worker.slots
 }
 
 // execute calls the handler beside its heartbeats, and returns when the whole log is sent.
-func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Duration) (api.TasksReport, bool) {
+func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksReport, bool) {
 	if err := t.readInputs(); err != nil {
 		t.releaseSlot()
 		t.worker.client.options.Logf("troupe: task %s failed: %v", t.Name, err)
@@ -155,27 +177,24 @@ func (t *Task) execute(ctx context.Context, reportedIn *Session, grace time.Dura
 	}
 	running, stop := context.WithCancel(t.worker.ctx)
 	isGraceOver, logSent := make(chan bool), make(chan struct{})
-	go func() { isGraceOver <- t.supervise(running, reportedIn, grace) }()
+	handlerCtx := newHandlerContext(context.WithValue(ctx, ownJobKey{}, t.Job))
+	go func() { isGraceOver <- t.supervise(running, handlerCtx, grace) }()
 	go func() { t.sendLog(running); close(logSent) }()
 	var result []byte
+	t.progress.stage.Store(stageRunning)
 	err := t.worker.client.protect(func() (err error) {
 		if len(t.mask) > 0 {
 			defer t.maskPanic()
 		}
-		result, err = t.worker.handler(context.WithValue(ctx, ownJobKey{}, t.Job), t)
+		result, err = t.worker.handler(handlerCtx, t)
 		return err
 	})
-	if err == nil {
-		err = t.mask.damageTo(result, t.Items, t.masking)
-	}
-	var outcome api.TasksReport
-	if ctx.Err() != nil { // The handler may have returned early.
-		outcome = api.TasksReport{State: "cancelled"}
-	} else if err != nil {
-		outcome = t.failure(err)
-		fmt.Fprintln(t, err)
+	outcome := api.TasksReport{State: "cancelled"}
+	if handlerCtx.setPending(false) || ctx.Err() != nil { // The handler may have returned early.
+		t.progress.stage.Store(stageStopping)
 	} else {
-		outcome = t.success(result)
+		t.progress.stage.Store(stageReporting)
+		outcome = t.outcome(result, err)
 	}
 	t.releaseSlot()
 	stop()
@@ -190,42 +209,27 @@ func (t *Task) maskPanic() {
 	}
 }
 
-func (t *Task) success(result []byte) api.TasksReport {
-	const note = "masked a secret in the result"
-	report := api.TasksReport{State: "succeeded", Output: t.mask.apply(result), Items: t.Items}
-	if !bytes.Equal(report.Output, result) {
-		fmt.Fprintf(t, "\n[troupe: %s]\n", note)
-		report.Note = note
-	}
-	return report
-}
-
-func (t *Task) failure(err error) api.TasksReport {
-	classified := &TaskError{}
-	errors.As(err, &classified)
-	class := t.mask.applyToText(orDefault(classified.Class, "error"))
-	masked := errors.New(t.mask.applyToText(err.Error()))
-	return api.TasksReport{State: "failed", ErrorClass: class, Retry: api.Ptr(!classified.Permanent),
-		Output: []byte(errorText(masked))}
-}
-
-// supervise sends heartbeats; the first one in a new session reclaims the task. It returns true if
-// it has cancelled the task because the worker had no session for grace.
-func (t *Task) supervise(ctx context.Context, reportedIn *Session, grace time.Duration) bool {
+// supervise sends heartbeats; the first one in a new session reclaims the task. When the worker has
+// had no session for grace, it ends the handler's context, and retracts that if it can reclaim the
+// task before the handler has noticed. It returns true if that end stands.
+func (t *Task) supervise(ctx context.Context, handler *handlerContext, grace time.Duration) (isGraceOver bool) {
 	interval := orDefault(time.Duration(t.HeartbeatTimeoutMs)*time.Millisecond/3, 1<<63-1)
 	for reported, lost := time.Now(), (time.Time{}); sleep(ctx, shorter(checkInterval, interval/4)); {
 		if s, now := t.worker.session.Load(), time.Now(); s.Err() != nil {
 			if lost = orDefault(lost, now); since(lost) >= grace {
-				t.cancel()
-				return true
+				isGraceOver = true
+				handler.setPending(true)
 			}
-		} else if s != reportedIn || since(reported) >= interval {
+		} else if isGraceOver && handler.Context.Err() != nil {
+			break
+		} else if s != t.progress.reportedIn.Load() || since(reported) >= interval {
 			if t.report(ctx, workerSession{s}, api.TasksReport{State: "running"}) == nil {
-				reportedIn, reported, lost = s, now, time.Time{}
+				t.progress.reportedIn.Store(s)
+				reported, lost, isGraceOver = now, time.Time{}, isGraceOver && handler.setPending(false)
 			}
 		}
 	}
-	return false
+	return isGraceOver
 }
 
 // report cancels the attempt if the scheduler's reply asks for that.

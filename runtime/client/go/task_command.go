@@ -21,8 +21,8 @@ func (t *Task) checkCommand(ctx context.Context, details api.TasksDescribeTaskRe
 	note, advice := returnedNote, "set the worker's Jobs, or upgrade the servers"
 	isSentHere := details.WorkerKind == "any"
 	if details.WorkerKind == "" && len(t.worker.options.Labels) > 0 {
-		var err error
-		if isSentHere, err = t.requiresLabels(ctx); err != nil {
+		defined, err := t.definition(ctx)
+		if isSentHere = len(defined.Labels) > 0; err != nil {
 			advice = "its labels cannot be read: " + err.Error()
 		}
 	}
@@ -35,21 +35,22 @@ func (t *Task) checkCommand(ctx context.Context, details api.TasksDescribeTaskRe
 	return note
 }
 
-func (t *Task) requiresLabels(ctx context.Context) (bool, error) {
+// definition returns the task's entry in the run's revision of the job.
+func (t *Task) definition(ctx context.Context) (api.TasksTask, error) {
 	tasks := t.worker.calls(t.worker)
 	run, err := tasks.DescribeRun(ctx, api.TasksDescribeRunParams{Job: t.Job, Run: t.Run})
 	if err != nil || run.Summary == nil {
-		return false, err
+		return api.TasksTask{}, err
 	}
 	job, err := tasks.DescribeJob(ctx, api.TasksDescribeJobParams{Job: t.Job, Revision: &run.Summary.Revision})
 	if err != nil || job.Definition == nil {
-		return false, err
+		return api.TasksTask{}, err
 	}
 	name, _, _ := strings.Cut(t.Task, "~")
 	for _, defined := range job.Definition.Tasks {
 		if defined.Name == name {
-			return len(defined.Labels) > 0, nil
+			return defined, nil
 		}
 	}
-	return false, nil
+	return api.TasksTask{}, nil
 }

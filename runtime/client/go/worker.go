@@ -71,7 +71,7 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
 		name:  fmt.Sprintf("%s-%d-%.6s", options.NamePrefix, os.Getpid(), randomID()),
 		turns: taskTurns{holders: map[string]*Task{}},
-		slots: make(chan struct{}, options.Slots), inbox: map[attemptKey]context.CancelFunc{}}
+		slots: make(chan struct{}, options.Slots), inbox: map[attemptKey]*Task{}}
 	var cancel context.CancelFunc
 	w.ctx, cancel = join(detached{ctx}, c.ctx)
 	defer func() { cancel(); w.own.close(); w.goroutines.Wait() }()
@@ -120,12 +120,16 @@ type worker struct {
 	// The replies to polls and reports arrive in any order. If an outdated one lists an ended attempt,
 	// the scheduler refuses the second start.
 	inboxMutex sync.Mutex
-	inbox      map[attemptKey]context.CancelFunc // Each attempt starts once, in whichever session.
+	inbox      map[attemptKey]*Task // Each attempt starts once, in whichever session.
+	withdrawn  []*Task              // They may still hold a slot, or owe a report. The oldest is first.
 
 	// Only the goroutine of Work uses the following fields.
 	isDraining   bool  // As the scheduler knows it.
 	isInboxFinal bool  // It was read after the scheduler learnt of the drain.
 	sentLoad     int64 // Negative if the last registration has failed.
+	offer        offer // Of the last registration, even if that has failed.
+
+	blockedSession *Session // The last one that the log has named.
 }
 
 // drain waits through an outage while handlers run, and then for one session timeout.
@@ -167,24 +171,28 @@ func (w *worker) follow(ctx context.Context, isDraining bool) error {
 
 // poll waits for a change of the assignments, and starts or cancels attempts to match.
 func (w *worker) poll(ctx context.Context, isDraining bool) error {
+	w.warnIfBlocked()
 	s, err := w.own.get(ctx)
 	if err != nil {
 		return err
 	}
 	tasks := w.calls(workerSession{s})
+	sent := w.offer
+	w.offer = w.reviewSlots()
 	if s != w.session.Load() || isDraining != w.isDraining {
 		if err := w.register(ctx, tasks, isDraining); err != nil {
 			return err
 		}
 		w.session.Store(s)
 		w.isDraining = isDraining
-	} else if isRetry := w.sentLoad < 0; w.load.last.Load().value != w.sentLoad {
+	} else if isRetry := w.sentLoad < 0; w.load.last.Load().value != w.sentLoad || w.offer != sent {
 		if err := w.register(ctx, tasks, isDraining); err != nil && (isInterruption(err) || ctx.Err() != nil) {
 			return err
 		} else if err != nil && !isRetry { // For example, a quota is full.
-			w.client.options.Logf("troupe: the worker %s goes on, but cannot update its load: %v", w.name, err)
+			w.client.options.Logf("troupe: the worker %s goes on, but cannot update its load or slots: %v", w.name, err)
 		}
 	}
+	w.giveBackSurplus()
 	poll := api.TasksPollParams{Worker: w.name}
 	if isDraining == w.isInboxFinal {
 		poll.WaitMs = pollMs // A leader before 0.6.0 reports a cancellation only after this wait.
@@ -194,8 +202,9 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	for key := range w.inbox {
 		known[key], poll.Known = true, append(poll.Known, key.name)
 	}
+	isIdle := len(known)+len(w.withdrawn) == 0 && w.offer.slots == w.options.Slots
 	w.inboxMutex.Unlock()
-	if load := w.load.last.Load(); len(known) == 0 && !isDraining && load.value == w.sentLoad {
+	if load := w.load.last.Load(); isIdle && !isDraining && load.value == w.sentLoad {
 		ctx = idling(ctx, load.current)
 	}
 	result, err := tasks.Poll(ctx, poll)
@@ -207,16 +216,25 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	return nil
 }
 
+func (w *worker) warnIfBlocked() {
+	if s := w.session.Load(); s != nil && s != w.blockedSession && s.Err() != nil && s.blocked > 0 {
+		w.blockedSession = s
+		w.client.options.Logf("troupe: the worker %s has lost its session, because this process was blocked "+
+			"for at least %v, so its tasks may run again; give the process more processor time or memory, "+
+			"or raise SessionTimeout", w.name, s.blocked)
+	}
+}
+
 // polled withdraws an attempt that the poll omits only if it was known before the poll.
 func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment, isDraining bool) {
 	w.inboxMutex.Lock()
 	defer w.inboxMutex.Unlock()
 	for _, assignment := range listed {
 		key := keyOf(assignment)
-		if cancel := w.inbox[key]; cancel == nil && !known[key] {
+		if task := w.inbox[key]; task == nil && !known[key] {
 			w.inbox[key] = w.start(assignment, nil, assignment.Cancelled || isDraining)
-		} else if cancel != nil && assignment.Cancelled {
-			cancel()
+		} else if task != nil && assignment.Cancelled {
+			task.cancel()
 		}
 		delete(known, key)
 	}
@@ -242,9 +260,10 @@ func (w *worker) continued(ended api.TasksAssignment, next []api.TasksNextTask) 
 
 // withdraw needs inboxMutex.
 func (w *worker) withdraw(key attemptKey) {
-	if cancel := w.inbox[key]; cancel != nil {
-		cancel()
+	if task := w.inbox[key]; task != nil {
+		task.cancel()
 		delete(w.inbox, key)
+		w.withdrawn = append(w.withdrawn, task)
 	}
 }
 
@@ -269,8 +288,8 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 		features += ",secrets,masking"
 	}
 	load := w.load.last.Load().value
-	record := fmt.Sprintf("slots: %d\nload: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands,next-task\n",
-		options.Slots, load, strings.Join(options.Labels, ","), isDraining, features)
+	record := fmt.Sprintf("%sload: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands,next-task\n",
+		w.offer.lines(), load, strings.Join(options.Labels, ","), isDraining, features)
 	for name, amount := range options.Resources {
 		record += fmt.Sprintf("resource-%s: %d\n", name, amount)
 	}
@@ -285,22 +304,25 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 }
 
 func (w *worker) start(assignment api.TasksAssignment, given *api.TasksTaskDetails,
-	isCancelled bool) context.CancelFunc {
-	ctx, cancel := context.WithCancel(w.ctx)
+	isCancelled bool) *Task {
+	task := &Task{TasksAssignment: assignment, worker: w}
+	var ctx context.Context
+	ctx, task.stop = context.WithCancel(w.ctx)
+	task.progress.arrived = time.Now()
 	if isCancelled {
-		cancel()
+		task.cancel()
 	}
 	w.goroutines.Add(1)
 	w.unfinished.Add(1)
 	go func() {
 		defer w.goroutines.Done()
 		defer w.unfinished.Add(-1)
-		task := &Task{TasksAssignment: assignment, worker: w, cancel: cancel}
+		defer task.progress.stage.Store(stageEnded)
 		if err := task.run(ctx, given); err != nil && w.ctx.Err() == nil {
 			w.client.options.Logf("troupe: cannot report task %s: %v", assignment.Name, err)
 		}
 	}()
-	return cancel
+	return task
 }
 
 func (w *worker) calls(caller api.Caller) api.Tasks {

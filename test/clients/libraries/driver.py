@@ -89,8 +89,8 @@ class Command:
         """Sends a command that has this one as its target."""
         return self._driver.send(op, target=self._fields["id"], **fields)
 
-    def finish(self, data="", fail=False, message=""):
-        self.send("finish", data=data, fail=fail, message=message).result()
+    def finish(self, data="", fail=False, message="", **fields):
+        self.send("finish", data=data, fail=fail, message=message, **fields).result()
 
     def log(self, data):
         self.send("log", data=data).result()

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """The Python package's scheduler workers against one server."""
 
+import datetime
+import decimal
 import logging
 import pathlib
 import queue
@@ -10,6 +12,7 @@ import sys
 import tempfile
 import threading
 import unittest
+import uuid
 
 from support.case import Worker, main
 from support.python_package import DEADLINE_S, PythonCase, troupe
@@ -115,6 +118,23 @@ class PythonWorker(PythonCase):
                          ['{"größe": [1, null]}', '{"id": 1}'])
         self.assertIn("set is not JSON serializable", self.task("set")["error"])
 
+    def test_a_value_that_json_lacks_fails_its_task_once(self):
+        values = {"datetime": datetime.datetime(2027, 1, 1), "Decimal": decimal.Decimal(1),
+                  "UUID": uuid.uuid4(), "float": float("nan"), "complex": 1j}
+        attempts = []
+
+        def work(task):
+            attempts.append(task.name)
+            if task.name == "complex":
+                task.items = [values[task.name]]
+                return None
+            return {"charged": values[task.name]}
+        self.start(work, [{"name": name} for name in values])
+        self.assertEqual(self.outcome(), "failed")
+        self.assertCountEqual(attempts, values)
+        for name in values:
+            self.assertRegex(self.task(name)["error"], f"cannot be encoded.*{name}")
+
     def test_failures(self):
         attempts = []
 
@@ -131,7 +151,7 @@ class PythonWorker(PythonCase):
         self.assertEqual(sorted(attempts), ["flaky", "flaky", "hopeless", "huge"])
         self.assertEqual(self.task("flaky")["state"], "succeeded")
         self.assertIn("ValueError: no luck", self.task("hopeless")["error"])
-        self.assertIn("limit_exceeded", self.task("huge")["error"])
+        self.assertIn("at most 65536", self.task("huge")["error"])
 
     def test_output_and_the_traceback_reach_the_log_of_their_task(self):
         def log_of(name):

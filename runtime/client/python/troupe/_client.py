@@ -31,7 +31,7 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
             tls_certificate: File | None = None, tls_key: File | None = None,
             tls_password: str | None = None, token_file: File | None = None,
-            max_outage: float | None = None) -> "Client":
+            max_outage: float | None = None, wait_for_server: bool = False) -> "Client":
     """Opens a session with an ensemble.
 
     `servers` are the members' HTTP addresses, as a list or separated by commas. `auth` is the user
@@ -40,6 +40,7 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
     retried for `timeout` seconds, beside its wait. `tls_ca` replaces the system's CAs, and
     `tls_certificate` with `tls_key` is the client certificate; all three are PEM files.
     Long-running helpers reconnect for up to `max_outage` seconds, or by default without a limit.
+    With `wait_for_server`, so does this function, instead of raising Unavailable after `timeout`.
 
     Behind a reverse proxy, an address may end in a path prefix. With any `tls_` argument, an
     `http://` address is an error. Sending a token to another host without TLS gives a
@@ -50,7 +51,9 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
         ThreadPort(), servers, auth, token, token_file,
         (tls_ca, tls_certificate, tls_key, tls_password), timeout, session_timeout, max_outage)
     try:
-        return Client(client.Client(transport, limits))
+        core = client.Client(transport, limits)
+        run(core._open(wait_for_server))
+        return Client(core)
     except BaseException:
         transport.connections.close()
         raise
@@ -81,7 +84,6 @@ class Client:
         self._choose = core._components.choose
         self._find_lock = core._components.find_lock
         self._sessions = Sessions(core._sessions)
-        self._sessions.shared()
 
     def __enter__(self) -> "Client":
         return self

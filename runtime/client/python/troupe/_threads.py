@@ -142,7 +142,19 @@ def _is_readable(link: socket.socket, timeout: float = 0) -> bool:
 class _Event(threading.Event):
     def __init__(self) -> None:
         super().__init__()
+        self.was_seen = False
         reset_in_children(self)
+
+    def is_set(self) -> bool:
+        return self._note(super().is_set())
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self._note(super().wait(timeout))
+
+    def _note(self, is_set: bool) -> bool:
+        if is_set:
+            self.was_seen = True
+        return is_set
 
     def __bool__(self) -> bool:
         """Makes `if task.cancelled:` mean what it says."""

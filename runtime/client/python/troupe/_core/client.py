@@ -4,9 +4,9 @@ import functools
 import uuid
 from collections.abc import Sequence
 
-from .._errors import NoNode
+from .._errors import NoNode, TlsError
 from .._fork import PerProcess
-from .._lifecycle import Limits
+from .._lifecycle import INTERRUPTIONS, Limits
 from .._login import Login
 from .._tls import File, new_context
 from .._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
@@ -17,10 +17,12 @@ from .port import Port
 from .queues import Queue, Unclaimed
 from .registrations import Registrations
 from .run_monitor import RunMonitor
+from .runner import Runner
 from .services import Service
 from .session import Sessions
 from .terms import Terms
 from .transport import JSON_CONTENT, Request, Response, Transport
+from .wrong_address import WRONG_ADDRESS
 
 
 def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | None,
@@ -50,6 +52,18 @@ class Client:
         self._unclaimed: list[Unclaimed] = []
         self._components = Components(transport)
         self._run_monitor = PerProcess(functools.partial(RunMonitor, self._sessions))
+
+    async def _open(self, waits: bool) -> None:
+        """Opens the first session. Even if it `waits`, a wrong port or certificate is an error."""
+        runner = Runner(self._sessions, "the client", drains=False)
+        while True:
+            try:
+                await self._sessions.shared()
+                return runner.succeeded()
+            except INTERRUPTIONS as error:
+                if not waits or isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
+                    raise
+                await runner.pause(runner.interrupted(error))
 
     async def get(self, path: str) -> Znode:
         """Reads a znode's data."""

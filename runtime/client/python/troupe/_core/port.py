@@ -82,8 +82,14 @@ class Connection(Protocol):
 class Event(Protocol):
     """A `threading.Event` or an `asyncio.Event`. It is true once set. `Port.wait` waits for it."""
 
+    #: Whether a wait or a test has ever found the event set.
+    was_seen: bool
+
     def set(self) -> None:
         """Wakes all waiters."""
+
+    def clear(self) -> None:
+        """Undoes `set`."""
 
     def is_set(self) -> bool:
         """Whether `set` was called."""

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import math
 import threading
 import time
 import urllib.parse
@@ -53,6 +54,8 @@ class Session:
         self._last_write_key = 0
         self._lock_blocks: set[object] = set()  # Those that hold a lock, or wait for one.
         self._deadline = now() + self.timeout  # The server expires it no earlier.
+        self._wakes_at = math.inf  # When `_start_spares` next runs, unless the process is blocked.
+        self._blocked_s = 0.0  # Positive if a blocked process has missed the keepalives.
 
     @classmethod
     async def _open(cls, transport: Transport, timeout: float) -> "Session":
@@ -173,10 +176,16 @@ class Session:
                                  "must take its own locks and memberships")
         if self._rejection is not None:
             raise AuthFailed(str(self._rejection), self._rejection.problem)
+        if self._blocked_s:
+            raise SessionExpired(f"session {self.id} has expired, because this process was blocked "
+                                 f"for at least {self._blocked_s:.0f} s and sent no keepalive")
         raise SessionExpired(f"session {self.id} was closed, has expired, or reached no member "
                              f"for {self.timeout:g} s")
 
     def _end(self) -> None:
+        delay = now() - self._wakes_at
+        if not self._ended.is_set() and not self.remaining and delay >= self.timeout / 4:
+            self._blocked_s = delay
         self._transport.connections.cancel(self._ended)
 
     async def _keep_alive_once(self) -> None:
@@ -187,7 +196,11 @@ class Session:
     async def _start_spares(self) -> None:
         """Overlaps a late keepalive with others, as a balancer may pick a silent member again."""
         number, interval = 0, self.timeout / 2 / SPARE_KEEPALIVES
-        while not await self.wait_lost(max(self.remaining - self.timeout / 2, interval)):
+        while True:
+            pause = max(self.remaining - self.timeout / 2, interval)
+            self._wakes_at = now() + pause
+            if await self.wait_lost(pause):
+                return
             if self.remaining <= self.timeout / 2:
                 number += 1
                 self._port.spawn(self._send_spare(number), "troupe-session")

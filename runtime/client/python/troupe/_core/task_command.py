@@ -12,6 +12,19 @@ _ADVICE = {UNUSED_NOTE: "remove the command, or change the labels",
            RETURNED_NOTE: "set the worker's `jobs`, or upgrade the servers"}
 
 
+async def definition_of(call: Callable[..., Awaitable[Json]], job: str, run: str,
+                        task: str) -> Json:
+    """Returns the task's entry in the run's revision of the job, or {} if it cannot be read."""
+    try:
+        summary = (await call("describe_run", job=job, run=run)).get("summary") or {}
+        found = await call("describe_job", job=job, revision=summary.get("revision", 0))
+    except Error as error:
+        log.warning("cannot read the definition of task %s.%s.%s: %s", job, run, task, error)
+        return {}
+    return next((defined for defined in (found.get("definition") or {}).get("tasks", ())
+                 if defined["name"] == task.partition("~")[0]), {})
+
+
 class CommandCheck:
     """A leader before 0.6.0 assigns any task to the worker, so the worker checks each one."""
 
@@ -27,19 +40,10 @@ class CommandCheck:
         if kind := details.get("worker_kind"):
             is_sent_here = kind == "any"
         else:
-            is_sent_here = self._has_labels and await self._requires_labels(job, run, task)
+            is_sent_here = self._has_labels and bool(
+                (await definition_of(self._call, job, run, task)).get("labels"))
         note = UNUSED_NOTE if is_sent_here else RETURNED_NOTE
         if self._last_warning != (job, note):
             self._last_warning = (job, note)
             log.warning("task %s.%s.%s: %s; %s", job, run, task, note, _ADVICE[note])
         return note
-
-    async def _requires_labels(self, job: str, run: str, task: str) -> bool:
-        try:
-            summary = (await self._call("describe_run", job=job, run=run)).get("summary") or {}
-            found = await self._call("describe_job", job=job, revision=summary.get("revision", 0))
-        except Error as error:
-            log.warning("cannot read the labels of task %s.%s.%s: %s", job, run, task, error)
-            return False
-        return any(defined["name"] == task.partition("~")[0] and defined.get("labels")
-                   for defined in found["definition"]["tasks"])

@@ -6,7 +6,6 @@ import math
 import os
 import threading
 import time
-import traceback
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -15,68 +14,24 @@ from .._errors import Error, NodeExists, Stopped
 from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent
 from .._log import log
-from .._secrets import MASKED_NOTE, Mask, MissingSecret, read_secret
+from .._secrets import Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog, capturing
-from .._values import Json, bytes_in, to_bytes
+from .._values import Json, to_bytes
 from .components import Component
 from .idling import idling
 from .own_job import executing
-from .port import Mutex
 from .runner import Runner
 from .session import Session, Sessions
-from .task_command import RETURNED_NOTE
+from .task import Task as Task
+from .task_command import RETURNED_NOTE, definition_of
+from .task_outcome import MAX_RESULT_BYTES, Outcomes
 from .task_turns import TaskTurns
 from .worker_load import Load, check_load
 from .worker_registration import SESSION_CHECK_S, Registration
+from .worker_slots import NO_SLOT_NOTE, Offer, Progress, Slots, Stage
 
 POLL_MS = 1000  # A leader before 0.6.0 reports a cancellation only after this wait.
-MAX_ERROR_BYTES = 1000
 STOP_WAIT_S = 5
-
-
-class Task:
-    """One attempt of a task. A task can run more than once, so its effects must be idempotent.
-
-    It has the names `job`, `run` and `name`, the number `attempt`, the fencing token `fence`, and
-    the inputs `payload` and `item`. The function may fill the list `items` for `for_each` tasks,
-    and write text or bytes to `log`. The event `cancelled` is set, and true, after a cancellation,
-    a timeout or a reassignment, and when the worker has had no session for the job's
-    `worker_grace`.
-
-    `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
-    the job's zone, and empty if the server is older than release 0.4.0.
-    """
-
-    def __init__(self, registration: Registration, assignment: Json) -> None:
-        self.job: str = assignment["job"]
-        self.run: str = assignment["run"]
-        self.name: str = assignment["task"]
-        self.attempt: int = assignment["attempt"]
-        self.fence = int(assignment["fence"])
-        self.payload = bytes_in(assignment, "payload")
-        self.item = bytes_in(assignment, "item")  #: The input of one task of a fan-out.
-        self.items: list[Any] = []
-        self.env: dict[str, str] = {variable["name"]: variable["value"]
-                                    for variable in assignment.get("env", ())}
-        self.secrets: dict[str, str] = {}
-        self.fire_time: str = assignment.get("fire_time", "")
-        self.date: str = assignment.get("date", "")
-        self.cancelled = registration.port.event()
-        #: Receives what the function prints. Other threads can write to it directly.
-        self.log = TaskLog()
-        self._registration = registration
-
-    async def parameters(self) -> bytes:
-        """Reads the parameters of the run."""
-        return bytes_in(await self._describe(self.name), "parameters")
-
-    async def result_of(self, task: str) -> bytes:
-        """Reads the result of an upstream task."""
-        return bytes_in(await self._describe(task), "result")
-
-    async def _describe(self, task: str) -> Json:
-        return await self._registration.call("describe_task", job=self.job, run=self.run, task=task)
-
 
 TaskFunction = Callable[[Task], Any]
 
@@ -92,7 +47,7 @@ class _Attempt:
     """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
 
     def __init__(self, registration: Registration, assignment: Json, function: TaskFunction,
-                 slots: Mutex, turns: TaskTurns, details: Json | None,
+                 slots: Slots, turns: TaskTurns, details: Json | None,
                  on_next: Callable[[list[Json]], None]) -> None:
         self.task = Task(registration, assignment)
         #: The function runs, or its outcome is unreported. A drain then waits through an outage.
@@ -103,7 +58,10 @@ class _Attempt:
         self._turns = turns
         self._details = details
         self._on_next = on_next
-        self._has_slot = False
+        self.progress = Progress(assignment["name"])
+        self._mutex = PerProcess(threading.Lock)  # For the end of the stage WAITING.
+        self._lacks_slot = False
+        self._reported_in: Session | None = None  # The session of the last report `running`.
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
         self._masking = ""  # It stays empty below feature level 5.
@@ -111,45 +69,77 @@ class _Attempt:
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
         self._port = registration.port
         self._returned = self._port.event()
+        # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
+        self._cancelled = self._port.event()
         self._is_grace_over = False  # Another worker may have the task by now.
         self._name = f"troupe-task-{assignment['name']}"
         self.ended = self._port.event()
         if assignment["cancelled"]:
-            self.task.cancelled.set()
+            self.abort()
         self._port.spawn(self._run(), self._name)
+
+    @property
+    def needs_slot(self) -> bool:
+        if self.progress.stage is Stage.WAITING:
+            return not self._cancelled.is_set()
+        return self.progress.stage is not Stage.OVER
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the loss of a session has delayed the report of the function's outcome."""
+        return (self.has_work and self.progress.stage is Stage.OVER
+                and self._reported_in is not None and self._reported_in.lost)
+
+    def abort(self) -> None:
+        self.progress.cancelled_at = min(self.progress.cancelled_at, time.monotonic())
+        self._cancelled.set()
+        self.task.cancelled.set()
 
     def cancel(self) -> None:
         """The scheduler waits for the report, so that must not wait for a slot."""
-        if not self.task.cancelled.is_set():
-            self.task.cancelled.set()
-            if not self._has_slot:
+        if not self._cancelled.is_set():
+            self.abort()
+            if self.progress.stage is Stage.WAITING:
                 self._port.spawn(self._run(), self._name)
 
-    async def _run(self) -> None:
-        async def run_in_slot() -> Json | None:
-            self._has_slot = True
-            if self.task.cancelled.is_set():
+    def give_back(self) -> None:
+        """Returns the task to the scheduler, unless it has got a slot meanwhile."""
+        with self._mutex():
+            if self.progress.stage is Stage.WAITING:
+                self._lacks_slot = True
+                self.cancel()
+
+    async def _run_in_slot(self) -> Json | None:
+        with self._mutex():
+            self.progress.stage = Stage.STARTING
+        try:
+            if self._cancelled.is_set():
                 return None
             grace_s = await self._read_details()
             if self._command_note == RETURNED_NOTE:
                 return None
-            await self._turns.acquire(self._identity["name"], self.task.cancelled)
-            try:
-                if not self.task.cancelled.is_set():
-                    self._obey(await self._report(state="running"))
-                return None if self.task.cancelled.is_set() else await self._execute(grace_s)
-            finally:
-                self._turns.release(self._identity["name"], self.task.cancelled)
+            await self._turns.acquire(self._identity["name"], self._cancelled)
+            self._reported_in = self._registration.session
+            if not self._cancelled.is_set():
+                self._obey(await self._report(state="running"))
+            return None if self._cancelled.is_set() else await self._execute(grace_s)
+        finally:
+            self._turns.release(self._identity["name"], self._cancelled)
+            self.progress.stage = Stage.OVER
 
+    async def _run(self) -> None:
         try:
             # A cancelled function keeps its slot until it returns.
-            outcome = None if self.task.cancelled.is_set() else await self._slots.run(run_in_slot)
+            outcome = (None if self._cancelled.is_set()
+                       else await self._slots.semaphore.run(self._run_in_slot))
             if outcome is not None:
                 await self._report_outcome(outcome)
             elif self._is_grace_over:
                 await self._report_restart()
-            else:
-                await self._report(state="cancelled")
+            elif not self.ended.is_set():
+                if self._lacks_slot:
+                    await self._read_details()  # They tell whether the server takes a note.
+                await self._report(NO_SLOT_NOTE if self._lacks_slot else "", state="cancelled")
         except Error as error:
             log.warning("cannot report task %s: %s", self._identity["name"], error)
         finally:
@@ -181,55 +171,54 @@ class _Attempt:
                     "output": str(error).encode(errors="replace")}
         mask = Mask(self.task.secrets.values())
         self.task.log = TaskLog(mask)
-        self._port.spawn(self._supervise(self._registration.session, grace_s), self._name)
+        outcomes = Outcomes(self._identity["name"], self.task.log, mask, self._masking)
+        self._port.spawn(self._supervise(grace_s), self._name)
         sender = LogSender(self._port, self.task.log, self._send_output)
         try:
             with capturing(self.task.log), executing(self.task.job):
                 try:
+                    self.progress.stage = Stage.RUNNING
                     result: Any = await self._port.complete(self._function(self.task),
                                                             self.task.cancelled)
                 finally:  # Sending the rest of the log can take as long as an outage.
-                    self.has_work = not self.task.cancelled.is_set()
-            outcome = self._success(b"" if result is None else _encode(result), mask)
+                    self.has_work = not self._may_have_returned_early()
+                    self.progress.stage = Stage.OVER
+            outcome = await self._outcome_of(result, outcomes) if self.has_work else None
         except BaseException as error:  # Even SystemExit ends only this attempt.
             # The task has not failed if a forked child or the event loop ends.
             if self._registration.origin.is_inherited or self._port.is_cancellation(error):
                 raise
-            outcome = self._failure(error, mask)
+            outcome = outcomes.failure(error)
         finally:
             if not self._registration.origin.is_inherited:
                 await sender.finish()
             self._returned.set()
         return outcome if self.has_work else None
 
-    def _success(self, result: bytes, mask: Mask) -> Json:
-        items = [_encode(item) for item in self.task.items]
-        if damage := mask.damage_to(result, items, self._masking):
-            log.error("task %s failed: %s", self._identity["name"], damage)
-            self.task.log.write(f"\n[troupe: {damage}]\n")
-            return {"state": "failed", "error_class": "secret_in_output", "retry": False,
-                    "output": damage}
-        outcome: Json = {"state": "succeeded", "output": mask.apply(result), "items": items}
-        if outcome["output"] != result:
-            self.task.log.write(f"\n[troupe: {MASKED_NOTE}]\n")
-            outcome["note"] = MASKED_NOTE
-        return outcome
+    def _may_have_returned_early(self) -> bool:
+        """The end of the grace matters only if the function has seen it."""
+        return (self._cancelled.is_set() or self.task.cancelled.was_seen
+                or self.task.cancelled.is_set() and not self._is_grace_over)
 
-    def _failure(self, error: BaseException, mask: Mask) -> Json:
-        if self._secret_names:  # A logging handler would print the exception unmasked.
-            log.error("task %s failed\n%s", self._identity["name"],
-                      mask.apply_to_text("".join(traceback.format_exception(error))).rstrip())
-        else:
-            log.error("task %s failed", self._identity["name"], exc_info=error)
-        message = "".join(traceback.format_exception_only(type(error), error))
-        return {"state": "failed", "error_class": mask.apply_to_text(type(error).__name__),
-                "output": mask.apply_to_text(message).strip().encode()[:MAX_ERROR_BYTES]}
+    async def _outcome_of(self, result: object, outcomes: Outcomes) -> Json:
+        try:
+            output = b"" if result is None else _encode(result)
+            items = [_encode(item) for item in self.task.items]
+        except Exception as error:
+            return outcomes.not_encodable(error)
+        outcome = outcomes.success(output, items)
+        if (size := len(outcome["output"])) <= MAX_RESULT_BYTES:
+            return outcome
+        definition = await definition_of(self._registration.call, self.task.job, self.task.run,
+                                         self.task.name)
+        is_discarded = definition.get("result") == "none"
+        return outcome | {"output": b""} if is_discarded else outcomes.oversized(size)
 
     async def _send_output(self, offset: int, data: bytes) -> None:
         await self._registration.call("append_logs",
                                       chunks=[{**self._identity, "offset": offset, "data": data}])
 
-    async def _supervise(self, reported_in: Session | None, grace_s: float) -> None:
+    async def _supervise(self, grace_s: float) -> None:
         """Sends heartbeats. The first one in a new session reclaims the task."""
         due, grace_end = time.monotonic() + self._heartbeat_s, math.inf
         while not await self._port.wait(self._returned,
@@ -240,12 +229,14 @@ class _Attempt:
                 if now >= grace_end:
                     self._is_grace_over = True
                     self.task.cancelled.set()
-                    return
-            elif session is not reported_in or now >= due:
+            elif self._is_grace_over and self.task.cancelled.was_seen:
+                return
+            elif session is not self._reported_in or now >= due:
                 try:
                     self._obey((await self._registration.call_in(session, "report", reports=[
                         {**self._identity, "state": "running"}]))["replies"][0])
-                    reported_in, due, grace_end = session, now + self._heartbeat_s, math.inf
+                    self._reported_in, due, grace_end = session, now + self._heartbeat_s, math.inf
+                    self._retract_cancellation()
                 except INTERRUPTIONS as error:
                     log.info("a heartbeat of task %s failed: %s", self._identity["name"], error)
                 except Error as error:
@@ -253,9 +244,17 @@ class _Attempt:
                                 error)
                     return
 
+    def _retract_cancellation(self) -> None:
+        """A reclaimed task goes on, if its function has not seen the end of the grace."""
+        if self._is_grace_over and not self._cancelled.is_set():
+            self.task.cancelled.clear()
+            self._is_grace_over = self.task.cancelled.was_seen
+            if self._is_grace_over or self._cancelled.is_set():
+                self.task.cancelled.set()
+
     def _obey(self, reply: str) -> None:
         if reply in ("cancel", "stale"):
-            self.task.cancelled.set()
+            self.abort()
 
     async def _report(self, note: str = "", **report: object) -> str:
         note = "; ".join(filter(None, (note, self._command_note)))
@@ -280,7 +279,7 @@ class _Attempt:
         """A lost task needs no report: the scheduler retries it, and counts no failure."""
         log.warning("task %s was cancelled, because the worker had no session for its worker_grace",
                     self._identity["name"])
-        if (await self.task._describe(self.task.name))["state"] != "lost":
+        if (await self.task._describe(self.task.name))["state"] in ("running", "cancelling"):
             await self._report(state="failed", error_class="worker-restarted",
                                output="the worker lost its session during this attempt")
 
@@ -299,7 +298,7 @@ class _Attempts:
     the scheduler refuses the second start.
     """
 
-    def __init__(self, registration: Registration, function: TaskFunction, slots: Mutex,
+    def __init__(self, registration: Registration, function: TaskFunction, slots: Slots,
                  runner: Runner) -> None:
         self._registration = registration
         self._function = function
@@ -313,10 +312,12 @@ class _Attempts:
 
     async def poll(self, is_draining: bool) -> None:
         """Waits for a change of the assignments, and starts or cancels attempts to match."""
-        session = await self._registration.renew(is_draining)
+        session = await self._registration.renew(is_draining, self._offer)
+        self._give_back_surplus()
         known = self._snapshot().keys()
-        with idling(lambda: bool(known) or self._runner.is_stopping
-                    or self._registration.has_new_load):
+        is_busy = (bool(known) or self._slots.has_lingering
+                   or self._registration.offer != Offer(self._slots.count))
+        with idling(lambda: is_busy or self._runner.is_stopping or self._registration.has_new_load):
             inbox = (await self._registration.call_in(
                 session, "poll", known=[name for name, _, _ in known],
                 wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
@@ -330,6 +331,21 @@ class _Attempts:
                     self._start(assignment, None)
                 if assignment["cancelled"] and key in self._attempts:
                     self._attempts[key].cancel()
+
+    def _offer(self) -> Offer:
+        """Overdue outcomes come first, or the scheduler might assign their tasks again."""
+        offer = self._slots.offer()
+        with self._mutex():
+            attempts = [*self._attempts.values(), *self._withdrawn]
+        return Offer(0, offer.hung) if any(each.is_overdue for each in attempts) else offer
+
+    def _give_back_surplus(self) -> None:
+        """Returns the newest tasks for which the hung functions leave no slot."""
+        if hung := len(self._registration.offer.hung):
+            attempts = [attempt for attempt in self._snapshot().values() if attempt.needs_slot]
+            attempts.sort(key=lambda attempt: attempt.progress.stage is Stage.WAITING)
+            for attempt in attempts[self._slots.count - hung:]:
+                attempt.give_back()
 
     def _continue(self, ended: _Key, tasks: list[Json]) -> None:
         """During a drain, the next poll delivers the tasks, so that they bring no further ones."""
@@ -349,6 +365,7 @@ class _Attempts:
     def _withdraw(self, key: _Key) -> None:
         if (attempt := self._attempts.pop(key, None)) is not None:
             attempt.cancel()
+            self._slots.note_withdrawal(attempt.progress)
             self._withdrawn = [other for other in (*self._withdrawn, attempt)
                                if not other.ended.is_set()]
 
@@ -378,7 +395,8 @@ class _Attempts:
             await self._registration.close()
         finally:
             for attempt in self._snapshot().values():
-                attempt.task.cancelled.set()
+                attempt.abort()
+                self._slots.note_withdrawal(attempt.progress)
 
 
 class Worker:
@@ -405,7 +423,7 @@ class Worker:
                           for name, amount in (resources or {}).items()]}
         if jobs:  # A server of release 0.2.0 does not know the field.
             self._settings["jobs"] = [jobs] if isinstance(jobs, str) else list(jobs)
-        self._slots = sessions.port.mutex(slots)
+        self._slots = Slots(sessions.port, slots)
         self._stopping = False  # No Event: a signal handler must not take a mutex.
 
     def __call__(self, task: Task) -> Any:

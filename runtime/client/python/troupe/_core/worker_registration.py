@@ -4,6 +4,7 @@ import os
 import re
 import socket
 import uuid
+from collections.abc import Callable
 from pathlib import Path
 
 from .._errors import Closed, Error, NoAuth
@@ -15,6 +16,7 @@ from .components import Component, name_of
 from .session import RenewedSession, Session, Sessions
 from .task_command import CommandCheck
 from .worker_load import Load, LoadMeter
+from .worker_slots import Offer
 
 SESSION_CHECK_S = 0.25
 
@@ -41,14 +43,18 @@ class Registration:
         self._closed = self.port.event()
         self.load = LoadMeter(self.port, load, self._closed)
         self._sent_load: int | None = None  # None if the last registration has failed.
+        self.offer = Offer(0)  #: Of the last registration, even if that has failed.
+        self._blocked_session: Session | None = None  # The last one that the log has named.
 
     @property
     def has_new_load(self) -> bool:
         return self.load.value != self._sent_load
 
-    async def renew(self, is_draining: bool) -> Session:
-        """Registers if the session, the load or `is_draining` has changed. It has one caller."""
+    async def renew(self, is_draining: bool, offer: Callable[[], Offer]) -> Session:
+        """Registers if the session or the record has changed. It has one caller."""
+        self._warn_if_blocked()
         session = await self._own()
+        sent, self.offer = self.offer, offer()
         if (session, is_draining) != (self.session, self._is_draining):
             # A server checks settings more strictly than a record. They lack the features, so the
             # worker takes no task yet.
@@ -56,7 +62,7 @@ class Registration:
                 await self.call_in(session, "register", **self._settings, draining=True)
             await self._register(session, is_draining)
             self.session, self._is_draining = session, is_draining
-        elif self.has_new_load:
+        elif self.has_new_load or self.offer != sent:
             is_retry = self._sent_load is None
             try:
                 await self._register(session, is_draining)
@@ -64,8 +70,18 @@ class Registration:
                 raise
             except Error as error:  # For example, a quota is full.
                 if not is_retry:
-                    log.warning("the worker goes on, but cannot update its load: %s", error)
+                    log.warning("the worker goes on, but cannot update its load or slots: %s",
+                                error)
         return session
+
+    def _warn_if_blocked(self) -> None:
+        session = self.session
+        if session and session is not self._blocked_session and session.lost and session._blocked_s:
+            self._blocked_session = session
+            log.warning("the worker %s has lost its session, because this process was blocked for "
+                        "at least %.0f s, so its tasks may run again; move work that holds the "
+                        "interpreter lock or blocks the event loop to a subprocess, or raise "
+                        "session_timeout", self._name, session._blocked_s)
 
     async def _register(self, session: Session, is_draining: bool) -> None:
         load, self._sent_load = self.load.value, None
@@ -78,7 +94,8 @@ class Registration:
         The features therefore take effect as soon as the servers are upgraded.
         """
         secrets = "" if self.secrets_dir is None else ",secrets,masking"
-        fields: Json = {**self._settings, "load": load, "draining": "yes" if is_draining else "no",
+        fields: Json = {**self._settings, **self.offer.fields(), "load": load,
+                        "draining": "yes" if is_draining else "no",
                         "features": f"env{secrets},no-commands,next-task"}
         for resource in fields.pop("resources"):
             fields[f"resource-{resource['name']}"] = resource["amount"]

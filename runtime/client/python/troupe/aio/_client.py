@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Mapping, Sequence
 from typing import Any, Generic, Literal, TypeVar
@@ -49,13 +50,13 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
             tls_certificate: File | None = None, tls_key: File | None = None,
             tls_password: str | None = None, token_file: File | None = None,
-            max_outage: float | None = None) -> "Opening[Client]":
+            max_outage: float | None = None, wait_for_server: bool = False) -> "Opening[Client]":
     """Opens a session with an ensemble. The arguments are those of `troupe.connect`."""
     port = AsyncioPort()
     transport, limits = client.configure(
         port, servers, auth, token, token_file, (tls_ca, tls_certificate, tls_key, tls_password),
         timeout, session_timeout, max_outage)
-    return Opening(Client(port, transport, limits)._start)
+    return Opening(functools.partial(Client(port, transport, limits)._start, wait_for_server))
 
 
 class Recipe:
@@ -82,9 +83,9 @@ class Client(client.Client):
         self._closing: asyncio.Task[None] | None = None
         self._origin = Origin()
 
-    async def _start(self) -> "Client":
+    async def _start(self, waits: bool) -> "Client":
         try:
-            await self._sessions.shared()
+            await self._open(waits)
         except BaseException:
             self._transport.connections.close()
             raise

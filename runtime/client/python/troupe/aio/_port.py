@@ -7,7 +7,7 @@ import socket
 import ssl
 import time
 from collections.abc import Awaitable, Callable
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 from .._core.port import Address, Event, Member, Result, Work, hosts_of
 from .._errors import Error
@@ -27,7 +27,18 @@ def _current_task() -> asyncio.Task[Any]:
 class _Event(asyncio.Event):
     def __init__(self) -> None:
         super().__init__()
+        self.was_seen = False
         reset_in_children(self)
+
+    def is_set(self) -> bool:
+        if is_set := super().is_set():
+            self.was_seen = True
+        return is_set
+
+    async def wait(self) -> Literal[True]:
+        await super().wait()
+        self.was_seen = True
+        return True
 
     def __bool__(self) -> bool:
         """Makes `if task.cancelled:` mean what it says."""

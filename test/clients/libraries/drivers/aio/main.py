@@ -42,10 +42,10 @@ class Command:
         except asyncio.CancelledError:
             self.emit("done")
 
-    async def connect(self, servers, session_timeout_ms, timeout_ms, token, ca):
+    async def connect(self, servers, session_timeout_ms, timeout_ms, token, ca, **options):
         Command.client = await troupe.aio.connect(
             servers, session_timeout=session_timeout_ms / 1000, timeout=timeout_ms / 1000,
-            token=token or None, tls_ca=ca or None)
+            token=token or None, tls_ca=ca or None, **options)
 
     async def create(self, path, data, ephemeral, sequential):
         return await self.client.create(path, data, ephemeral=ephemeral, sequential=sequential)
@@ -103,8 +103,8 @@ class Command:
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}
 
-    async def finish(self, target, data, fail, message=""):
-        commands[target].outcomes[message].put_nowait((data, fail))
+    async def finish(self, target, data, fail, message="", repeat=1):
+        commands[target].outcomes[message].put_nowait((data * repeat, fail))
 
     async def log(self, target, data):
         commands[target].attempt.log.write(data)
@@ -169,7 +169,7 @@ class Command:
         await self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                                stop=self.stopping, **delay, **options)
 
-    async def work(self, label, secrets_dir, load_file="", concurrency=1):
+    async def work(self, label, secrets_dir, load_file="", concurrency=1, effects=""):
         async def load():
             return float(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
 
@@ -181,23 +181,30 @@ class Command:
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.Future()
                 return await self._handle("ignoring", data="old")
-            result = await self._handle("task", data=task.payload.decode(),
+            data = (task.payload or await task.parameters()).decode()
+            is_deaf = data.startswith("deaf") and task.attempt == 1
+            result = await self._handle("task", is_deaf, data=data,
                                         attempt=task.attempt, env=task.env, secrets=task.secrets,
                                         fire_time=task.fire_time, date=task.date)
+            if effects:
+                with open(effects, "a") as file:
+                    file.write(f"{data}\n")
             if task.name == "list":
                 task.items = [result]
             return result
         self.on_stop = worker.stop
         await worker.run()
 
-    async def _handle(self, event, **fields):
+    async def _handle(self, event, is_deaf=False, **fields):
         outcomes = self.outcomes[""] = self.outcomes[fields["data"]] = asyncio.Queue()
         self.emit(event, **fields)
         try:
             data, fail = await outcomes.get()
         except asyncio.CancelledError:
-            self.emit("cancelled")
-            raise
+            self.emit("ignoring" if is_deaf else "cancelled")
+            if not is_deaf:
+                raise
+            data, fail = await outcomes.get()
         if fail:
             raise RuntimeError(data)
         return data

@@ -40,6 +40,10 @@ type command struct {
 	VisibilityMs                time.Duration  `json:"visibility_ms"`
 	RetryDelayMs                *time.Duration `json:"retry_delay_ms"`
 
+	Effects       string
+	Repeat        *int
+	WaitForServer bool `json:"wait_for_server"`
+
 	Group            string
 	Latest, Takeover bool
 	SkipMissed       bool `json:"skip_missed"`
@@ -173,21 +177,7 @@ func (c *command) run(ctx context.Context) (any, error) {
 	case "work":
 		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label},
 			SecretsDir: c.SecretsDir, NamePrefix: "team", Resources: map[string]int64{"vans": 3},
-			LoadFunc: c.readLoad, Slots: int(c.Concurrency)},
-			func(ctx context.Context, task *troupe.Task) ([]byte, error) {
-				c.task.Store(task)
-				if task.Task == "stubborn" && task.Attempt == 1 {
-					<-ctx.Done()
-					return c.handle(context.Background(), "ignoring", fields{"data": "old"})
-				}
-				result, err := c.handle(ctx, "task", fields{"data": string(task.Payload),
-					"attempt": task.Attempt, "env": task.Env, "secrets": task.Secrets,
-					"fire_time": task.FireTime, "date": task.Date})
-				if task.Task == "list" {
-					task.Items = [][]byte{result}
-				}
-				return result, err
-			})
+			LoadFunc: c.readLoad, Slots: int(c.Concurrency)}, c.handleTask)
 	case "append":
 		return client.Topic(c.Topic).Publish(ctx, data)
 	case "subscribe":
@@ -214,6 +204,40 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return nil, registration.Deregister()
 	}
 	return nil, fmt.Errorf("unknown op %q", c.Op)
+}
+
+func (c *command) handleTask(ctx context.Context, task *troupe.Task) ([]byte, error) {
+	c.task.Store(task)
+	if task.Task == "stubborn" && task.Attempt == 1 {
+		<-ctx.Done()
+		return c.handle(context.Background(), "ignoring", fields{"data": "old"})
+	}
+	data := string(task.Payload)
+	if data == "" {
+		details, err := task.Describe(ctx, task.Task)
+		if err != nil {
+			return nil, err
+		}
+		data = string(details.Parameters)
+	}
+	if strings.HasPrefix(data, "deaf") && task.Attempt == 1 {
+		ctx = context.Background()
+	}
+	result, err := c.handle(ctx, "task", fields{"data": data, "attempt": task.Attempt, "env": task.Env,
+		"secrets": task.Secrets, "fire_time": task.FireTime, "date": task.Date})
+	if task.Task == "list" {
+		task.Items = [][]byte{result}
+	}
+	if err != nil || c.Effects == "" {
+		return result, err
+	}
+	file, err := os.OpenFile(c.Effects, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	_, err = fmt.Fprintln(file, data)
+	return result, err
 }
 
 func (c *command) subscribe(ctx context.Context, topic *troupe.Topic) error {
@@ -282,7 +306,7 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 }
 
 func (c *command) connect(ctx context.Context) error {
-	options := troupe.Options{Servers: strings.Join(c.Servers, ","), Token: c.Token,
+	options := troupe.Options{Servers: strings.Join(c.Servers, ","), Token: c.Token, WaitForServer: c.WaitForServer,
 		SessionTimeout: c.SessionTimeoutMs * time.Millisecond, Timeout: c.TimeoutMs * time.Millisecond}
 	if c.CA != "" {
 		pem, err := os.ReadFile(c.CA)
@@ -387,6 +411,9 @@ func (c *command) handle(ctx context.Context, event string, line fields) ([]byte
 	case finish := <-finishes:
 		if finish.Fail {
 			return nil, errors.New(finish.Data)
+		}
+		if finish.Repeat != nil {
+			return []byte(strings.Repeat(finish.Data, *finish.Repeat)), nil
 		}
 		return []byte(finish.Data), nil
 	case <-ctx.Done():

@@ -3,9 +3,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -43,6 +48,8 @@ public final class Driver {
   private final CompletableFuture<Void> stopping = new CompletableFuture<>();
   /** By the data of each handler, and by "" for the newest one. */
   private final Map<String, BlockingQueue<Driver>> finishes = new ConcurrentHashMap<>();
+  /** By the data of each deaf handler, which is blocked on its socket. */
+  private final Map<String, ServerSocket> sockets = new ConcurrentHashMap<>();
   private volatile Lock held;
   private volatile Mirror copy;
   private volatile Balancer balancer;
@@ -136,7 +143,7 @@ public final class Driver {
           .messages(List.of(new Topics.NewMessage().data(data()))));
       case "write" -> client.transaction(target().held.guard(), new Server.Operation()
           .op(Server.OperationOp.CREATE).path(text("path")).data(data()).sequential(true));
-      case "finish" -> target().finishes.get(command.path("message").asText()).add(this);
+      case "finish" -> target().finish(this);
       case "log" -> target().task.log().print(text("data"));
       case "stop" -> target().stopping.complete(null);
       case "watch" -> watch();
@@ -168,6 +175,7 @@ public final class Driver {
   private void connect() {
     var options = new Options().sessionTimeout(duration("session_timeout_ms"))
         .timeout(duration("timeout_ms"));
+    if (command.path("wait_for_server").asBoolean()) options.waitForServer();
     if (!text("token").isEmpty()) options.token(text("token"));
     if (!text("ca").isEmpty()) options.tlsCa(Path.of(text("ca")));
     var servers = new ArrayList<String>();
@@ -291,9 +299,19 @@ public final class Driver {
           return handle("ignoring", "data", "old");
         }
       }
-      byte[] result = handle("task", "data", started.text(), "attempt", assignment.attempt(),
+      String data =
+          started.text().isEmpty() ? new String(started.parameters(), UTF_8) : started.text();
+      if (data.startsWith("deaf") && assignment.attempt() == 1) {
+        sockets.put(data, new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
+      }
+      byte[] result = handle("task", "data", data, "attempt", assignment.attempt(),
           "env", started.env(), "secrets", started.secrets(), "fire_time", assignment.fireTime(),
           "date", assignment.date());
+      if (result != null && command.has("effects")) {
+        try (var file = new FileOutputStream(text("effects"), true)) {
+          file.write((data + "\n").getBytes(UTF_8));
+        }
+      }
       if (result != null && assignment.task().equals("list")) started.setItems(List.of(result));
       return result;
     }).labels(text("label")).namePrefix("team").resources(Map.of("vans", 3));
@@ -315,14 +333,37 @@ public final class Driver {
     var own = new LinkedBlockingQueue<Driver>();
     finishes.put("", own);
     finishes.put((String) namesAndValues[1], own);
+    ServerSocket socket = sockets.get(namesAndValues[1]);
     emit(event, namesAndValues);
     try {
-      Driver finish = own.take();
+      Driver finish = socket == null ? own.take() : takeAfterClose(socket, own);
       if (finish.flag("fail")) throw new IOException(finish.text("data"));
-      return finish.data();
+      return finish.text("data").repeat(finish.command.path("repeat").asInt(1)).getBytes(UTF_8);
     } catch (InterruptedException cancellation) {
       emit("cancelled");
       return null;
+    }
+  }
+
+  /** Unlike the JDK's other waits, a socket neither reads nor clears the interrupt status. */
+  private static Driver takeAfterClose(ServerSocket socket, BlockingQueue<Driver> own)
+      throws IOException {
+    try (var unexpected = socket.accept()) {
+      throw new IOException("a client has connected: " + unexpected);
+    } catch (SocketException closed) {
+      return own.remove();
+    }
+  }
+
+  private void finish(Driver finish) {
+    var own = finishes.get(finish.command.path("message").asText());
+    own.add(finish);
+    for (String data : sockets.keySet()) {
+      try {
+        if (finishes.get(data) == own) sockets.remove(data).close();
+      } catch (IOException error) {
+        throw new UncheckedIOException(error);
+      }
     }
   }
 

@@ -41,10 +41,10 @@ class Command:
         except troupe.Error as error:
             self.emit("error", code=error.code, message=str(error))
 
-    def connect(self, servers, session_timeout_ms, timeout_ms, token, ca):
+    def connect(self, servers, session_timeout_ms, timeout_ms, token, ca, **options):
         Command.client = troupe.connect(servers, session_timeout=session_timeout_ms / 1000,
                                         timeout=timeout_ms / 1000, token=token or None,
-                                        tls_ca=ca or None)
+                                        tls_ca=ca or None, **options)
 
     def create(self, path, data, ephemeral, sequential):
         return self.client.create(path, data, ephemeral=ephemeral, sequential=sequential)
@@ -101,8 +101,8 @@ class Command:
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}
 
-    def finish(self, target, data, fail, message=""):
-        commands[target].outcomes[message].put((data, fail))
+    def finish(self, target, data, fail, message="", repeat=1):
+        commands[target].outcomes[message].put((data * repeat, fail))
 
     def log(self, target, data):
         commands[target].attempt.log.write(data)
@@ -163,7 +163,7 @@ class Command:
         self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                          stop=self.stopping, **delay, **options)
 
-    def work(self, label, secrets_dir, load_file="", concurrency=1):
+    def work(self, label, secrets_dir, load_file="", concurrency=1, effects=""):
         def load():
             return float(pathlib.Path(load_file).read_bytes())
 
@@ -174,9 +174,15 @@ class Command:
             if task.name == "stubborn" and task.attempt == 1:
                 task.cancelled.wait()
                 return self._handle(threading.Event(), "ignoring", data="old")
-            result = self._handle(task.cancelled, "task", data=task.payload.decode(),
+            data = (task.payload or task.parameters()).decode()
+            is_deaf = data.startswith("deaf") and task.attempt == 1
+            cancelled = threading.Event() if is_deaf else task.cancelled
+            result = self._handle(cancelled, "task", data=data,
                                   attempt=task.attempt, env=task.env, secrets=task.secrets,
                                   fire_time=task.fire_time, date=task.date)
+            if effects and result is not None:
+                with open(effects, "a") as file:
+                    file.write(f"{data}\n")
             if task.name == "list":
                 task.items = [result]
             return result

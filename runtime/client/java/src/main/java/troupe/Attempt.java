@@ -21,35 +21,94 @@ final class Attempt implements Runnable {
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(1);
   private static final Duration MAX_TURN_WAIT = Duration.ofSeconds(30);
   private static final String MASKED_NOTE = "masked a secret in the result";
+  // The scheduler's limits. It applies lower ones to the items of some tasks.
+  private static final int MAX_RESULT_BYTES = 64 << 10;
+  private static final int MAX_ITEMS = 2000;
+  private static final int MAX_ITEMS_BYTES = 3 << 20;
+
+  /** An attempt only moves to later stages. */
+  enum Stage {
+    /** It has no slot yet. */
+    WAITING,
+    /** It has a slot, and its handler has not begun. */
+    STARTING,
+    RUNNING,
+    /** Its handler has returned, or will not begin. */
+    OVER
+  }
 
   private final Worker worker;
   private final Tasks.Assignment assignment;
   private final Tasks.TaskDetails given; // Null unless a report has returned them.
   private final Task task;
-  private final Thread handlerThread;
+  private final HandlerThread handlerThread;
   private final Signal returned = new Signal();
   private final Signal logSent = new Signal();
   private final Signal ended = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
   private String masking = ""; // Likewise. It stays empty below feature level 5.
   private String commandNote = ""; // Likewise.
-  /** Null until the handler ends, and after a cancellation, which may have cut it short. */
+  /** Null until the handler ends, and after a cancellation that may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
   private boolean isGraceOver; // Another worker may have the task by now.
+  private volatile Session reportedIn; // The session of the last report `running`.
+  // The monitor guards changes of the following fields.
+  private volatile Stage stage = Stage.WAITING;
+  private volatile Deadline cancelledAt; // Null before a cancellation.
+  private volatile boolean isAborted; // The cancellation has another cause than the grace's end.
+  private volatile boolean lacksSlot;
 
   Attempt(Worker worker, Tasks.Assignment assignment, Tasks.TaskDetails given) {
     this.worker = worker;
     this.given = given;
     this.assignment = assignment;
     task = new Task(worker, assignment);
-    handlerThread = Transport.daemon("troupe-task-" + assignment.name(), this::runHandler);
+    handlerThread = new HandlerThread("troupe-task-" + assignment.name(), this::runHandler);
   }
 
   synchronized void cancel() {
+    isAborted = true;
+    interrupt();
+  }
+
+  private synchronized void interrupt() {
     if (task.isCancelled) return;
+    cancelledAt = Deadline.now();
     task.isCancelled = true;
-    handlerThread.interrupt();
+    if (stage == Stage.RUNNING) handlerThread.cancel();
+  }
+
+  /** Returns the task to the scheduler, unless it has got a slot meanwhile. */
+  synchronized void giveBack() {
+    if (stage != Stage.WAITING) return;
+    lacksSlot = true;
+    cancel();
+  }
+
+  private synchronized void advance(Stage next) {
+    stage = next;
+  }
+
+  String name() {
+    return assignment.name();
+  }
+
+  Stage stage() {
+    return stage;
+  }
+
+  Duration sinceCancellation() {
+    return cancelledAt == null ? Duration.ZERO : cancelledAt.elapsed();
+  }
+
+  boolean needsSlot() {
+    return stage == Stage.WAITING ? !task.isCancelled : stage != Stage.OVER;
+  }
+
+  /** Whether the loss of a session has delayed the report of the handler's outcome. */
+  boolean isOverdue() {
+    return stage == Stage.OVER && hasWork() && reportedIn.isLost();
   }
 
   /** The handler runs, or its outcome is unreported. */
@@ -75,9 +134,12 @@ final class Attempt implements Runnable {
       if (execute()) logSent.await(Deadline.FOREVER);
       if (outcome != null) {
         reportOutcome();
+      } else if (lacksSlot) {
+        readDetails(); // They tell whether the server takes a note.
+        send(withNote(report(ReportState.CANCELLED), Slots.NO_SLOT_NOTE));
       } else if (!isGraceOver) {
         send(report(ReportState.CANCELLED));
-      } else if (!task.describe(assignment.task()).state().equals("lost")) {
+      } else if (task.describe(assignment.task()).state().matches("running|cancelling")) {
         // A lost task needs no report: the scheduler retries it, and counts no failure.
         send(failure("worker-restarted", "the worker lost its session during this attempt"));
       }
@@ -91,11 +153,12 @@ final class Attempt implements Runnable {
   /** Returns whether the handler has run. */
   private boolean execute() {
     if (!takeSlot()) return false;
+    advance(Stage.STARTING);
     try {
       Duration grace = readDetails();
       if (commandNote.equals(CommandCheck.RETURNED_NOTE)) return false;
       awaitTurn();
-      Session reportedIn = worker.session;
+      reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
       if (task.isCancelled || !readSecrets()) return false;
       log = new TaskLog(task.secrets);
@@ -103,15 +166,17 @@ final class Attempt implements Runnable {
       synchronized (this) { // `cancel` must not interrupt the thread before its start.
         if (task.isCancelled) return false;
         hasStarted = true;
+        stage = Stage.RUNNING;
         handlerThread.start();
       }
       Transport.daemon("troupe-task-log", this::sendLog).start();
-      supervise(reportedIn, grace);
+      supervise(grace);
       returned.await(Deadline.FOREVER);
       return true;
     } finally {
+      advance(Stage.OVER);
       worker.turns.remove(assignment.name(), this);
-      worker.freeSlots.release();
+      worker.slots.free.release();
     }
   }
 
@@ -133,7 +198,7 @@ final class Attempt implements Runnable {
   private boolean takeSlot() {
     try {
       while (!task.isCancelled) {
-        if (worker.freeSlots.tryAcquire(Outage.PAUSE.toMillis(), MILLISECONDS)) return true;
+        if (worker.slots.free.tryAcquire(Outage.PAUSE.toMillis(), MILLISECONDS)) return true;
       }
     } catch (InterruptedException interruption) {
       Thread.currentThread().interrupt();
@@ -175,11 +240,13 @@ final class Attempt implements Runnable {
     OwnJob.NAME.set(assignment.job());
     try {
       byte[] result = worker.handler.run(task);
-      if (Thread.interrupted()) throw new InterruptedException("the handler was interrupted");
-      if (task.isCancelled) return;
+      if (mayHaveReturnedEarly()) return;
+      if (Thread.interrupted() && !task.isCancelled) {
+        throw new InterruptedException("the handler was interrupted");
+      }
       outcome = success(result == null ? new byte[0] : result);
     } catch (Throwable error) { // Even an Error ends only this attempt.
-      if (task.isCancelled) return;
+      if (mayHaveReturnedEarly()) return;
       outcome = failure(task.secrets.mask(error.getClass().getSimpleName()),
           QueueConsumer.shorten(task.secrets.mask(error.toString())));
       logFailure(error);
@@ -188,17 +255,53 @@ final class Attempt implements Runnable {
     }
   }
 
+  /** Ends the interruptions. The end of the grace matters only if the handler may have seen it. */
+  private synchronized boolean mayHaveReturnedEarly() {
+    stage = Stage.OVER;
+    return task.isCancelled
+        && (isAborted || task.hasSeenCancellation || handlerThread.mayHaveSeenCancellation());
+  }
+
+  /** An error after the handler's return is permanent, because a retry would repeat its effects. */
   private Tasks.Report success(byte[] result) {
-    List<byte[]> items = List.copyOf(task.items);
-    String damage = task.secrets.damageTo(result, items, masking);
-    if (damage != null) {
-      logRemark(damage);
-      return failure("secret_in_output", damage).retry(false);
+    try {
+      List<byte[]> items = task.items;
+      String damage = task.secrets.damageTo(result, items, masking);
+      if (damage != null) return permanentFailure("secret_in_output", damage);
+      var report = report(ReportState.SUCCEEDED).output(task.secrets.mask(result)).items(items);
+      if (Arrays.equals(report.output(), result)) return withinLimits(report);
+      logRemark(MASKED_NOTE);
+      return withinLimits(
+          withNote(report, MASKED_NOTE + (commandNote.isEmpty() ? "" : "; " + commandNote)));
+    } catch (OutOfMemoryError error) {
+      return permanentFailure("result-too-large", "the worker lacks the memory to encode a result "
+          + "of " + result.length + " bytes and its items");
     }
-    var report = report(ReportState.SUCCEEDED).output(task.secrets.mask(result)).items(items);
-    if (Arrays.equals(report.output(), result)) return report;
-    logRemark(MASKED_NOTE);
-    return withNote(report, MASKED_NOTE + (commandNote.isEmpty() ? "" : "; " + commandNote));
+  }
+
+  /** Drops a large result that the scheduler would discard, and refuses any other excess. */
+  private Tasks.Report withinLimits(Tasks.Report report) {
+    long size = report.items().stream().mapToLong(item -> item.length).sum();
+    if (report.items().size() > MAX_ITEMS || size > MAX_ITEMS_BYTES) {
+      return tooLarge("the items number " + report.items().size() + " and have " + size
+          + " bytes; at most " + MAX_ITEMS + " with " + MAX_ITEMS_BYTES + " bytes");
+    }
+    if (report.output().length <= MAX_RESULT_BYTES) return report;
+    var use = worker.commands.definitionOf(assignment).map(Tasks.Task::result);
+    if (use.orElse(null) == Tasks.TaskResult.NONE) return report.output(new byte[0]);
+    return tooLarge(
+        "the result has " + report.output().length + " bytes; at most " + MAX_RESULT_BYTES);
+  }
+
+  private Tasks.Report tooLarge(String excess) {
+    return permanentFailure("result-too-large",
+        excess + " are allowed, so store the data elsewhere and return its location");
+  }
+
+  private Tasks.Report permanentFailure(String errorClass, String message) {
+    Transport.LOG.log(WARNING, "task " + assignment.name() + " failed: " + message);
+    logRemark(message);
+    return failure(errorClass, message).retry(false);
   }
 
   /** A server below feature level 5 would refuse the field. */
@@ -253,7 +356,7 @@ final class Attempt implements Runnable {
   }
 
   /** Sends heartbeats. The first heartbeat in a new session reclaims the task. */
-  private void supervise(Session reportedIn, Duration grace) {
+  private void supervise(Duration grace) {
     Duration interval = assignment.heartbeatTimeoutMs() == 0 ? Deadline.FOREVER
         : Duration.ofMillis(assignment.heartbeatTimeoutMs()).dividedBy(3);
     var heartbeatDue = Deadline.after(interval);
@@ -265,7 +368,7 @@ final class Attempt implements Runnable {
           if (graceEnd == null) graceEnd = Deadline.after(grace);
           if (graceEnd.hasPassed() && !task.isCancelled) {
             isGraceOver = true;
-            cancel();
+            interrupt(); // No thread can undo this, so the task is not reclaimed.
             return;
           }
         } else if (session != reportedIn || heartbeatDue.hasPassed()) {

@@ -41,7 +41,9 @@ public final class Client implements Caller, AutoCloseable {
     sessions = new Sessions(transport, options.sessionTimeout);
     shared = sessions.new Renewed();
     runs = new RunMonitor(transport.closed);
-    shared.get();
+    new Outage("the client").retry(shared::get, error -> {
+      if (!options.waitsForServer || error.getMessage().contains(WrongAddress.PREFIX)) throw error;
+    });
   }
 
   /** Connects to the members' HTTP addresses, which are separated by commas. */

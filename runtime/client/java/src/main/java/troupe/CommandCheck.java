@@ -2,6 +2,7 @@ package troupe;
 
 import static java.lang.System.Logger.Level.WARNING;
 
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import troupe.api.Tasks;
 
@@ -38,18 +39,23 @@ final class CommandCheck {
   }
 
   private boolean requiresLabels(Tasks.Assignment task) {
+    return definitionOf(task).map(Tasks.Task::labels).filter(all -> !all.isEmpty()).isPresent();
+  }
+
+  /** Returns the task's entry in the run's revision of the job, if that can be read. */
+  Optional<Tasks.Task> definitionOf(Tasks.Assignment task) {
     try {
       var run = worker.call(tasks -> tasks.describeRun(
           new Tasks.DescribeRunParams().job(task.job()).run(task.run()))).summary();
-      if (run == null) return false;
+      if (run == null) return Optional.empty();
       var job = worker.call(tasks -> tasks.describeJob(
           new Tasks.DescribeJobParams().job(task.job()).revision(run.revision()))).definition();
       String name = task.task().split("~")[0];
-      return job.tasks().stream().anyMatch(defined ->
-          defined.name().equals(name) && defined.labels() != null && !defined.labels().isEmpty());
+      return job.tasks().stream().filter(defined -> defined.name().equals(name)).findFirst();
     } catch (TroupeException error) {
-      Transport.LOG.log(WARNING, "cannot read the labels of task " + task.name() + ": " + error);
-      return false;
+      Transport.LOG.log(WARNING, "cannot read the definition of task " + task.name() + ": "
+          + error);
+      return Optional.empty();
     }
   }
 }

@@ -29,9 +29,14 @@ record Deadline(long nanos, long wallMillis) {
 
   /** Never negative. */
   Duration remaining() {
-    Duration left = min(Duration.ofNanos(nanos - System.nanoTime()),
-        Duration.ofMillis(wallMillis - System.currentTimeMillis()));
+    Duration left = elapsed().negated();
     return left.isNegative() ? Duration.ZERO : left;
+  }
+
+  /** Returns how long ago the time has passed, which is negative before it. */
+  Duration elapsed() {
+    return min(Duration.ofNanos(nanos - System.nanoTime()),
+        Duration.ofMillis(wallMillis - System.currentTimeMillis())).negated();
   }
 
   boolean hasPassed() {

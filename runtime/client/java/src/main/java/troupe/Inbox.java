@@ -2,8 +2,8 @@ package troupe;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,7 +23,7 @@ final class Inbox {
   }
 
   private final Worker worker;
-  private final Map<Key, Attempt> attempts = new HashMap<>();
+  private final Map<Key, Attempt> attempts = new LinkedHashMap<>(); // The oldest is first.
   private final List<Attempt> withdrawn = new ArrayList<>(); // They may still owe a final report.
 
   Inbox(Worker worker) {
@@ -36,6 +36,12 @@ final class Inbox {
 
   synchronized List<Attempt> attempts() {
     return List.copyOf(attempts.values());
+  }
+
+  /** Returns the attempts that have left the inbox, and have not ended. */
+  synchronized List<Attempt> withdrawn() {
+    withdrawn.removeIf(Attempt::hasEnded);
+    return List.copyOf(withdrawn);
   }
 
   /** Only an attempt that was {@code known} before the poll is withdrawn if the poll omits it. */
@@ -58,12 +64,8 @@ final class Inbox {
 
   /** Lets withdrawn attempts confirm their stop. A handler may ignore its interruption. */
   void awaitStops() {
-    List<Attempt> stopping;
-    synchronized (this) {
-      stopping = List.copyOf(withdrawn);
-    }
     var limit = Deadline.after(STOP_WAIT);
-    stopping.forEach(attempt -> attempt.awaitEnd(limit.remaining()));
+    withdrawn().forEach(attempt -> attempt.awaitEnd(limit.remaining()));
   }
 
   private void start(Tasks.Assignment assigned, Tasks.TaskDetails details) {

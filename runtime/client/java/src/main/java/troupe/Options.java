@@ -18,6 +18,7 @@ import javax.net.ssl.SSLContext;
 public final class Options {
   Duration sessionTimeout = Duration.ofSeconds(10);
   Duration timeout = Duration.ofSeconds(10);
+  boolean waitsForServer;
   SSLContext tls;
   /** Supplies the Authorization header, or null. It is asked again after a rejection. */
   Supplier<String> login = Options::bearerFromEnvironment;
@@ -34,6 +35,12 @@ public final class Options {
   /** Sets how long a call is retried, beside its own wait; by default 10 s. */
   public Options timeout(Duration value) {
     timeout = positive("timeout", value);
+    return this;
+  }
+
+  /** Makes {@code connect} wait through an outage, instead of throwing after the timeout. */
+  public Options waitForServer() {
+    waitsForServer = true;
     return this;
   }
 

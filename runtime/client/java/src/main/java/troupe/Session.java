@@ -34,6 +34,9 @@ public final class Session implements Caller {
   private final AtomicReference<Map<String, Object>> reason = new AtomicReference<>();
   private final AtomicBoolean isClosing = new AtomicBoolean();
   private volatile Deadline deadline; // The server expires the session no earlier.
+  /** When {@link #startSpares} next runs, unless the process is blocked. */
+  private volatile Deadline wakesAt = Deadline.after(Deadline.FOREVER);
+  private volatile Duration blocked = Duration.ZERO;
 
   private record Opened(long id, String token, long timeoutMs) {}
 
@@ -64,6 +67,11 @@ public final class Session implements Caller {
       end("session_expired", "reached no member for " + timeout.toMillis() + " ms");
     }
     return reason.get() != null;
+  }
+
+  /** Positive if the session is lost because a blocked process has missed the keepalives. */
+  Duration blocked() {
+    return blocked;
   }
 
   /** Runs the action in another thread when the session is lost, or the client is closed. */
@@ -176,6 +184,14 @@ public final class Session implements Caller {
   }
 
   private void end(Map<String, Object> problem) {
+    Duration delay = wakesAt.elapsed();
+    if (reason.get() == null && "session_expired".equals(problem.get("code"))
+        && deadline.hasPassed() && delay.compareTo(timeout.dividedBy(4)) >= 0) {
+      blocked = delay;
+      reason.compareAndSet(null, Map.of("code", "session_expired", "detail", "session " + id()
+          + " has expired, because this process was blocked for at least " + delay.toMillis()
+          + " ms and sent no keepalive"));
+    }
     reason.compareAndSet(null, problem);
     ended.set();
   }
@@ -196,12 +212,17 @@ public final class Session implements Caller {
   /** Overlaps a late keepalive with others, as a balancer may pick a silent member again. */
   private void startSpares() {
     Duration half = timeout.dividedBy(2);
-    for (int count = 0; !ended.await(deadline.remaining().minus(half)) && !isLost(); ) {
+    for (int count = 0; !awaitLoss(deadline.remaining().minus(half)); ) {
       if (deadline.remaining().compareTo(half) > 0) continue;
       int number = ++count;
       transport.threads.execute(() -> sendSpare(number, half));
-      ended.await(half.dividedBy(SPARE_KEEPALIVES));
+      awaitLoss(half.dividedBy(SPARE_KEEPALIVES));
     }
+  }
+
+  private boolean awaitLoss(Duration limit) {
+    wakesAt = Deadline.after(limit.isNegative() ? Duration.ZERO : limit);
+    return ended.await(limit) || isLost();
   }
 
   private void sendSpare(int number, Duration limit) {

@@ -11,6 +11,7 @@ import troupe.api.Tasks;
 /** One attempt of a task, as its handler sees it. Any thread may use it. */
 public final class Task {
   volatile boolean isCancelled;
+  volatile boolean hasSeenCancellation;
   volatile List<byte[]> items = List.of();
   volatile Secrets secrets = Secrets.NONE;
   volatile PrintStream log; // It is set before the handler starts.
@@ -65,7 +66,9 @@ public final class Task {
 
   /** Whether the task is cancelled, timed out or reassigned, or its worker_grace has ended. */
   public boolean isCancelled() {
-    return isCancelled;
+    if (!isCancelled) return false;
+    hasSeenCancellation = true;
+    return true;
   }
 
   Tasks.DescribeTaskResult describe(String task) {

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import troupe.api.Tasks;
 
@@ -25,8 +24,7 @@ public final class Worker extends Loop {
 
   String name = uniqueName("java");
   final Handler handler;
-  /** A cancelled handler keeps its slot until it returns. */
-  Semaphore freeSlots = new Semaphore(1);
+  Slots slots = new Slots(1);
   /** The attempt that executes each task, by the assignment's name. */
   final Map<String, Attempt> turns = new ConcurrentHashMap<>();
   /** The session in which the worker has last registered. Null before the first registration. */
@@ -39,11 +37,12 @@ public final class Worker extends Loop {
   private final Sessions.Renewed sessions;
   private final Signal ended = new Signal();
   private String component; // If it is null, the client finds the scheduler.
-  private int slots = 1;
   private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
   private List<Tasks.Amount> resources = List.of();
   private LoadMeter load = new LoadMeter(0, null);
   private volatile long sentLoad; // Negative if the last registration has failed.
+  private Slots.Offer offer; // Of the last registration, even if that has failed.
+  private Session blockedSession; // The last one that the log has named.
   private boolean isInboxFinal; // It was read after the scheduler had learnt of the drain.
 
   /** A task can run more than once, so its effects must be idempotent. */
@@ -65,8 +64,7 @@ public final class Worker extends Loop {
   /** Sets how many tasks run at once; by default one. */
   public Worker slots(int count) {
     if (count < 1) throw new IllegalArgumentException("a worker needs a slot, but has " + count);
-    slots = count;
-    freeSlots = new Semaphore(count);
+    slots = new Slots(count);
     return this;
   }
 
@@ -168,32 +166,49 @@ public final class Worker extends Loop {
   /** Waits for a change of the assignments, and starts or cancels attempts to match. */
   private void poll() {
     // A lost session would keep the name, and get new tasks, until it expires.
-    if (session != null && session.isLost()) session.startClosing();
+    if (session != null && session.isLost()) {
+      warnIfBlocked();
+      session.startClosing();
+    }
     Session current = sessions.get();
+    Slots.Offer sent = offer;
+    offer = slots.review(inbox);
     boolean isDraining = isStopping();
     if (current != session || isDraining != isInboxFinal) {
       register(current, isDraining);
-    } else if (load.value() != sentLoad) {
-      updateLoad(current, isDraining);
+    } else if (load.value() != sentLoad || !offer.equals(sent)) {
+      updateRecord(current, isDraining);
     }
+    slots.giveBackSurplus(inbox);
     var known = inbox.keys();
+    boolean isBusy =
+        !known.isEmpty() || !inbox.withdrawn().isEmpty() || offer.slots() != slots.count;
     var request = new Tasks.PollParams().worker(name)
         .known(known.stream().map(Inbox.Key::name).toList())
         .waitMs(isDraining == isInboxFinal ? POLL_MS : 0);
     var polls = new Tasks(current.idling(
-        () -> !known.isEmpty() || isStopping() || load.value() != sentLoad), component);
+        () -> isBusy || isStopping() || load.value() != sentLoad), component);
     inbox.polled(known, callIn(current, unused -> polls.poll(request)).assignments());
     isInboxFinal = isDraining;
   }
 
-  private void updateLoad(Session current, boolean isDraining) {
+  private void warnIfBlocked() {
+    if (session == blockedSession || session.blocked().isZero()) return;
+    blockedSession = session;
+    Transport.LOG.log(WARNING, "the worker " + name + " has lost its session, because this process "
+        + "was blocked for at least " + session.blocked().toMillis() + " ms, so its tasks may run "
+        + "again; give the JVM more processor time or memory, or raise sessionTimeout");
+  }
+
+  private void updateRecord(Session current, boolean isDraining) {
     boolean isRetry = sentLoad < 0;
     try {
       register(current, isDraining);
     } catch (TroupeException error) {
       if (error.isOutage() || error instanceof TroupeException.Interrupted) throw error;
       Transport.LOG.log(isRetry ? DEBUG : WARNING, // For example, a quota is full.
-          "the worker " + name + " goes on, but cannot update its load: " + error.getMessage());
+          "the worker " + name + " goes on, but cannot update its load or slots: "
+          + error.getMessage());
     }
   }
 
@@ -205,7 +220,7 @@ public final class Worker extends Loop {
       // A server checks settings more strictly than a record. They lack the features, so the worker
       // takes no task yet.
       if (session == null) {
-        tasks.register(new Tasks.RegisterParams().worker(name).slots(slots).labels(labels)
+        tasks.register(new Tasks.RegisterParams().worker(name).slots(slots.count).labels(labels)
             .jobs(jobs).resources(resources).draining(true));
       }
       tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining, value)));
@@ -220,7 +235,7 @@ public final class Worker extends Loop {
    * The features therefore take effect as soon as the servers are upgraded.
    */
   private String asRecord(boolean isDraining, long value) {
-    return "slots: " + slots + "\nlabels: " + String.join(",", labels) + "\ndraining: " + isDraining
+    return offer.lines() + "labels: " + String.join(",", labels) + "\ndraining: " + isDraining
         + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking")
         + ",no-commands,next-task\nload: " + value + "\n"
         + resources.stream().map(each -> "resource-" + each.name() + ": " + each.amount() + "\n")

@@ -1,0 +1,81 @@
+package troupe
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"troupe.example/troupe/api"
+)
+
+// The scheduler's limits. It applies lower ones to the items of some tasks.
+const (
+	maxResultBytes = 64 << 10
+	maxItems       = 2000
+	maxItemsBytes  = 3 << 20
+)
+
+// outcome returns the report for a handler that has run to its end. An error after a successful
+// return is permanent, because a retry would repeat the handler's effects.
+func (t *Task) outcome(result []byte, err error) api.TasksReport {
+	var report api.TasksReport
+	if err == nil {
+		err = t.mask.damageTo(result, t.Items, t.masking)
+	}
+	if err == nil {
+		report = t.success(result)
+		err = t.applyLimits(&report)
+	}
+	if err != nil {
+		fmt.Fprintln(t, err)
+		return t.failure(err)
+	}
+	return report
+}
+
+// applyLimits drops a large result that the scheduler would discard, and refuses any other excess.
+func (t *Task) applyLimits(report *api.TasksReport) error {
+	size := 0
+	for _, item := range report.Items {
+		size += len(item)
+	}
+	if len(report.Items) > maxItems || size > maxItemsBytes {
+		return t.tooLarge(fmt.Sprintf("the items number %d and have %d bytes; at most %d with %d bytes",
+			len(report.Items), size, maxItems, maxItemsBytes))
+	}
+	if len(report.Output) <= maxResultBytes {
+		return nil
+	}
+	if defined, err := t.definition(t.worker.ctx); err != nil {
+		t.worker.client.options.Logf("troupe: cannot read the definition of task %s: %v", t.Name, err)
+	} else if defined.Result == api.TasksTaskResultNone {
+		report.Output = nil
+		return nil
+	}
+	return t.tooLarge(fmt.Sprintf("the result has %d bytes; at most %d", len(report.Output), maxResultBytes))
+}
+
+func (t *Task) tooLarge(excess string) error {
+	err := errors.New(excess + " are allowed, so store the data elsewhere and return its location")
+	t.worker.client.options.Logf("troupe: task %s failed: %v", t.Name, err)
+	return &TaskError{Class: "result-too-large", Permanent: true, Err: err}
+}
+
+func (t *Task) success(result []byte) api.TasksReport {
+	const note = "masked a secret in the result"
+	report := api.TasksReport{State: "succeeded", Output: t.mask.apply(result), Items: t.Items}
+	if !bytes.Equal(report.Output, result) {
+		fmt.Fprintf(t, "\n[troupe: %s]\n", note)
+		report.Note = note
+	}
+	return report
+}
+
+func (t *Task) failure(err error) api.TasksReport {
+	classified := &TaskError{}
+	errors.As(err, &classified)
+	class := t.mask.applyToText(orDefault(classified.Class, "error"))
+	masked := errors.New(t.mask.applyToText(err.Error()))
+	return api.TasksReport{State: "failed", ErrorClass: class, Retry: api.Ptr(!classified.Permanent),
+		Output: []byte(errorText(masked))}
+}
