@@ -191,6 +191,10 @@ func (c *consumer) supply() {
 		if request.take != nil {
 			c.take(request.take)
 		} else if request.release != nil {
+			if request.isStalled {
+				c.client.options.Logf("troupe: %s returns %d prefetched messages, because no handler has ended for %v",
+					c.subject, len(request.release), maxStall)
+			}
 			c.release(request.release)
 		} else if err := c.client.retry(c.ctx, c.subject, func() error {
 			return c.extend(c.ctx, request.extend) // The consumer needs it, so MaxOutage applies.

@@ -10,6 +10,7 @@ const (
 	maxBatch      = 500                   // The server's limit for the messages of one call.
 	maxAckDelay   = 50 * time.Millisecond // An ack waits this long for a take that can carry it.
 	refusalMemory = time.Minute           // After a refusal of acks inside a take, they go alone for this long.
+	maxStall      = 30 * time.Second      // Prefetched messages go back if no handler has begun or ended for this long.
 )
 
 // A consumer only moves to later phases.
@@ -37,10 +38,11 @@ type takeRequest struct {
 	waits bool
 }
 
-// supplyRequest is a call that supplies or removes waiting messages. At most one field is set.
+// supplyRequest is a call that supplies or removes waiting messages. It has at most one call.
 type supplyRequest struct {
 	take            *takeRequest
 	extend, release []*delivery
+	isStalled       bool // The reason for release.
 }
 
 // holdings has the messages of a consumer, and the rules for its next step. It never blocks. The
@@ -61,6 +63,8 @@ type holdings struct {
 	wasEmpty  bool         // The last take.
 
 	acksRefusedUntil time.Time
+	progressAt       time.Time // When messages last arrived, or a handler last began or ended.
+	isSlow           bool      // After a stall, nothing is prefetched until a handler ends sooner.
 }
 
 func newHoldings(settings Queue) holdings {
@@ -90,12 +94,13 @@ func (h *holdings) start() *delivery {
 	if first.Alone && h.started() > 0 || first.isPrefetched && (h.phase == draining || h.isInDoubt(first)) {
 		return nil
 	}
-	h.waiting, h.running[first] = h.waiting[1:], true
+	h.waiting, h.running[first], h.progressAt = h.waiting[1:], true, time.Now()
 	return first
 }
 
 func (h *holdings) end(d *delivery, needsAck bool) {
 	delete(h.running, d)
+	h.isSlow, h.progressAt = h.isSlow && time.Since(h.progressAt) >= maxStall, time.Now()
 	if needsAck {
 		if len(h.finished) == 0 {
 			h.acksDue = time.Now().Add(maxAckDelay)
@@ -111,6 +116,8 @@ func (h *holdings) nextRequest() (request supplyRequest, isDue bool) {
 		request.release = h.beginRelease()
 	case len(h.waiting) == 0:
 		request.take = h.beginTake()
+	case h.waiting[0].isPrefetched && len(h.running) > 0 && time.Since(h.progressAt) >= maxStall:
+		h.isSlow, request.isStalled, request.release = true, true, h.beginRelease()
 	case h.waiting[0].isPrefetched && h.isInDoubt(h.waiting[0]):
 		request.extend = h.extendable()
 	}
@@ -122,7 +129,10 @@ func (h *holdings) beginTake() *takeRequest {
 	if !h.areAcksRefused() {
 		acks = firstBatch(h.finished)
 	}
-	room := h.settings.Concurrency + h.settings.Prefetch - h.started() + len(acks)
+	room := h.settings.Concurrency - h.started() + len(acks)
+	if !h.isSlow {
+		room += h.settings.Prefetch
+	}
 	if room <= 0 || h.runsAlone() {
 		return nil
 	}
@@ -141,6 +151,9 @@ func (h *holdings) endTake(deliveries []*delivery) {
 		d.isPrefetched = i >= free || d.Alone && h.started() > 0
 	}
 	h.waiting, h.take, h.wasEmpty = deliveries, nil, len(deliveries) == 0
+	if !h.wasEmpty {
+		h.progressAt = time.Now()
+	}
 }
 
 // failTake leaves the take's acks to beginAcks.

@@ -101,6 +101,23 @@ class Consumers(ConsumerCase):
             self.assertEqual(self.counts(name), {})
         self.play(scenario)
 
+    def test_a_hung_handler_traps_no_prefetched_message(self):
+        def scenario(driver, name):
+            self.client.queue(name).put_many(["hangs", "b", "c"])
+            consumer = self.consume(driver, name, prefetch=2)
+            self.expect_started(consumer, "hangs")
+            self.assertEqual(self.counts(name), {"in_flight": 3})
+            self.wait_for_counts(name, in_flight=1, ready=2)
+            self.assertIn("returns 2 prefetched messages", driver.log_tail())
+            for data in ("b", "c"):
+                consumer.finish()
+                message = consumer.next("message")
+                self.assertEqual((message["data"], message["deliveries"]), (data, 1))
+            consumer.finish()
+            self.wait_for_counts(name)
+            consumer.stop()
+        self.play(scenario)
+
     def drain_with_prefetched(self, driver, name):
         """Returns the delivery counts of the two messages that the drain has returned."""
         self.client.queue(name).put_many(["a", "b", "c"])

@@ -12,7 +12,7 @@ from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
 from .._values import Json
 from .calls import POLL_S, UNSUPPORTED, Calls, milliseconds
-from .holdings import Delivery, Extension, Holdings, Phase, Release, Settings, Take
+from .holdings import MAX_STALL_S, Delivery, Extension, Holdings, Phase, Release, Settings, Take
 from .idling import idling
 from .messages import MAX_BATCH, Message
 from .port import Event, Result, Work
@@ -230,7 +230,7 @@ class Consumer:
                 self._fail(error)
             self._change(lambda: self._holdings.fail_take(were_acks_refused, now()))
         else:
-            self._change(lambda: self._holdings.end_take(deliveries))
+            self._change(lambda: self._holdings.end_take(deliveries, now()))
 
     async def _confirm(self, extension: Extension) -> None:
         """The consumer cannot go on without this extension, so `max_outage` applies to it."""
@@ -244,6 +244,9 @@ class Consumer:
 
     async def _release(self, deliveries: list[Delivery]) -> None:
         """Waits for no outage, because the server also takes the messages back by itself."""
+        if self._holdings.phase is Phase.TAKING:
+            log.warning("%s returns %d prefetched messages, because no handler has ended for %d s",
+                        self._runner.subject, len(deliveries), MAX_STALL_S)
         try:
             if await self._call_if_supported(await self._sessions.shared(), "release",
                                              receipts=_receipts(deliveries)) is None:

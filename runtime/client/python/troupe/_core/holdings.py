@@ -15,6 +15,7 @@ from .session import Session
 
 MAX_ACK_DELAY_S = 0.05  # An ack waits this long for a take that can carry it.
 REFUSAL_MEMORY_S = 60.0  # After a refusal of acks inside a take, they go alone for this long.
+MAX_STALL_S = 30  # Prefetched messages go back if no handler has begun or ended for this long.
 MAX_BACKOFF_S = 240  # The jitter adds up to a quarter, which makes five minutes.
 
 
@@ -94,6 +95,8 @@ class Holdings:
         self._take: Take | None = None  # In progress.
         self._was_empty = False  # The last take.
         self._acks_refused_until = -math.inf
+        self._progress_at = 0.0  # When messages last arrived, or a handler last began or ended.
+        self._is_slow = False  # After a stall, nothing is prefetched until a handler ends sooner.
 
     def advance(self, phase: Phase) -> None:
         self.phase = max(self.phase, phase)
@@ -123,10 +126,13 @@ class Holdings:
         if first.is_prefetched and (self.phase is Phase.DRAINING or self._is_in_doubt(first, now)):
             return None
         self._running.add(self._waiting.popleft())
+        self._progress_at = now
         return first
 
     def end(self, delivery: Delivery, needs_ack: bool, now: float) -> None:
         self._running.remove(delivery)
+        self._is_slow = self._is_slow and now - self._progress_at >= MAX_STALL_S
+        self._progress_at = now
         if needs_ack:
             if not self._finished:
                 self._acks_due = now + MAX_ACK_DELAY_S
@@ -140,13 +146,17 @@ class Holdings:
         if not self._waiting:
             return self._begin_take(now)
         first = self._waiting[0]
+        if first.is_prefetched and self._running and now - self._progress_at >= MAX_STALL_S:
+            self._is_slow = True
+            return self._begin_release()
         if first.is_prefetched and self._is_in_doubt(first, now):
             return Extension(self._extendable())
         return None
 
     def _begin_take(self, now: float) -> Take | None:
         acks = self._finished[:MAX_BATCH] if now >= self._acks_refused_until else []
-        room = self._settings.concurrency + self._settings.prefetch - self._started + len(acks)
+        prefetch = 0 if self._is_slow else self._settings.prefetch
+        room = self._settings.concurrency + prefetch - self._started + len(acks)
         if room <= 0 or any(delivery.is_alone for delivery in self._running):
             return None
         # A waiting take forces the next acks into calls of their own.
@@ -155,8 +165,10 @@ class Holdings:
         self._take = Take(min(room, MAX_BATCH), acks, waits)
         return self._take
 
-    def end_take(self, deliveries: list[Delivery]) -> None:
+    def end_take(self, deliveries: list[Delivery], now: float) -> None:
         assert not self._waiting
+        if deliveries:
+            self._progress_at = now
         free = self._settings.concurrency - len(self._running)
         for index, delivery in enumerate(deliveries):
             delivery.is_prefetched = index >= free or delivery.is_alone and self._started > 0

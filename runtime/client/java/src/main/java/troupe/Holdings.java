@@ -21,6 +21,8 @@ import troupe.api.Queues;
 final class Holdings {
   /** The server's limit for the messages of one call. */
   static final int MAX_BATCH = 500;
+  /** Prefetched messages go back if no handler has begun or ended for this long. */
+  static final Duration MAX_STALL = Duration.ofSeconds(30);
   /** An ack waits this long for a take that can carry it. */
   private static final Duration MAX_ACK_DELAY = Duration.ofMillis(50);
   /** After a refusal of acks inside a take, they go alone for this long. */
@@ -80,6 +82,8 @@ final class Holdings {
   private Take take; // In progress, or null.
   private boolean wasEmpty; // The last take.
   private Deadline acksRefusedUntil = Deadline.now();
+  private Deadline stallsAt; // It restarts when messages arrive, and when a handler begins or ends.
+  private boolean isSlow; // After a stall, nothing is prefetched until a handler ends sooner.
 
   Holdings(int concurrency, int prefetch, Duration visibility) {
     this.concurrency = concurrency;
@@ -116,11 +120,14 @@ final class Holdings {
     if (first.message.alone() && started() > 0) return null;
     if (first.isPrefetched && (phase == Phase.DRAINING || isInDoubt(first))) return null;
     running.add(waiting.remove());
+    stallsAt = Deadline.after(MAX_STALL);
     return first;
   }
 
   void end(Delivery delivery, boolean needsAck) {
     running.remove(delivery);
+    isSlow &= stallsAt.hasPassed();
+    stallsAt = Deadline.after(MAX_STALL);
     delivery.needsExtension = false;
     if (!needsAck) return;
     if (finished.isEmpty()) acksDue = Deadline.after(MAX_ACK_DELAY);
@@ -133,12 +140,16 @@ final class Holdings {
     if (phase != Phase.TAKING) return beginRelease();
     Delivery first = waiting.peek();
     if (first == null) return beginTake();
+    if (first.isPrefetched && !running.isEmpty() && stallsAt.hasPassed()) {
+      isSlow = true;
+      return beginRelease();
+    }
     return first.isPrefetched && isInDoubt(first) ? new Extension(extendable()) : null;
   }
 
   private Take beginTake() {
     int acks = acksRefusedUntil.hasPassed() ? Math.min(finished.size(), MAX_BATCH) : 0;
-    long room = (long) concurrency + prefetch - started() + acks;
+    long room = (long) concurrency + (isSlow ? 0 : prefetch) - started() + acks;
     if (room <= 0 || running.stream().anyMatch(each -> each.message.alone())) return null;
     // A waiting take forces the next acks into calls of their own.
     boolean waits = acks == 0 && (wasEmpty || started() == 0);
@@ -155,6 +166,7 @@ final class Holdings {
     }
     take = null;
     wasEmpty = deliveries.isEmpty();
+    if (!wasEmpty) stallsAt = Deadline.after(MAX_STALL);
   }
 
   /** Leaves the take's acks to {@link #beginAcks}. */

@@ -307,6 +307,10 @@ public final class QueueConsumer extends Loop {
 
   /** Waits for no outage, because the server also takes the messages back by itself. */
   private void release(List<Delivery> deliveries) {
+    if (!hasReached(Phase.DRAINING)) {
+      Transport.LOG.log(WARNING, subject + " returns " + deliveries.size() + " prefetched "
+          + "messages, because no handler has ended for " + Holdings.MAX_STALL.toSeconds() + " s");
+    }
     try {
       receipts.release(sessions, deliveries);
     } catch (TroupeException error) {
