@@ -17,27 +17,31 @@ type handlerContext struct {
 	isPending atomic.Bool   // Only serve changes it, so it stays true once the offer is taken.
 }
 
-// newHandlerContext starts a goroutine, which ends with parent.
-func newHandlerContext(parent context.Context) *handlerContext {
+// newHandlerContext starts a goroutine, which ends with parent. Once lost is closed, the pending end
+// cannot be retracted.
+func newHandlerContext(parent context.Context, lost <-chan struct{}) *handlerContext {
 	c := &handlerContext{done: make(chan struct{}), requests: make(chan bool), stored: make(chan struct{})}
 	c.Context, c.cancel = context.WithCancel(parent)
-	go c.serve()
+	go c.serve(lost)
 	return c
 }
 
 // serve offers a pending end as a value on done, because a closed channel hides its receivers.
-func (c *handlerContext) serve() {
+func (c *handlerContext) serve(lost <-chan struct{}) {
 	defer close(c.done)
 	defer c.cancel()
-	for {
+	for isLost := false; ; {
 		var offer chan struct{}
 		if c.isPending.Load() {
 			offer = c.done
 		}
 		select {
 		case isPending := <-c.requests:
-			c.isPending.Store(isPending)
+			c.isPending.Store(isPending || isLost)
 			c.stored <- struct{}{}
+		case <-lost:
+			lost, isLost = nil, true
+			c.isPending.Store(true)
 		case offer <- struct{}{}:
 			return
 		case <-c.Context.Done():

@@ -28,7 +28,7 @@ func TestEachLookAtAPendingEndCounts(t *testing.T) {
 		},
 	}
 	for name, look := range looks {
-		ctx := newHandlerContext(context.Background())
+		ctx := newHandlerContext(context.Background(), nil)
 		done := ctx.Done()
 		ctx.setPending(true)
 		look(ctx, done)
@@ -43,7 +43,7 @@ func TestEachLookAtAPendingEndCounts(t *testing.T) {
 
 func TestAnUnseenEndIsRetracted(t *testing.T) {
 	parent, cancel := context.WithCancel(context.Background())
-	ctx := newHandlerContext(parent)
+	ctx := newHandlerContext(parent, nil)
 	done := ctx.Done()
 	if ctx.setPending(true) || ctx.setPending(false) || ctx.Err() != nil {
 		t.Fatal("the context has ended, although nothing has looked at it")

@@ -34,7 +34,9 @@ type Task struct {
 	Secrets map[string]string // Their values are masked in the log, the result and errors.
 
 	worker   *worker
-	stop     context.CancelFunc
+	stop     context.CancelFunc // Ends the attempt's context.
+	wanted   context.Context    // Ends when the scheduler asks for a stop. It is the parent of that context.
+	revoke   context.CancelFunc
 	progress progress
 	mask     mask
 
@@ -117,6 +119,7 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		return t.reportUnstarted()
 	}
 	w.turns.acquire(ctx, t)
+	defer w.turns.release(t) // After the report, because a late outcome counts only until the retry starts.
 	t.progress.reportedIn.Store(w.session.Load())
 	if err = nil; ctx.Err() == nil {
 		err = t.report(w.ctx, w, api.TasksReport{State: "running"})
@@ -157,14 +160,17 @@ func (t *Task) reportUnstarted() error {
 	return t.report(w.ctx, w, report)
 }
 
-func (t *Task) cancel() {
+// cancel ends the attempt. Unless it is revoked, a handler that does not notice keeps its outcome.
+func (t *Task) cancel(isRevoked bool) {
 	t.progress.cancelledAt.CompareAndSwap(nil, api.Ptr(time.Now()))
+	if isRevoked {
+		t.revoke()
+	}
 	t.stop()
 }
 
 func (t *Task) releaseSlot() {
 	t.progress.stage.CompareAndSwap(stageStarting, stageStopping)
-	t.worker.turns.release(t)
 	<-t.worker.slots
 }
 
@@ -177,7 +183,7 @@ func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksRepor
 	}
 	running, stop := context.WithCancel(t.worker.ctx)
 	isGraceOver, logSent := make(chan bool), make(chan struct{})
-	handlerCtx := newHandlerContext(context.WithValue(ctx, ownJobKey{}, t.Job))
+	handlerCtx := newHandlerContext(context.WithValue(t.wanted, ownJobKey{}, t.Job), ctx.Done())
 	go func() { isGraceOver <- t.supervise(running, handlerCtx, grace) }()
 	go func() { t.sendLog(running); close(logSent) }()
 	var result []byte
@@ -190,7 +196,7 @@ func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksRepor
 		return err
 	})
 	outcome := api.TasksReport{State: "cancelled"}
-	if handlerCtx.setPending(false) || ctx.Err() != nil { // The handler may have returned early.
+	if handlerCtx.setPending(false) { // The handler may have returned early.
 		t.progress.stage.Store(stageStopping)
 	} else {
 		t.progress.stage.Store(stageReporting)
@@ -242,7 +248,7 @@ func (t *Task) report(ctx context.Context, caller api.Caller, report api.TasksRe
 	result, err := t.worker.calls(caller).Report(ctx,
 		api.TasksReportParams{Worker: t.worker.name, Reports: []api.TasksReport{report}})
 	if err == nil && (result.Replies[0] == "cancel" || result.Replies[0] == "stale") {
-		t.cancel()
+		t.cancel(result.Replies[0] == "cancel")
 	}
 	t.worker.continued(t.TasksAssignment, result.Next)
 	return err

@@ -234,7 +234,7 @@ func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment,
 		if task := w.inbox[key]; task == nil && !known[key] {
 			w.inbox[key] = w.start(assignment, nil, assignment.Cancelled || isDraining)
 		} else if task != nil && assignment.Cancelled {
-			task.cancel()
+			task.cancel(true)
 		}
 		delete(known, key)
 	}
@@ -261,7 +261,7 @@ func (w *worker) continued(ended api.TasksAssignment, next []api.TasksNextTask) 
 // withdraw needs inboxMutex.
 func (w *worker) withdraw(key attemptKey) {
 	if task := w.inbox[key]; task != nil {
-		task.cancel()
+		task.cancel(false)
 		delete(w.inbox, key)
 		w.withdrawn = append(w.withdrawn, task)
 	}
@@ -307,16 +307,18 @@ func (w *worker) start(assignment api.TasksAssignment, given *api.TasksTaskDetai
 	isCancelled bool) *Task {
 	task := &Task{TasksAssignment: assignment, worker: w}
 	var ctx context.Context
-	ctx, task.stop = context.WithCancel(w.ctx)
+	task.wanted, task.revoke = context.WithCancel(w.ctx)
+	ctx, task.stop = context.WithCancel(task.wanted)
 	task.progress.arrived = time.Now()
 	if isCancelled {
-		task.cancel()
+		task.cancel(true)
 	}
 	w.goroutines.Add(1)
 	w.unfinished.Add(1)
 	go func() {
 		defer w.goroutines.Done()
 		defer w.unfinished.Add(-1)
+		defer task.revoke()
 		defer task.progress.stage.Store(stageEnded)
 		if err := task.run(ctx, given); err != nil && w.ctx.Err() == nil {
 			w.client.options.Logf("troupe: cannot report task %s: %v", assignment.Name, err)

@@ -117,7 +117,7 @@ func (w *worker) giveBackSurplus() {
 	sort.Slice(waiting, func(i, j int) bool { return waiting[i].progress.arrived.Before(waiting[j].progress.arrived) })
 	for i, task := range waiting {
 		if i >= free && task.progress.stage.CompareAndSwap(stageWaiting, stageReturned) {
-			task.cancel()
+			task.cancel(true)
 		}
 	}
 }

@@ -283,14 +283,19 @@ class Outages(SingleServerCase):
             self.addCleanup(proxy.close)
             job.define(worker_grace_ms=1)
             client.open(SHORT_SESSION_S, proxy.server_address[1]).result()
-            worker = client.work(slots=2)
-            client.begin(worker, "deaf")
+            worker, keys = client.work(slots=3), ("deaf-early", "deaf-late")
+            for key in keys:
+                client.begin(worker, key)
             proxy.answering.clear()
-            job.await_state("deaf", "ready")
-            worker.finish("outcome", message="deaf")
+            for key in keys:
+                job.await_state(key, "ready")
+            worker.finish("outcome", message="deaf-early")
             wait_until(job.done, "the effect")
             proxy.answering.set()
-            self.assertEqual(job.await_state("deaf", "succeeded")["result"], "outcome")
+            job.await_state("deaf-late", "assigned")  # The retry waits for the first attempt.
+            worker.finish("outcome", message="deaf-late")
+            for key in keys:
+                self.assertEqual(job.await_state(key, "succeeded")["result"], "outcome")
             client.begin(worker, "next")
 
         self.play(scenario, skip=["aio"])
@@ -317,6 +322,36 @@ class Outages(SingleServerCase):
             self.assertEqual(client.open(port=free_port(), timeout_s=1).error(), "unavailable")
 
         self.play(scenario, skip=["cpp"])
+
+
+class ConsumerOutages(SingleServerCase):
+
+    def test_a_handled_message_stays_handled_after_an_outage(self) -> None:
+        def scenario(client: Client) -> Iterator[None]:
+            name = client.job.name
+            client.open(SHORT_SESSION_S, timeout_s=SHORT_SESSION_S).result()
+            for data in ("first", "second"):
+                client.send("put", queue=name, data=data).result()
+            consumers = {"message": client.send("consume", queue=name, visibility_ms=30_000)}
+            if client.language != "aio":
+                for data in ("first", "second"):
+                    client.send("append", topic=name, data=data).result()
+                consumers["record"] = client.send("subscribe", topic=name, group="readers")
+            for event, consumer in consumers.items():
+                self.assertEqual(consumer.next(event)["data"], "first")
+            yield
+
+            for _ in range(2):  # The sessions are lost meanwhile.
+                client.send("get", path="/").error()
+            for consumer in consumers.values():
+                consumer.finish()
+            yield
+
+            self.assertEqual({event: consumer.next(event)["data"]
+                              for event, consumer in consumers.items()},
+                             dict.fromkeys(consumers, "second"))
+
+        self.play(scenario, self.server.kill9, self.restart, skip=["cpp"])
 
 
 class MixedWorkers(SingleServerCase):

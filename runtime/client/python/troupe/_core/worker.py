@@ -71,11 +71,12 @@ class _Attempt:
         self._returned = self._port.event()
         # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
         self._cancelled = self._port.event()
+        self._is_revoked = False  # The scheduler has asked for a stop, or the worker has ended.
         self._is_grace_over = False  # Another worker may have the task by now.
         self._name = f"troupe-task-{assignment['name']}"
         self.ended = self._port.event()
         if assignment["cancelled"]:
-            self.abort()
+            self.abort(is_revoked=True)
         self._port.spawn(self._run(), self._name)
 
     @property
@@ -90,17 +91,19 @@ class _Attempt:
         return (self.has_work and self.progress.stage is Stage.OVER
                 and self._reported_in is not None and self._reported_in.lost)
 
-    def abort(self) -> None:
+    def abort(self, is_revoked: bool) -> None:
+        if is_revoked:
+            self._is_revoked = True
         self.progress.cancelled_at = min(self.progress.cancelled_at, time.monotonic())
         self._cancelled.set()
         self.task.cancelled.set()
 
-    def cancel(self) -> None:
+    def cancel(self, is_revoked: bool = False) -> None:
         """The scheduler waits for the report, so that must not wait for a slot."""
-        if not self._cancelled.is_set():
-            self.abort()
-            if self.progress.stage is Stage.WAITING:
-                self._port.spawn(self._run(), self._name)
+        is_new = not self._cancelled.is_set()
+        self.abort(is_revoked)
+        if is_new and self.progress.stage is Stage.WAITING:
+            self._port.spawn(self._run(), self._name)
 
     def give_back(self) -> None:
         """Returns the task to the scheduler, unless it has got a slot meanwhile."""
@@ -124,7 +127,6 @@ class _Attempt:
                 self._obey(await self._report(state="running"))
             return None if self._cancelled.is_set() else await self._execute(grace_s)
         finally:
-            self._turns.release(self._identity["name"], self._cancelled)
             self.progress.stage = Stage.OVER
 
     async def _run(self) -> None:
@@ -143,6 +145,8 @@ class _Attempt:
         except Error as error:
             log.warning("cannot report task %s: %s", self._identity["name"], error)
         finally:
+            # Only now, because a late outcome counts only until the retry starts.
+            self._turns.release(self._identity["name"], self._cancelled)
             self.has_work = False
             self.ended.set()
 
@@ -196,9 +200,12 @@ class _Attempt:
         return outcome if self.has_work else None
 
     def _may_have_returned_early(self) -> bool:
-        """The end of the grace matters only if the function has seen it."""
-        return (self._cancelled.is_set() or self.task.cancelled.was_seen
-                or self.task.cancelled.is_set() and not self._is_grace_over)
+        """The loss of the task matters only if the function has seen it."""
+        if self._is_revoked or self.task.cancelled.was_seen:
+            return True
+        # The function may also have set the event itself.
+        return (self.task.cancelled.is_set() and not self._is_grace_over
+                and not self._cancelled.is_set())
 
     async def _outcome_of(self, result: object, outcomes: Outcomes) -> Json:
         try:
@@ -254,7 +261,7 @@ class _Attempt:
 
     def _obey(self, reply: str) -> None:
         if reply in ("cancel", "stale"):
-            self.abort()
+            self.abort(is_revoked=reply == "cancel")
 
     async def _report(self, note: str = "", **report: object) -> str:
         note = "; ".join(filter(None, (note, self._command_note)))
@@ -330,7 +337,7 @@ class _Attempts:
                 if key not in known:
                     self._start(assignment, None)
                 if assignment["cancelled"] and key in self._attempts:
-                    self._attempts[key].cancel()
+                    self._attempts[key].cancel(is_revoked=True)
 
     def _offer(self) -> Offer:
         """Overdue outcomes come first, or the scheduler might assign their tasks again."""
@@ -395,7 +402,7 @@ class _Attempts:
             await self._registration.close()
         finally:
             for attempt in self._snapshot().values():
-                attempt.abort()
+                attempt.abort(is_revoked=True)
                 self._slots.note_withdrawal(attempt.progress)
 
 

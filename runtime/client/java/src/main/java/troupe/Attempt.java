@@ -56,7 +56,7 @@ final class Attempt implements Runnable {
   // The monitor guards changes of the following fields.
   private volatile Stage stage = Stage.WAITING;
   private volatile Deadline cancelledAt; // Null before a cancellation.
-  private volatile boolean isAborted; // The cancellation has another cause than the grace's end.
+  private volatile boolean isRevoked; // The scheduler has asked for a stop, or the worker has ended.
   private volatile boolean lacksSlot;
 
   Attempt(Worker worker, Tasks.Assignment assignment, Tasks.TaskDetails given) {
@@ -68,11 +68,12 @@ final class Attempt implements Runnable {
   }
 
   synchronized void cancel() {
-    isAborted = true;
-    interrupt();
+    isRevoked = true;
+    lose();
   }
 
-  private synchronized void interrupt() {
+  /** Unlike after {@link #cancel}, a handler that does not notice this keeps its outcome. */
+  synchronized void lose() {
     if (task.isCancelled) return;
     cancelledAt = Deadline.now();
     task.isCancelled = true;
@@ -146,6 +147,8 @@ final class Attempt implements Runnable {
     } catch (TroupeException error) {
       Transport.LOG.log(WARNING, "cannot report task " + assignment.name() + ": " + error);
     } finally {
+      // Only now, because a late outcome counts only until the retry starts.
+      worker.turns.remove(assignment.name(), this);
       ended.set();
     }
   }
@@ -175,7 +178,6 @@ final class Attempt implements Runnable {
       return true;
     } finally {
       advance(Stage.OVER);
-      worker.turns.remove(assignment.name(), this);
       worker.slots.free.release();
     }
   }
@@ -255,11 +257,11 @@ final class Attempt implements Runnable {
     }
   }
 
-  /** Ends the interruptions. The end of the grace matters only if the handler may have seen it. */
+  /** Ends the interruptions. The loss of the task matters only if the handler may have seen it. */
   private synchronized boolean mayHaveReturnedEarly() {
     stage = Stage.OVER;
     return task.isCancelled
-        && (isAborted || task.hasSeenCancellation || handlerThread.mayHaveSeenCancellation());
+        && (isRevoked || task.hasSeenCancellation || handlerThread.mayHaveSeenCancellation());
   }
 
   /** An error after the handler's return is permanent, because a retry would repeat its effects. */
@@ -368,7 +370,7 @@ final class Attempt implements Runnable {
           if (graceEnd == null) graceEnd = Deadline.after(grace);
           if (graceEnd.hasPassed() && !task.isCancelled) {
             isGraceOver = true;
-            interrupt(); // No thread can undo this, so the task is not reclaimed.
+            lose(); // No thread can undo an interruption, so the task is not reclaimed.
             return;
           }
         } else if (session != reportedIn || heartbeatDue.hasPassed()) {
@@ -402,7 +404,8 @@ final class Attempt implements Runnable {
     var result = tasks.report(request);
     worker.inbox.continued(assignment, result.next());
     ReportResultReplies reply = result.replies().get(0);
-    if (reply == ReportResultReplies.CANCEL || reply == ReportResultReplies.STALE) cancel();
+    if (reply == ReportResultReplies.CANCEL) cancel();
+    if (reply == ReportResultReplies.STALE) lose();
     return reply;
   }
 

@@ -80,7 +80,7 @@ final class Inbox {
     withdrawn.removeIf(Attempt::hasEnded);
     Attempt attempt = attempts.remove(key);
     if (attempt == null) return;
-    attempt.cancel();
+    attempt.lose();
     withdrawn.add(attempt);
   }
 }
