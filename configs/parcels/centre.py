@@ -18,7 +18,7 @@ def other_work() -> int:
     return int(file.read_text() or 0) if file.exists() else 0
 
 
-with troupe.connect(servers, session_timeout=5) as client:
+with troupe.connect(servers, session_timeout=5, wait_for_server=True) as client:
     @client.worker(jobs=["deliver"], slots=10, load=other_work, name_prefix=name)
     def deliver(task: troupe.Task) -> str:
         parcel = json.loads(task.parameters())["parcel"]

@@ -94,7 +94,7 @@ class ExampleCase(CommandCase):
         address = f"127.0.0.1:{self.http_port}"
         if language == "python":
             return self.start(language, sys.executable, "-B", "-c",
-                              replaced(source, "connect()", f"connect({address!r})"))
+                              replaced(source, "connect(", f"connect({address!r}, "))
         if language == "java":
             (self.home / "Shouter.java").write_text(replaced(source, "127.0.0.1:2180", address))
             return self.start(language, "java", *servers.JVM_FLAGS, "-cp",
