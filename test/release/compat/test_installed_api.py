@@ -15,8 +15,8 @@ import unittest
 from support import interfaces, programs
 from support.case import main
 from support.ports import free_port
-from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5,
-                             Server, expected_of)
+from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_4, FROZEN_0_6, PROGRAM_LEVEL,
+                             Server, expected_of, frozen_since, releases_since)
 from support.servers import wait_until
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
@@ -63,7 +63,7 @@ class InstalledApi(unittest.TestCase):
         return file
 
     def test_every_header_schema_and_cmake_file_is_still_installed(self):
-        paths = {path for release in (FROZEN, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5)
+        paths = {path for release in frozen_since("0.1.0")
                  for path in (release / "installed_paths.txt").read_text("utf-8").splitlines()}
         if not WITH_SCHEDULER:
             paths.remove("share/troupe/schemas/scheduler.capnp")
@@ -81,12 +81,13 @@ class InstalledApi(unittest.TestCase):
                              timeout_s=DEADLINE_S), "held\n")
 
     def test_schemas_have_only_grown(self):
-        frozen = expected_of(FROZEN_0_4, "schemas") + expected_of(FROZEN_0_5, "schemas")
+        frozen = [fact for release in frozen_since("0.4.0")
+                  for fact in expected_of(release, "schemas")]
         facts = {fact for fact in frozen if WITH_SCHEDULER or not fact.startswith("scheduler.")}
         self.assertEqual(facts - set(interfaces.schemas(self.prefix)), set())
 
     def test_new_fields_leave_the_members_of_request_structs_in_place(self):
-        for release in (FROZEN_0_4, FROZEN_0_5):
+        for release in frozen_since("0.4.0"):
             released = set(expected_of(release, "schemas"))
             self.assertEqual(interfaces.displacing_fields(self.prefix, released), [])
 
@@ -128,13 +129,28 @@ class InstalledApi(unittest.TestCase):
         tokens = [int(token) for _, token in handled]
         self.assertEqual(tokens, sorted(set(tokens)))
 
+    @unittest.skipUnless(WITH_SCHEDULER, "the application needs the scheduler")
+    def test_the_application_of_jobs_and_entities_builds_and_works(self):
+        shop = self.build(FROZEN_0_6 / "application") / "shop"
+        with Server(self.prefix / "bin" / "troupe", FROZEN_0_6 / "deployment.yaml") as server:
+            server.wait_for_recipes()
+            server.api.call("tasks", "define_job",
+                            job={"name": "order", "tasks": [{"name": "t"}]}).ok()
+            output = subprocess.check_output([shop, server.native], text=True, timeout=DEADLINE_S)
+        self.assertEqual(output.splitlines(), [
+            "k-cancelled: run_cancelled",
+            "k-high: ann: order 1 in /troupe/groups/carts/partitions/1",
+            "k-low: ann: order 2 in /troupe/groups/carts/partitions/1",
+            "k-empty: run_failed", "partition: 1"])
+
     def test_find_package_accepts_each_released_version(self):
         project = self.work / "versions"
         project.mkdir()
         (project / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(versions LANGUAGES CXX)\n"
             "find_package(Troupe ${WANTED} REQUIRED)\n")
-        for version in ("0.1", "0.2", "0.3", "0.3.0", "0.4", "0.4.0", "0.5", "0.5.0"):
+        for version in (*(f"0.{level}" for level in range(1, PROGRAM_LEVEL + 1)),
+                        *releases_since("0.3.0")):
             self.build(project, f"-DWANTED={version}")
         with self.assertRaisesRegex(AssertionError, r'requested\s+version\s+"0.999"'):
             self.build(project, "-DWANTED=0.999")
