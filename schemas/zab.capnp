@@ -37,6 +37,9 @@ struct ZabMessage {
     # Only to a learner with Join.takesStream.
     compressedChunk @33 :Data;  # a snapshotChunk as one zstd frame that states its content size
     countedEnd @34 :UInt64;     # a snapshotEnd after so many chunks
+    # Only at feature level 7 and above.
+    watchQuery @37 :WatchQuery;
+    watchAnswer @38 :WatchAnswer;
   }
   # Of pong and leaderAccepted: nanoseconds for which the sender is bound to a leader by its lease.
   bound @25 :UInt64;
@@ -51,6 +54,22 @@ struct ZabMessage {
   clock @32 :ClockReading;     # Of join, newLeader, ping and pong, from 0.4.0 on.
   loading @35 :Bool;           # Of pong: the sender has loaded more of a snapshot since its last one.
   declinesLead @36 :Bool;      # Of pong: the sender has recently been unable to lead.
+}
+
+struct WatchQuery {
+  round @0 :UInt64;
+  subtrees @1 :List(Data);     # paths
+  reclaimable @2 :List(MountBytes);  # The data that may go when room is short.
+
+  struct MountBytes {
+    mount @0 :Data;
+    bytes @1 :Int64;
+  }
+}
+
+struct WatchAnswer {
+  round @0 :UInt64;
+  watched @1 :List(UInt32);    # The positions of the subtrees that have a one-time watch.
 }
 
 struct ClockReading {

@@ -45,6 +45,7 @@ caf::behavior zab_actor::make_behavior() {
   });
   return handlers<role::component::actor, api::actor, storage::log_client, storage::history_client,
                   role::tree::sequencer, role::peer::client, role::election::client,
+                  role::watches::relay,
                   handle<role::election::obstacle, role::peer::links_withheld, zab_tick>>(
       [this](role::peer::received& m) { received(m); }, [this](api::submit& m) { submit(m); },
       [this](role::tree::prepared& m) { prepared(m); },
@@ -87,6 +88,9 @@ caf::behavior zab_actor::make_behavior() {
         step([&] { core_->answer_claims(m.to, std::move(m.answers)); });
       },
       [this](api::tell_moved& m) { step([&] { core_->tell_moved(m.session, m.from, m.to); }); },
+      [this](role::watches::attach& m) { watches_.attach(std::move(m.tree)); },
+      [this](role::watches::query& m) { step([&] { watches_.ask(*core_, m); }); },
+      [this](role::watches::answer& m) { step([&] { watches_.answer(*core_, std::move(m)); }); },
       [this](role::component::start&) { start(); }, [this](role::component::stop&) { stop(); },
       [this](role::component::report_status& m) { report_status(m.token); });
 }
@@ -101,7 +105,7 @@ void zab_actor::on_exit() {
 
 void zab_actor::start() {
   phase_ = phase::recovering;
-  tree_.send(role::tree::attach_sequencer{self<role::tree::sequencer>()});
+  attach_to_tree({});
   storage_.send(storage::attach_log{self<storage::log_client>()});
   storage_.send(storage::attach_history{self<storage::history_client>()});
   election_.send(role::election::attach{self<role::election::client>(),
@@ -133,7 +137,7 @@ void zab_actor::loaded(const role::tree::loaded& message) {
 void zab_actor::members(const role::peer::membership& message) {
   settings_.voters = message.voters;
   settings_.members = message.list;
-  tree_.send(role::tree::attach_sequencer{self<role::tree::sequencer>(), message.list.text()});
+  attach_to_tree(message.list.text());
   status_.show(message);
   identity_.emplace(ports_, message);
   start_core_if_ready();
@@ -197,6 +201,7 @@ void zab_actor::tick() {
   });
   if (phase_ != phase::running) return;
   clocks_.tick(*core_);
+  watches_.tick(*core_);
   // Storage makes one change of the history at a time.
   if (!snapshots_.replaces_history()) store_if(log_.begin_refill(core_->log().last()));
   // A member that catches up receives more than its disk takes, and serves only when all is logged.
@@ -348,6 +353,7 @@ void zab_actor::received(role::peer::received& message) {
     step([&] {
       if (!identity_->admit(*core_, message.from, *decoded)) return;
       clocks_.receive(*core_, message.from, *decoded);
+      if (watches_.receive(*core_, message.from, decoded->body)) return;
       joins = std::holds_alternative<zab::join>(decoded->body);
       const bool accepts = std::holds_alternative<zab::leader_accepted>(decoded->body);
       if (!joins) core_->received(message.from, std::move(*decoded));

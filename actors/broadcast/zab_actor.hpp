@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/roles/election.hpp>
@@ -24,6 +26,7 @@
 #include "actors/broadcast/recipe_handover.hpp"
 #include "actors/broadcast/serving_state.hpp"
 #include "actors/broadcast/snapshot_transfers.hpp"
+#include "actors/broadcast/watch_relay.hpp"
 #include "actors/broadcast/zab_metrics.hpp"
 
 namespace troupe::broadcast {
@@ -45,6 +48,10 @@ private:
   enum class phase { waiting, recovering, running, stopping };
 
   void start();
+  void attach_to_tree(std::string members) {
+    tree_.send(role::tree::attach_sequencer{self<role::tree::sequencer>(), std::move(members),
+                                            self<role::watches::relay>()});
+  }
   void recovered(role::storage::recovered& message);
   void loaded(const role::tree::loaded& message);
   void members(const role::peer::membership& message);
@@ -128,6 +135,10 @@ private:
   zab_metrics metrics_;
   clock_exchange clocks_;
   recipe_handover recipes_;
+  watch_relay watches_{[this](server_id to, zab::message&& message) {
+    zab::any_effect effect{zab::effect::send{to, std::move(message)}};
+    carry_out(effect);
+  }};
 };
 
 }  // namespace troupe::broadcast

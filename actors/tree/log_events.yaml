@@ -17,6 +17,10 @@ sections:
     clock_stepped:
       meaning: The leader has moved the ensemble's [calendar time](../concepts/time.md) by `step_ms`.
       action: If the new time is wrong, correct the clocks.
+    idle_data_removed:
+      meaning: >-
+        The leader has [removed](../operate/growth.md) `objects`, or their consumed messages, to make room within `limit`. At most one
+        line for each limit in ten seconds, with 100 paths.
     mount_full:
       meaning: The leader refused new work at a mount's `max_mount_bytes`, or at the share for messages.
       action: Consume or delete data; `troupe top` shows the bytes of each mount.
@@ -33,6 +37,9 @@ sections:
       meaning: >-
         `client` has reached its share of the [memory for watches](limits.md#watches). At most one line in ten seconds.
       action: Make the client set fewer watches, or raise `tree.max_watch_bytes`.
+    watched_objects_removed:
+      meaning: The leader has removed `objects` although [clients watched them](../operate/growth.md#watched-objects), because `limit` was full.
+      action: Restart those clients, and raise the limit.
     write_refused_by_mount:
       meaning: A client tried to write a znode that a recipe owns or a [lock](../recipes/locks.md) guards.
       action: Fix the client.

@@ -1,8 +1,8 @@
 #include "actors/tree/size_monitor.hpp"
 
+#include <algorithm>
 #include <utility>
 
-#include <troupe/base/health.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
@@ -28,9 +28,12 @@ void report_unmounted(const state& committed,
 size_monitor::size_monitor(std::uint64_t limit, sdk::metrics& metrics)
     : limit_(limit), metrics_(metrics) {}
 
-void size_monitor::observe(const state& committed) {
+void size_monitor::observe(const tree& of) {
+  const auto& committed = of.committed();
   size_ = committed.size_bytes();
-  if (size_ < limit_ / 10 * 7) logged_ = false;
+  const auto reclaimable = static_cast<std::uint64_t>(of.preparing().budget().reclaimable(nullptr));
+  needed_ = size_ - std::min(size_, reclaimable);
+  if (needed_ < limit_ / 10 * 7) logged_ = false;
   if (!is_nearly_full() || std::exchange(logged_, true)) return;
   sdk::log::warning("tree_nearly_full",
                     {{"size_bytes", size_},
@@ -56,7 +59,8 @@ void size_monitor::report(const tree& of,
       is_nearly_full());
   if (is_nearly_full())
     facts.emplace_back("largest_subtree", largest_subtree(of.committed().nodes()));
-  warn("the tree takes", size_, limit_,
+  facts.emplace_back("reclaimable_bytes", std::to_string(size_ - needed_));
+  warn("the tree takes", needed_, limit_,
        "(max_bytes); at the limit, writes that make it grow are refused, so delete znodes or raise "
        "the limit");
 
@@ -66,8 +70,10 @@ void size_monitor::report(const tree& of,
       bulk.limit);
   facts.emplace_back("bulk_bytes", std::to_string(bulk.bytes));
   facts.emplace_back("bulk_max_bytes", std::to_string(bulk.limit));
+  const auto needed_bulk = of.preparing().budget().needed_bulk().bytes;
+  facts.emplace_back("bulk_reclaimable_bytes", std::to_string(bulk.bytes - needed_bulk));
   if (bulk.bytes > 0)
-    warn("messages take", bulk.bytes, bulk.limit,
+    warn("messages take", needed_bulk, bulk.limit,
          "(their share of max_bytes); at the limit, queues, topics and triggers can refuse new "
          "messages, so consume or delete some");
 
@@ -80,7 +86,10 @@ void size_monitor::report(const tree& of,
     facts.emplace_back("mount_bytes:" + mount.path, std::to_string(mount.bytes));
     if (mount.limits.max_bytes != 0)
       facts.emplace_back("mount_max_bytes:" + mount.path, std::to_string(mount.limits.max_bytes));
-    warn("the mount " + mount.path + " takes", mount.bytes, mount.limits.max_bytes,
+    const auto reclaimable = of.preparing().budget().reclaimable(&mount);
+    if (reclaimable > 0)
+      facts.emplace_back("mount_reclaimable_bytes:" + mount.path, std::to_string(reclaimable));
+    warn("the mount " + mount.path + " takes", mount.bytes - reclaimable, mount.limits.max_bytes,
          "(max_mount_bytes); at the limit, new work is refused, so delete data or raise the limit");
   }
 
@@ -92,23 +101,6 @@ void size_monitor::report(const tree& of,
   set("troupe_tree_retry_max_bytes", "Limit of troupe_tree_retry_bytes.", retries.max_bytes());
   set("troupe_tree_change_bytes",
       "Memory of the recent changes that are kept for watches and triggers.", of.changes().bytes());
-}
-
-void add_room_finding(const tree& of, wall_time now,
-                      std::vector<std::pair<std::string, std::string>>& facts) {
-  constexpr std::size_t max_named = 10;
-  const auto limits = of.preparing().room().recent_limits(now);
-  health::add_finding(
-      facts,
-      {"quota_idle_data_removed", "half-full limits that remove idle objects or consumed messages",
-       "no action is needed, unless ZooKeeper clients watch idle objects or new consumer groups "
-       "need old messages; then raise the limit"},
-      limits.size());
-  std::string names;
-  for (std::size_t i = 0; i < limits.size() && i < max_named; ++i)
-    names += (i == 0 ? "" : ", ") + limits[i];
-  if (!names.empty())
-    facts.emplace_back(std::string{sdk::finding_detail_prefix} + "quota_idle_data_removed", names);
 }
 
 }  // namespace troupe::tree

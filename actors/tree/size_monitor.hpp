@@ -20,23 +20,20 @@ public:
 
   void set_limit(std::uint64_t limit) noexcept { limit_ = limit; }
   /// Call whenever the size may have changed. Logs when it passes 80 % of the limit.
-  void observe(const state& committed);
+  void observe(const tree& of);
   /// Sets the metrics, and adds status facts. Those named `warning` appear on the health page.
   void report(const tree& of, std::vector<std::pair<std::string, std::string>>& facts) const;
 
 private:
   [[nodiscard]] bool is_nearly_full() const noexcept {
-    return limit_ != 0 && size_ >= limit_ / 10 * 8;
+    return limit_ != 0 && needed_ >= limit_ / 10 * 8;
   }
 
   std::uint64_t limit_;
   std::uint64_t size_ = 0;
+  std::uint64_t needed_ = 0;  ///< The size without the data that may go.
   bool logged_ = false;  ///< Stays true until the size falls below 70 %, so the log is not flooded.
   sdk::metrics& metrics_;
 };
-
-/// Adds the finding `quota_idle_data_removed`. `now` is calendar time.
-void add_room_finding(const tree& of, wall_time now,
-                      std::vector<std::pair<std::string, std::string>>& facts);
 
 }  // namespace troupe::tree

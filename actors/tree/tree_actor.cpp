@@ -61,7 +61,7 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
 
 caf::behavior tree_actor::make_behavior() {
   return handlers<
-      role::tree::actor, role::component::actor, storage::snapshot_client,
+      role::tree::actor, role::component::actor, storage::snapshot_client, role::watches::tree,
       handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick, clock_tick>>(
       [this](role::tree::read& m) { read(m); }, [this](role::tree::prepare& m) { prepare(m); },
       [this](role::tree::deliver& m) { deliver(m); },
@@ -92,7 +92,11 @@ caf::behavior tree_actor::make_behavior() {
       [this](const role::tree::attach_sequencer& m) {
         sequencer_ = m.broadcast;
         tree_.set_configured_members(m.members);
+        survey_.attach(m.watch_relay, self<role::watches::tree>());
       },
+      [this](const role::watches::query& m) { survey_.answer(m); },
+      [this](const role::watches::answer& m) { survey_.complete(m); },
+      [this](const role::watches::member_lost&) { survey_.await_sessions(); },
       [this](const role::tree::attach_sessions& m) {
         sessions_ = m.listener;
         if (ready_) tell_everything();
@@ -157,6 +161,7 @@ void tree_actor::on_exit() {
   session_end_timer_.reset();
   time_.stop();
   publisher_.stop();
+  survey_.stop();
   snapshot_.reset();
   // Backward handles; keeping them would keep a cycle of actors alive.
   sequencer_.reset();
@@ -182,6 +187,7 @@ void tree_actor::lead(role::tree::lead& message) {
   // A single server waits for its first write, so that a start alone closes no way back.
   if (message.ensemble) record_level(time_.now());
   if (message.offer.level != feature_level::none) flush_policy();  // Gateways show the level.
+  survey_.begin_leading(message.ensemble);
   reaped_through_ = {};
   schedule_reap(reap_interval_);
   schedule_session_end();
@@ -270,6 +276,7 @@ void tree_actor::prepare(role::tree::prepare& message) {
                                    {"do", "restart this server, and report a bug"}});
   send_prepared(std::move(answer));
   record_level(now);
+  survey_.poll();
 }
 
 void tree_actor::record_level(wall_time now) {
@@ -291,6 +298,8 @@ std::variant<txn, verdict> tree_actor::prepare_one(role::tree::request& asked, w
 void tree_actor::check_clocks() {
   if (auto decided = time_.tick()) propose_unasked(*std::move(decided));
   if (publisher_.revive_tokens()) flush_policy();
+  survey_.tick();
+  room_monitor_.log(tree_.preparing().room().removals(), clock_.now());
 }
 
 void tree_actor::schedule_reap(nanoseconds delay) {
@@ -440,7 +449,7 @@ feature_level tree_actor::shown_level() const {
 void tree_actor::flush() {
   if (ready_ && !loader_) time_.publish_steps();
   publish_quarantines();
-  size_.observe(tree_.committed());
+  size_.observe(tree_);
   watch_monitor_.observe();
   auto outputs = new_outputs();
   auto effects = tree_.take_effects();

@@ -26,10 +26,12 @@
 #include "actors/tree/lane_outputs.hpp"
 #include "actors/tree/policy_publisher.hpp"
 #include "actors/tree/quota_monitor.hpp"
+#include "actors/tree/room_monitor.hpp"
 #include "actors/tree/size_monitor.hpp"
 #include "actors/tree/time_keeper.hpp"
 #include "actors/tree/tree_metrics.hpp"
 #include "actors/tree/watch_monitor.hpp"
+#include "actors/tree/watch_survey.hpp"
 
 namespace troupe::tree {
 
@@ -127,6 +129,8 @@ private:
   const std::shared_ptr<const sdk::handler_owner> decision_owner_;
   time_keeper time_;
   policy_publisher publisher_;
+  watch_survey survey_{tree_, time_.clock(), clock_};
+  room_monitor room_monitor_;
   zxid quarantines_published_;  ///< The mzxid of `quarantine_path`; zero if it did not exist.
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
   sdk::log_budget share_refusals_{1, std::chrono::seconds{10}};  ///< Of mounts and retry records.

@@ -219,12 +219,13 @@ void tree_actor::report_status(std::uint64_t token) {
     if (status.absent && status.limit == level_limit::none)
       report.facts.emplace_back("level_awaits", std::to_string(status.absent->value));
   }
+  size_.observe(tree_);
   size_.report(tree_, report.facts);
   quota_monitor_.report(state, preparing.leading());
   add_quota_findings(state.quotas(), tree_.options().enforce_quota, preparing.leading(),
                      report.facts);
   add_acl_finding(state, tree_.options(), preparing.leading(), report.facts);
-  add_room_finding(tree_, time_.now(), report.facts);
+  add_room_findings(preparing.room().removals(), time_.clock().elapsed(clock_), report.facts);
   time_.report(report.facts);
   if (preparing.leading()) add_backup_facts(state, time_.now(), report.facts);
   watch_monitor_.report(report.facts);

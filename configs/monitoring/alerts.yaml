@@ -285,7 +285,10 @@ groups:
           description: Run `troupe top` against this member to identify the client.
 
       - alert: TroupeMountNearlyFull
-        expr: max by (job, mount) (troupe_mount_bytes / (troupe_mount_max_bytes > 0)) > 0.8
+        # The finding leaves out the data that goes when room is short.
+        expr: >-
+          max by (job, mount) (troupe_mount_bytes / (troupe_mount_max_bytes > 0)) > 0.8
+          unless on (job) max by (job) (troupe_health_finding{finding="mount_nearly_full"}) == 0
         for: 5m
         labels: { severity: warning, finding: mount_nearly_full }
         annotations:
@@ -293,7 +296,9 @@ groups:
           description: Consume or delete its data, or raise the limit.
 
       - alert: TroupeBulkDataNearlyFull
-        expr: max by (job) (troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0)) > 0.8
+        expr: >-
+          max by (job) (troupe_tree_bulk_bytes / (troupe_tree_bulk_max_bytes > 0)) > 0.8
+          unless on (job) max by (job) (troupe_health_finding{finding="bulk_nearly_full"}) == 0
         for: 5m
         labels: { severity: warning, finding: bulk_nearly_full }
         annotations:
@@ -602,7 +607,7 @@ groups:
           * on (job) group_left (finding)
           max by (job, finding) (troupe_health_finding{finding="quota_nearly_full"} == 1)
           or on (job, finding) max by (job, finding) (troupe_health_finding{
-          finding=~"quota_nearly_full|quota_not_enforced|quota_acls_full|scheduler_quota_full"}) == 1
+          finding=~"quota_nearly_full|quota_exceeded|quota_not_enforced|quota_acls_full|quota_watched_object_removed|scheduler_quota_full"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

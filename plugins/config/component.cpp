@@ -55,7 +55,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .aborted = events("aborted"),
                .adopted = events("adopted"),
                .reverted = events("reverted"),
-               .idle = sdk::idle_policy_of(given, min_idle)});
+               .idle = sdk::idle_policy_of(given, min_idle).when_full_after()});
 }
 
 /// Reconciles a page of keys. It ends at the first change, to stay within a transaction's budget.

@@ -103,7 +103,7 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .recovered = events("recovered"),
                .ejected = events("ejected"),
                .picked = events("picked"),
-               .idle = sdk::idle_policy_of(given, min_idle)});
+               .idle = sdk::idle_policy_of(given, min_idle).when_full_after()});
 }
 
 void define_gauges(sdk::recipe& recipe, const shared_registry& shared) {

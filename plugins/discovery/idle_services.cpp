@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -54,13 +55,16 @@ bool is_removable(sdk::txn& txn, const sdk::znode& service,
 }
 
 /// Removes the caller's service that has been vacant for the longest time, if there is one.
+/// Services with known watches go last.
 bool evict_service(sdk::txn& txn) {
-  std::optional<std::pair<std::pair<bool, troupe::zxid>, sdk::znode>> oldest;
+  auto* const room = txn.room();
+  std::optional<std::pair<std::tuple<bool, bool, troupe::zxid>, sdk::znode>> oldest;
   for (const auto& name : txn.children(txn.mount(), max_listed_services)) {
     const auto service = existing_child(txn.mount(), name);
     const auto found = txn.find(service).value();
     if (!is_vacant(found)) continue;
-    const std::pair order{is_foreign_service(txn, service, found.stat), found.stat.pzxid};
+    const std::tuple order{room != nullptr && room->is_watched(service.path()),
+                           is_foreign_service(txn, service, found.stat), found.stat.pzxid};
     if ((!oldest || order < oldest->first) &&
         txn.allows(service, troupe::permission_delete, txn.caller()) &&
         is_removable(txn, service, found))
@@ -68,13 +72,18 @@ bool evict_service(sdk::txn& txn) {
   }
   if (!oldest) return false;
   expire_service(txn, oldest->second);
-  if (txn.room() != nullptr) txn.room()->withdraw(oldest->second.path());
+  if (room != nullptr) {
+    room->note_removal(oldest->second.path(), "the number of objects in " + txn.mount().path(),
+                       txn.elapsed());
+    room->withdraw(oldest->second.path());
+  }
   sdk::record_expired(txn, {oldest->second});
   return true;
 }
 
 /// Each new leader writes the service's znode, so only changes of the instances count as a use.
-std::optional<troupe::reclaimable> inspect_service(sdk::txn& txn, const sdk::znode& service,
+std::optional<troupe::reclaimable> inspect_service(sdk::txn& txn, const settings& options,
+                                                   const sdk::znode& service,
                                                    sdk::idle_clock& idle) {
   // The clock learns the age of zxids from these znodes.
   for (const auto& dated : {service, service_mark(txn, service)})
@@ -83,7 +92,7 @@ std::optional<troupe::reclaimable> inspect_service(sdk::txn& txn, const sdk::zno
   if (!found || found->kind != troupe::node_kind::persistent || !idle.is_old(found->stat.pzxid) ||
       !is_removable(txn, service, *found))
     return std::nullopt;
-  abandon_service(txn, service);
+  if (idle.period() == options.idle.period) abandon_service(txn, service);
   troupe::reclaimable data{.last_used = found->stat.pzxid,
                            .is_foreign = is_foreign_service(txn, service, found->stat)};
   data.size.add(service.path(), found->stat.data_length);
@@ -125,13 +134,16 @@ bool is_abandoned(sdk::txn& txn, const sdk::znode& service) {
 }
 
 void remove_idle_services(sdk::recipe& recipe, const shared_settings& options) {
+  const auto inspect = [options](sdk::txn& txn, const sdk::znode& service, sdk::idle_clock& idle) {
+    return inspect_service(txn, *options, service, idle);
+  };
   const auto remove = [](sdk::txn& txn, const sdk::znode& service, sdk::idle_clock&) {
     expire_service(txn, service);
     return 1;
   };
-  sdk::remove_idle_objects(
-      recipe, options->idle,
-      {inspect_service, remove, [options](sdk::txn& txn) { return service_limit(txn, *options); }});
+  sdk::remove_idle_objects(recipe, options->idle, {inspect, remove, [options](sdk::txn& txn) {
+                                                     return service_limit(txn, *options);
+                                                   }});
   recipe.patrol(std::chrono::minutes{1}, remove_stray_marks);
 }
 

@@ -163,6 +163,7 @@ std::optional<troupe::reclaimable> inspect_group(sdk::txn& txn, const settings& 
     return std::nullopt;
   if (!options.watched->was_read_after(group.name(), views->stat.mzxid))
     return sdk::measure_object(txn, {root, group.header(), group.views()});
+  if (idle.period().count() == 0) return std::nullopt;
   // The write starts another idle period, and wakes the waiting calls, which then register again.
   txn.put(group.views(), {});
   return std::nullopt;
@@ -179,7 +180,7 @@ void bound_groups(sdk::recipe& recipe, const shared_settings& options) {
     return group.erase() ? group.view() + 1 : 0;  // A later pass continues with a long history.
   };
   sdk::remove_idle_objects(
-      recipe, sdk::idle_policy_of(recipe.options(), min_idle),
+      recipe, sdk::idle_policy_of(recipe.options(), min_idle).when_full_after(),
       {inspect, remove, [options](sdk::txn& txn) { return group_limit(txn, *options); }});
 }
 

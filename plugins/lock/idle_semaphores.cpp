@@ -66,7 +66,7 @@ std::vector<troupe::sdk::znode> list_implicit_leaves(troupe::sdk::txn& in, const
 std::shared_ptr<troupe::sdk::idle_sweeper>
 make_semaphore_sweeper(const troupe::sdk::option_values& options, const mount_rules& rules) {
   using troupe::sdk::idle_clock, troupe::sdk::txn, troupe::sdk::znode;
-  const auto policy = troupe::sdk::idle_policy_of(options, min_idle);
+  const auto policy = troupe::sdk::idle_policy_of(options, min_idle).when_full_after();
   if (policy.period.count() == 0) return nullptr;
   const auto top = [rules, policy](txn& in, const znode& leaf, idle_clock& idle) {
     return policy.is_timed ? leaf : highest_expiring(in, rules, idle, leaf);

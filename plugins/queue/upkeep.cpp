@@ -164,11 +164,12 @@ std::optional<troupe::reclaimable> inspect_queue(sdk::txn& txn, queue_store queu
 void bound_queues(sdk::recipe& recipe, const shared_settings& options) {
   sdk::report_limits(recipe, "reached max_queues",
                      [options](sdk::txn& txn) { return std::vector{queue_limit(txn, *options)}; });
-  auto policy = sdk::idle_policy_of(recipe.options(), min_idle);
+  auto policy = sdk::idle_policy_of(recipe.options(), min_idle).when_full_after();
   // Curator's consumers leave no trace, and fail without the queue's znode.
   if (options->curator || policy.period.count() == 0) return;
   // A queue that is created again remembers no dedup ids.
   policy.period = std::max(policy.period, options->dedup_window);
+  policy.short_period = std::max(policy.short_period, options->dedup_window);
   const auto inspect = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock& idle) {
     return inspect_queue(txn, {txn, *options, root.name()}, idle);
   };

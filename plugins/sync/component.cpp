@@ -106,7 +106,8 @@ void bound_objects(sdk::recipe& recipe, const shared_settings& options) {
     return object_limit(txn, *options, txn.private_data() / double_barriers_znode);
   };
   const auto parent = [](sdk::txn& txn) { return txn.mount() / double_barriers_znode; };
-  sdk::remove_idle_objects(recipe, sdk::idle_policy_of(recipe.options(), min_idle),
+  sdk::remove_idle_objects(recipe,
+                           sdk::idle_policy_of(recipe.options(), min_idle).when_full_after(),
                            {inspect, remove, limit, sdk::list_children(parent)});
 }
 

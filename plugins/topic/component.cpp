@@ -153,7 +153,7 @@ void offer_consumed_messages(sdk::recipe& recipe, const shared_settings& options
     return topic_store{txn, *options, root.name()}.consumed();
   };
   const auto remove = [options](sdk::txn& txn, const sdk::znode& root, sdk::idle_clock&) {
-    topic_store{txn, *options, root.name()}.trim_consumed(troupe::room_access::fill::half);
+    topic_store{txn, *options, root.name()}.trim_consumed(troupe::room_access::fill::nine_tenths);
     return 0;
   };
   // Deleting messages does not lower the number of topics.

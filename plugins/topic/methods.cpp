@@ -191,8 +191,10 @@ void join(sdk::txn& txn, const settings& options, Topics::JoinParams::Reader par
   const auto name = params.getConsumer().size() > 0 ? std::string{view_of(params.getConsumer())}
                                                     : "session " + troupe::to_string(txn.session());
   topic.ensure_exists();
-  if (!topic.cursor(group))
+  if (!topic.cursor(group)) {
     topic.set_cursor(group, params.getFrom() == api::Start::LATEST ? topic.next() : topic.first());
+    topic.trim_consumed();
+  }
   const auto node = topic.consumer(group);
   const auto active = txn.find(node);
   if (!active || active->stat.ephemeral_owner != txn.session() || active->data.view() != name) {

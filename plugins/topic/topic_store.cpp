@@ -28,7 +28,7 @@ std::optional<std::int64_t> parse_cursor(std::string_view text) {
   return offset;
 }
 
-/// The part of its quota that a topic keeps even when room is short.
+/// The part of its quota that a topic keeps until a limit is full.
 retention retention_within(const troupe::quota_capacity& quota) {
   constexpr std::int64_t message_overhead_bytes = 256;
   const auto quarter = [](std::optional<std::int64_t> limit) -> std::int64_t {
@@ -215,7 +215,9 @@ bool topic_store::exceeds(const retention& allowed) const noexcept {
 }
 
 std::int64_t topic_store::disposable_end() {
-  if (consumed_limits() == limits() || !exceeds(consumed_limits())) return first_;
+  if (defaults_ == retention{}) return first_;
+  if (keeps_quarter() && (consumed_limits() == limits() || !exceeds(consumed_limits())))
+    return first_;
   const auto all = cursors();
   if (all.empty() || all.size() != txn_.child_count(groups())) return first_;
   auto end = next_;
@@ -224,17 +226,46 @@ std::int64_t topic_store::disposable_end() {
   return end;
 }
 
-std::optional<troupe::reclaimable> topic_store::consumed_below(std::int64_t end) {
+troupe::room_size topic_store::size_below(std::int64_t end) {
+  constexpr std::int64_t max_measured = 16;
+  const auto measure = [this](std::int64_t from, std::int64_t to) {
+    std::int64_t bytes = 0;
+    for (; from < to; ++from)
+      if (const auto found = txn_.find(message_node(from))) bytes += found->stat.data_length;
+    return bytes;
+  };
+  const auto count = end - first_;
+  auto bytes = count * (bytes_ / (next_ - first_));
+  if (next_ - end <= std::min(count, max_measured))
+    bytes = bytes_ - measure(end, next_);
+  else if (count <= max_measured)
+    bytes = measure(first_, end);
+  troupe::room_size size;
+  size.add(message_node(first_).path(), std::max<std::int64_t>(bytes, 0), count);
+  return size;
+}
+
+std::int64_t topic_store::count_beyond_quarter() const noexcept {
   const auto kept = consumed_limits();
-  if (first_ >= end || !exceeds(kept)) return std::nullopt;
-  const auto average = bytes_ / (next_ - first_);
-  auto count = next_ - first_ - kept.max_messages;
-  if (bytes_ > kept.max_bytes)
-    count = std::max(count, (bytes_ - kept.max_bytes - 1) / std::max<std::int64_t>(average, 1) + 1);
-  count = std::min(count, end - first_);
-  troupe::reclaimable messages{.last_used = message(first_).stat.czxid};
-  messages.size.add(message_node(first_).path(), count * average, count);
-  return messages;
+  if (kept == limits() || !exceeds(kept)) return 0;
+  const auto average = std::max<std::int64_t>(bytes_ / (next_ - first_), 1);
+  const auto count = next_ - first_ - kept.max_messages;
+  if (bytes_ <= kept.max_bytes) return count;
+  return std::max(count, (bytes_ - kept.max_bytes - 1) / average + 1);
+}
+
+std::optional<troupe::reclaimable> topic_store::consumed_below(std::int64_t end) {
+  if (first_ >= end) return std::nullopt;
+  const auto older = size_below(std::min(end, first_ + count_beyond_quarter()));
+  const auto all = keeps_quarter() ? older : size_below(end);
+  if (all.znodes == 0) return std::nullopt;
+  troupe::room_size recent;
+  recent.add(message_node(first_).path(),
+             std::max<std::int64_t>(all.data_bytes - older.data_bytes, 0),
+             all.znodes - older.znodes);
+  if (recent.znodes == 0) recent = {};
+  return troupe::reclaimable{
+      .size = all, .last_used = message(first_).stat.czxid, .recent_messages = recent};
 }
 
 void topic_store::remove_oldest(const troupe::stat& oldest) {
@@ -243,28 +274,35 @@ void topic_store::remove_oldest(const troupe::stat& oldest) {
   bytes_ -= oldest.data_length;
 }
 
-bool topic_store::make_room(troupe::room_access::fill level) {
+bool topic_store::make_room(troupe::room_access::fill level, bool may_be_refused) {
+  using enum troupe::room_access::fill;
   auto* const room = txn_.room();
   if (room == nullptr || defaults_ == retention{}) return false;
+  const auto before = first_;
   const auto end = disposable_end(), last = std::min(end, first_ + max_trimmed);
   const auto offer = [&] {
     room->offer(root_.path(), consumed_below(end).value_or(troupe::reclaimable{}));
   };
+  const auto is_above = [&](auto mark) { return !room->limit_above(root_.path(), mark).empty(); };
   offer();
+  if (first_ >= end) return false;
   const auto limit = room->limit_above(root_.path(), level);
-  if (limit.empty()) return false;
-  TROUPE_CHECK(first_ < end, "only consumed messages go early");
-  do {
+  // A refusal would restore the messages, but not their offer.
+  if (limit.empty() || (may_be_refused && !txn_.has_room(root_, 0))) return false;
+  while (first_ < last && count_beyond_quarter() > 0 && is_above(nine_tenths))
     remove_oldest(message(first_).stat);
-  } while (first_ < last && exceeds(consumed_limits()) &&
-           !room->limit_above(root_.path(), troupe::room_access::fill::half).empty());
   offer();
-  room->note_removal(limit, txn_.elapsed());
+  while (first_ < last && !keeps_quarter() && is_above(still_full))
+    remove_oldest(message(first_).stat);
+  TROUPE_CHECK(first_ <= end, "only consumed messages go early");
+  if (first_ == before) return false;
+  offer();
+  room->note_removal(root_.path(), limit, txn_.elapsed());
   return true;
 }
 
 void topic_store::trim_consumed(troupe::room_access::fill level) {
-  if (make_room(level)) store_header();
+  if (make_room(level, false)) store_header();
 }
 
 std::optional<troupe::wall_time> topic_store::trim() {
@@ -284,7 +322,7 @@ std::optional<troupe::wall_time> topic_store::trim() {
 void topic_store::save() {
   TROUPE_CHECK(!corrupt_, "a corrupt topic must not be saved");
   const auto due = trim();
-  make_room(troupe::room_access::fill::three_quarters);
+  make_room(troupe::room_access::fill::full, true);
   TROUPE_CHECK(first_ <= next_, "a topic's first offset must not exceed its next offset");
   // A timer that fires too early only sets the next one, so it need not move at every publish.
   if (due && (timer_at_ms_ <= txn_.elapsed().ms || due->ms < timer_at_ms_)) {

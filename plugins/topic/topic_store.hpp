@@ -95,9 +95,9 @@ public:
     return consumed_below(disposable_end());
   }
   /// Call it after a cursor has moved or gone. Once a limit is fuller than `level`, consumed
-  /// messages go until it is half full. By default that is later than in the SDK's sweep, so that
-  /// older data of other objects can go first.
-  void trim_consumed(troupe::room_access::fill level = troupe::room_access::fill::three_quarters);
+  /// messages go. By default that is later than in the SDK's sweep, so that older data of other
+  /// objects can go first.
+  void trim_consumed(troupe::room_access::fill level = troupe::room_access::fill::full);
 
   /// `offset` must be that of a message.
   [[nodiscard]] troupe::tree_view::node_facts message(std::int64_t offset);
@@ -136,9 +136,17 @@ private:
   /// Returns the offset below which the defaults may delete messages. Readers without a group leave
   /// no trace, so nothing counts as consumed in a topic without groups.
   [[nodiscard]] std::int64_t disposable_end();
+  /// Returns the size of the messages below `end`. It is exact near both ends of the topic.
+  [[nodiscard]] troupe::room_size size_below(std::int64_t end);
+  /// The number of messages that must go for the topic to fit its quarter of the quota.
+  [[nodiscard]] std::int64_t count_beyond_quarter() const noexcept;
+  /// Limits of the topic's own keep the messages within its quarter.
+  [[nodiscard]] bool keeps_quarter() const noexcept {
+    return own_.max_messages != 0 || own_.max_bytes != 0;
+  }
   [[nodiscard]] std::optional<troupe::reclaimable> consumed_below(std::int64_t end);
   /// Does the work of `trim_consumed`, but leaves the header. Returns whether a message has gone.
-  bool make_room(troupe::room_access::fill level);
+  bool make_room(troupe::room_access::fill level, bool may_be_refused);
   void remove_oldest(const troupe::stat& oldest);
   /// Returns when the next message must be deleted, if there is one.
   std::optional<troupe::wall_time> trim();

@@ -26,6 +26,7 @@ expired_names::expired_names(std::string_view stored) {
     stored.remove_prefix(std::min(line.size() + 1, stored.size()));
     const auto key = line.substr(0, line.find(' '));
     const auto digits = line.substr(std::min(key.size() + 1, line.size()));
+    if (key == "@") parse_reading(digits);
     std::int64_t number = 0;
     if (std::from_chars(digits.begin(), digits.end(), number).ptr != digits.end() || number < 1)
       continue;
@@ -36,10 +37,35 @@ expired_names::expired_names(std::string_view stored) {
   }
 }
 
+void expired_names::parse_reading(std::string_view text) {
+  constexpr std::int64_t max_ms = std::int64_t{1} << 60;  // Differences cannot overflow.
+  reading found;
+  const auto* const colon = std::from_chars(text.begin(), text.end(), found.next).ptr;
+  if (colon == text.end() || *colon != ':' ||
+      std::from_chars(colon + 1, text.end(), found.at_ms).ptr != text.end())
+    return;
+  const auto last = readings_.empty() ? reading{} : readings_.back();
+  if (found.next > last.next && found.at_ms > last.at_ms && found.at_ms < max_ms &&
+      readings_.size() < max_readings)
+    readings_.push_back(found);
+}
+
+void expired_names::add_reading(reading now, std::int64_t period_ms) {
+  std::erase_if(readings_, [&now](const reading& earlier) {
+    return earlier.next >= now.next || earlier.at_ms >= now.at_ms;
+  });
+  readings_.push_back(now);
+  while (readings_.size() > 1 && now.at_ms - readings_[1].at_ms >= period_ms)
+    readings_.erase(readings_.begin());
+  if (readings_.size() > max_readings) readings_.erase(readings_.begin() + 2);
+}
+
 std::string expired_names::encode() const {
   auto text = lower_bound_ ? "* " + std::to_string(*lower_bound_) + "\n" : std::string{};
   if (upper_bound_ > lower_bound_.value_or(0)) text += "^ " + std::to_string(upper_bound_) + "\n";
   if (idle_before_ > 0) text += "< " + std::to_string(idle_before_) + "\n";
+  for (const auto& [next, at_ms] : readings_)
+    text += "@ " + std::to_string(next) + ":" + std::to_string(at_ms) + "\n";
   for (const auto& [hash, number] : entries_)
     text.append(hash).append(" ").append(std::to_string(number)).append("\n");
   return text;

@@ -12,6 +12,8 @@
 #include <troupe/base/request.hpp>
 #include <troupe/base/txn.hpp>
 
+#include "actors/broadcast/core/zab/messages.hpp"
+
 namespace troupe::broadcast::codec {
 
 /// Thrown within the codec only, beside the library's exceptions.
@@ -45,5 +47,10 @@ verdict get(wire::Verdict::Reader from);
 void put(wire::WriteRequest::Builder into, const write_request& from);
 /// Shares the identities of `previous` if they are the same, as in most requests of a message.
 write_request get(wire::WriteRequest::Reader from, const write_request* previous = nullptr);
+
+void put(wire::WatchQuery::Builder into, const zab::watch_query& from);
+zab::watch_query get(wire::WatchQuery::Reader from);
+void put(wire::WatchAnswer::Builder into, const zab::watch_answer& from);
+zab::watch_answer get(wire::WatchAnswer::Reader from);
 
 }  // namespace troupe::broadcast::codec

@@ -161,6 +161,8 @@ void put_body(builder into, const zab::sessions_moved& m) {
   for (unsigned i = 0; i < m.sessions.size(); ++i)
     all.set(i, m.sessions[i].value);
 }
+void put_body(builder into, const zab::watch_query& m) { put(into.initWatchQuery(), m); }
+void put_body(builder into, const zab::watch_answer& m) { put(into.initWatchAnswer(), m); }
 
 zab::epoch_promised get(wire::EpochPromised::Reader from) {
   zab::epoch_promised said{from.getEpoch(),  from.getAgain(),       from.getCurrentEpoch(),
@@ -336,6 +338,10 @@ zab::body get_body(reader from) {
     return get_answers(from.getSessionAnswers());
   case wire::ZabMessage::SESSIONS_MOVED:
     return get_moved(from.getSessionsMoved());
+  case wire::ZabMessage::WATCH_QUERY:
+    return codec::get(from.getWatchQuery());
+  case wire::ZabMessage::WATCH_ANSWER:
+    return codec::get(from.getWatchAnswer());
   }
   throw not_understood{"unknown kind of message"};
 }

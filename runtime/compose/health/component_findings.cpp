@@ -18,19 +18,26 @@ void check_budgets(judgement& judged) {
       "provide more memory and a higher `tree.max_bytes` for all members. "
       "See docs/operate/troubleshooting.md#full-tree";
   const auto largest = text_in(judged.tree, "largest_subtree");
-  check_bytes(judged, "tree_nearly_full", "the tree takes", amount_in(judged.tree, "size_bytes"),
+  // Data that goes when room is short fills no limit.
+  const auto needed = [&judged](const std::string& size, const std::string& reclaimable) {
+    return amount_in(judged.tree, size) -
+           std::max<std::int64_t>(amount_in(judged.tree, reclaimable), 0);
+  };
+  check_bytes(judged, "tree_nearly_full", "the tree takes",
+              needed("size_bytes", "reclaimable_bytes"),
               amount_in(judged.tree, "max_bytes"), "writes that make it grow are refused",
               "ask the owners of large subtrees to delete unused znodes, or " + more_room,
               largest.empty() ? "" : "the largest subtree is " + largest);
   check_bytes(judged, "bulk_nearly_full", "the messages of all mounts take",
-              amount_in(judged.tree, "bulk_bytes"), amount_in(judged.tree, "bulk_max_bytes"),
+              needed("bulk_bytes", "bulk_reclaimable_bytes"),
+              amount_in(judged.tree, "bulk_max_bytes"),
               "new messages can be refused",
               "check the consumers of the largest mounts in `troupe recipe list`, or " + more_room);
   for (const auto& component : judged.report.components) {
     const auto& mount = component.mount;
     if (mount.empty()) continue;
     check_bytes(judged, "mount_nearly_full", "the mount " + mount + " takes",
-                amount_in(judged.tree, "mount_bytes:" + mount),
+                needed("mount_bytes:" + mount, "mount_reclaimable_bytes:" + mount),
                 amount_in(judged.tree, "mount_max_bytes:" + mount), "new work is refused",
                 "consume or delete data in the mount, or raise `" + component.name +
                     ".max_mount_bytes` on all members and run `troupe reload` on each");

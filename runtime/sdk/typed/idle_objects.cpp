@@ -48,11 +48,11 @@ bool idle_clock::is_idle(txn& in, const znode& node) {
   const auto modified = found->stat.mzxid;
   if (in.elapsed() - in.elapsed_at(modified, {found->stat.mtime_ms}) >= period_)
     horizon_ = std::max(horizon_, zxid{modified.value + 1});
-  return std::max(modified, found->stat.pzxid) < horizon_;
+  return is_old(std::max(modified, found->stat.pzxid));
 }
 
 option_spec idle_policy_option(const std::string& object, milliseconds min_idle) {
-  auto spec = keep_idle_spec(object, " Without this option, it stays until a limit is half full.")
+  auto spec = keep_idle_spec(object, " Without this option, it stays until room is short.")
                   .not_required()
                   .for_example("1h");
   spec.former_default = std::chrono::nanoseconds{min_idle};
@@ -87,6 +87,7 @@ bool may_expire(txn& in, const znode& object, idle_clock& idle) {
 reclaimable measure_object(txn& in, std::vector<znode> subtrees) {
   constexpr std::size_t max_znodes = 1500;
   reclaimable object;
+  if (!subtrees.empty()) object.top = subtrees.front().path();
   for (std::size_t i = 0; i < subtrees.size(); ++i) {
     const auto node = subtrees[i];
     const auto found = in.find(node);

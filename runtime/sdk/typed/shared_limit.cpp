@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <troupe/base/room.hpp>
+#include <troupe/config/scalars.hpp>
 
 #include "runtime/sdk/typed/patrol.hpp"
 
@@ -17,11 +18,11 @@ namespace {
 /// Bounds the names that one call reads to count its caller's objects.
 constexpr std::uint64_t max_small_holding = 1000;
 
-/// Idle objects go as soon as the limit is half full, so they refuse no call.
+/// Objects that may go refuse no call.
 std::uint64_t count_needed_objects(txn& in, const shared_limit& limit) {
   const auto count = count_objects(in, limit);
   if (in.room() == nullptr) return count;
-  return count - std::min(count, in.room()->offers_counted_at(limit.counted.path()));
+  return count - std::min(count, in.room()->counted_at(limit.counted.path()).reclaimable);
 }
 
 /// Collects the objects that a user's grants cover, until it has enough.
@@ -93,8 +94,18 @@ bool has_share(txn& in, const shared_limit& limit) {
 }
 
 void require_share(txn& in, const shared_limit& limit) {
-  if (!has_share(in, limit))
+  if (has_share(in, limit)) return;
+  try {
     txn::check_limit(limit.name, count_needed_objects(in, limit) + 1, limit.max, limit.objects);
+  } catch (const limit_refusal& refusal) {
+    if (in.room() == nullptr) throw;
+    const auto min_idle = in.room()->counted_at(limit.counted.path()).min_idle;
+    if (min_idle.count() == 0) throw;
+    throw limit_refusal{std::string{refusal.what()} +
+                            ". Any empty ones are too young to be removed: that takes " +
+                            config::format_duration(min_idle) + " without use or watches",
+                        refusal.path, refusal.limit, refusal.size};
+  }
 }
 
 void report_limits(recipe& owner, std::string_view subject,

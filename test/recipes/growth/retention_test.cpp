@@ -119,6 +119,37 @@ TEST_CASE("expired names of release 0.6.0 stay readable") {
   CHECK_FALSE(expired_names::find_in("< 4294967300\nf63dc4c8601ec8c 7\n", "b"));
 }
 
+TEST_CASE("expired names of release 0.7.0 stay readable") {
+  const std::string frozen = "* 2\n< 4294967300\n@ 4294967310:1800000000000\n"
+                             "@ 8589934600:1800000600000\nf63dc4c8601ec8c 7\n";
+  const expired_names names{frozen};
+  CHECK(names.encode() == frozen);
+  CHECK(names.readings().at(1) == expired_names::reading{8589934600, 1800000600000});
+  CHECK(expired_names::find_in(frozen, "a").value().number == 7);
+  CHECK(expired_names::find_in(frozen, "b").value().number == 2);
+  CHECK(expired_names{frozen + "@\n@ 9999999999\n@ 9999999999:\n@ :5\n@ 1:1\n@ 9999999999:-1\n"}
+            .encode() == frozen);
+}
+
+TEST_CASE("a few stored readings date every transaction within two periods") {
+  constexpr std::int64_t period = 1000, max_gap = 30;
+  testing::simulation world{GENERATE(1U, 2U, 3U)};
+  expired_names names;
+  std::vector<expired_names::reading> all;
+  for (std::int64_t now = 1; now < 10 * period;
+       now += 1 + static_cast<std::int64_t>(world.random().below(max_gap))) {
+    all.push_back({std::ssize(all) + 1, now});
+    names.add_reading(all.back(), period);
+    names = expired_names{names.encode()};
+    std::int64_t dated = 0;
+    for (const auto& kept : names.readings())
+      if (now - kept.at_ms >= period) dated = kept.next;
+    for (const auto& past : all)
+      if (now - past.at_ms >= 2 * (period + max_gap) && past.next > dated) FAIL(past.at_ms);
+    REQUIRE(names.readings().back() == all.back());
+  }
+}
+
 TEST_CASE_METHOD(two_teams, "an expired object keeps its size and continues its numbers") {
   const std::string take = R"(locks acquire_permits {"path": "/troupe/locks/${name}", "count": 1)";
   const auto use_all = [&] {

@@ -1,6 +1,7 @@
 /// With the default options, idle objects and consumed messages go only when room is short.
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <chrono>
 
 #include "test/recipes/growth/two_teams.hpp"
@@ -58,7 +59,9 @@ struct default_site : two_teams {
 
   /// The pause causes an election. Its winner tells an object's age from younger objects of the
   /// mount, so the second team leaves one of each kind.
-  void let_a_day_pass() {
+  void let_a_day_pass() { let_time_pass(25h); }
+
+  void let_time_pass(nanoseconds time) {
     first.client().close();
     site.ensemble().run_for(2s);
     second.client().open();
@@ -73,7 +76,7 @@ struct default_site : two_teams {
       REQUIRE(second.run(step, name).error == error_code::ok);
     second.client().close();
     site.ensemble().run_for(2s);
-    site.skip(25h);
+    site.skip(time);
     site.heal();
     site.ensemble().run_for(8s);
     first.client().open();
@@ -105,10 +108,29 @@ struct default_site : two_teams {
     return found;
   }
 
+  /// Idle objects stay while the sessions from before an election may still return.
+  void await_sessions() { site.ensemble().run_for(22s); }
+
+  /// Writes a znode that raises the first team's usage to this share of its quota.
+  error_code fill_quota(const std::string& path, std::int64_t percent) {
+    const auto row = quota_row();
+    const auto bytes = row.at("hard_bytes").get<std::int64_t>() * percent / 100 -
+                       row.at("bytes").get<std::int64_t>() - 200;
+    REQUIRE(bytes > 0);
+    return first.client().create(path, std::string(static_cast<std::size_t>(bytes), 'x'));
+  }
+
+  nlohmann::json quota_row() {
+    const auto answer = admin.write(access_op{.what = access_op::action::list_quotas}).value();
+    const auto rows = nlohmann::json::parse(answer.at(0).path).at("quotas");
+    return *std::ranges::find_if(rows, [](const auto& row) { return row.at("name") == "a"; });
+  }
+
   bool has_finding(const std::string& name) { return site.read_status().findings.contains(name); }
 };
 
-TEST_CASE("room: idle objects stay until their quota is half full and then go oldest first") {
+TEST_CASE(
+    "room: idle objects stay until their quota is nine tenths full and then go oldest first") {
   default_site at{{}, 100 << 10};
   for (const auto* name : {"a-3", "a-2", "a-1"}) {
     at.use_every_kind(name);
@@ -118,7 +140,9 @@ TEST_CASE("room: idle objects stay until their quota is half full and then go ol
   at.use_every_kind("a-new");
   CHECK(at.objects_named("a-3") == every_kind);
   CHECK_FALSE(at.has_finding("tree quota_idle_data_removed"));
-  REQUIRE(at.write_kib("/a/large", 25) == error_code::ok);
+  REQUIRE(at.fill_quota("/a/large", 89) == error_code::ok);
+  at.await_sessions();
+  CHECK(at.objects_named("a-3") == every_kind);
   for (int step = 0; at.objects_named("a-3") != no_kind; ++step) {
     REQUIRE(step < 13);
     REQUIRE(at.write_kib("/a/" + std::to_string(step), 2) == error_code::ok);
@@ -127,7 +151,7 @@ TEST_CASE("room: idle objects stay until their quota is half full and then go ol
   CHECK(at.objects_named("a-1") == every_kind);
   CHECK(at.has_finding("tree quota_idle_data_removed"));
   at.use_queue("a-1");
-  REQUIRE(at.write_kib("/a/more", 30) == error_code::ok);
+  REQUIRE(at.write_kib("/a/more", 14) == error_code::ok);
   at.site.ensemble().run_for(2s);
   CHECK(at.objects_named("a-1") == "queues");
   CHECK(at.objects_named("a-new") == every_kind);
@@ -149,21 +173,21 @@ TEST_CASE("room: no limit refuses a write because of idle objects") {
     REQUIRE(at.admin.get("/troupe/queues/a-idle0"));
     const auto count =
         default_site::fill(at.first, R"(queues put {"queue": "${name}", "data": "${filler}"})");
-    at.site.ensemble().run_for(2s);
+    at.await_sessions();
     CHECK(at.children("queues").find("idle") == std::string::npos);
     return count;
   };
   CHECK(accepted(14) == accepted(1));
 }
 
-TEST_CASE("room: idle objects go when other znodes fill half of the tree") {
+TEST_CASE("room: idle objects go when other znodes fill nine tenths of the tree") {
   default_site at{{{"tree", "max_bytes=1MiB reap_interval=1s"}}};
   at.use_every_kind("a-old");
   at.let_a_day_pass();
-  at.admin.create("/first", std::string(400 << 10, 'x'));
-  at.site.ensemble().run_for(2s);
+  at.admin.create("/first", std::string(860 << 10, 'x'));
+  at.await_sessions();
   CHECK(at.objects_named("a-old") == every_kind);
-  at.admin.create("/second", std::string(200 << 10, 'x'));
+  at.admin.create("/second", std::string(80 << 10, 'x'));
   at.site.ensemble().run_for(2s);
   CHECK(at.objects_named("a-old") == no_kind);
 }
@@ -180,17 +204,17 @@ TEST_CASE("room: ever new names level off and what ZooKeeper clients have create
   at.use_service("a-kazoo");
   at.use_key("a-kazoo");
   std::vector<std::size_t> znodes;
-  for (int day = 0; day < 6; ++day) {
+  for (int day = 0; day < 8; ++day) {
     for (int i = 0; i < 4; ++i)
       at.use_every_kind(at.first.new_name());
     at.let_a_day_pass();
     CHECK(at.objects_named("a-kazoo") == "services config");
     znodes.push_back(at.site.all_paths().size());
   }
-  CHECK(znodes[5] < znodes[3] + 15);
+  CHECK(znodes[7] < znodes[5] + 15);
   CHECK(at.objects_named("a-1") == no_kind);
   REQUIRE(at.write_kib("/a/large", 60) == error_code::ok);
-  at.site.ensemble().run_for(2s);
+  at.await_sessions();
   CHECK(at.objects_named("a-kazoo") == no_kind);
 }
 
@@ -200,8 +224,8 @@ TEST_CASE("room: a new leader knows which objects were idle") {
   at.let_a_day_pass();
   REQUIRE(at.second.run(R"(queues delete {"queue": "b-1"})").error == error_code::ok);
   at.site.replace_leader();
-  REQUIRE(at.write_kib("/a/large", 60) == error_code::ok);
-  at.site.ensemble().run_for(8s);
+  REQUIRE(at.fill_quota("/a/large", 95) == error_code::ok);
+  at.await_sessions();
   CHECK(at.children("queues").empty());
 }
 
@@ -219,7 +243,7 @@ TEST_CASE("room: an abandoned service stays and its finding ends after a day") {
   }
 }
 
-TEST_CASE("room: history displaces idle objects only before it would be evicted") {
+TEST_CASE("room: the history of jobs displaces no idle object below nine tenths") {
   default_site at{{{"tasks", "inherit_acl=true"}}, 128 << 10};
   at.use_every_kind("a-old");
   at.let_a_day_pass();
@@ -239,30 +263,144 @@ TEST_CASE("room: history displaces idle objects only before it would be evicted"
                R"(, "state": "succeeded"}]})",
            {""});
   };
-  for (int run = 0; run < 15; ++run)
+  for (int run = 0; run < 25; ++run)
     finish_run();
-  at.site.ensemble().run_for(2s);
   CHECK(at.objects_named("a-old") == every_kind);
-  for (int run = 0; run < 10; ++run)
-    finish_run();
-  at.site.ensemble().run_for(2s);
-  CHECK(at.objects_named("a-old") == no_kind);
 }
 
-TEST_CASE("room: consumed messages stay until their quota is half full") {
+TEST_CASE("room: consumed messages go at nine tenths and those of the quarter at a full quota") {
   default_site at{{}, 256 << 10};
-  at.publish_and_consume(25);
+  at.publish_and_consume(50);
   at.site.ensemble().run_for(12s);
-  CHECK(at.kept_messages() == 25);
+  CHECK(at.kept_messages() == 50);
   at.publish_and_consume(100);
   at.site.ensemble().run_for(6s);
-  CHECK(at.kept_messages() == 29);
+  CHECK(at.kept_messages() == 53);
   CHECK(at.has_finding("tree quota_idle_data_removed"));
-  // The topic keeps a quarter of the quota in any case, and the rest refuses no write.
-  CHECK(at.write_kib("/a/large", 190) == error_code::quota_exceeded);
+  CHECK_FALSE(at.has_finding("tree quota_nearly_full"));
   CHECK(at.write_kib("/a/large", 180) == error_code::ok);
   at.site.ensemble().run_for(2s);
   CHECK(at.kept_messages() == 16);
+  CHECK(at.write_kib("/a/more", 80) == error_code::quota_exceeded);
+  CHECK(at.write_kib("/a/more", 60) == error_code::ok);
+  at.site.ensemble().run_for(2s);
+  CHECK(at.kept_messages() == 3);
+}
+
+TEST_CASE("room: a topic with a limit of its own keeps its consumed messages") {
+  default_site at{{}, 256 << 10};
+  at.run(R"(topics configure {"topic": "a-log", "max_messages": 1000, "max_bytes": 1000000})",
+         {""});
+  at.publish_and_consume(20);
+  CHECK(at.write_kib("/a/large", 180) == error_code::quota_exceeded);
+  CHECK(at.fill_quota("/a/large", 100) == error_code::ok);
+  at.site.ensemble().run_for(12s);
+  CHECK(at.kept_messages() == 20);
+}
+
+TEST_CASE("room: a full mount accepts a new name ten minutes after its objects became empty") {
+  const std::string step = GENERATE(R"(groups join {"group": "${name}", "member": "m"})",
+                                    R"(sync enter {"name": "${name}", "parties": 1})");
+  default_site at{{{"groups", "max_groups=5"}, {"sync", "max_objects=5"}}};
+  REQUIRE(default_site::fill(at.first, step) == 5);
+  at.first.client().close();
+  at.first.client().open();
+  at.site.ensemble().run_for(9min);
+  CHECK_THAT(at.first.run(step, "a-early").text, Catch::Contains("too young to be removed"));
+  at.site.ensemble().run_for(3min + 10s);
+  at.run(step, {"a-new1", "a-new2"});
+  at.site.ensemble().run_for(2s);
+  CHECK(at.objects_named("a-2") == no_kind);
+  CHECK(at.objects_named("a-3") != no_kind);
+}
+
+TEST_CASE("room: a full quota says that its empty queues are too young") {
+  default_site at{{{"queues", "dedup_window=1h"}}, 64 << 10};
+  at.use_queue("a-young");
+  at.let_time_pass(30min);
+  REQUIRE(at.fill_quota("/a/large", 100) == error_code::ok);
+  CHECK_THAT(at.first.run(R"(queues put {"queue": "a-new", "data": "x"})").text,
+             Catch::Contains("are too young to be removed"));
+}
+
+TEST_CASE("room: restarts delay a removal by at most one idle period") {
+  const std::string more_options = GENERATE("", " keep_idle=24h");
+  default_site at{{{"queues", "max_queues=3 dedup_window=24h" + more_options}}};
+  const std::vector<std::string> names{"a-1", "a-2", "a-3"};
+  // No znode's mtime tells when the queues became empty.
+  at.run(R"(queues put {"queue": "${name}", "data": "x"})", names);
+  at.site.ensemble().run_for(61s);
+  at.run(R"(queues purge {"queue": "${name}"})", names);
+  for (int restart = 0; restart < 3; ++restart) {
+    at.site.ensemble().run_for(65s);
+    at.site.skip(20h);
+    for (std::uint32_t member = 1; member <= 3; ++member)
+      at.site.ensemble().crash(member);
+    at.site.heal();
+  }
+  at.site.ensemble().run_for(65s);
+  at.run(R"(queues put {"queue": "${name}", "data": "x"})", {"a-new"});
+}
+
+TEST_CASE("room: a quota that reused queues have exceeded refuses new work and has a finding") {
+  default_site at{{}, 64 << 10};
+  std::vector<std::string> names;
+  for (int i = 0; i < 10; ++i)
+    at.use_queue(names.emplace_back(at.first.new_name()));
+  at.let_a_day_pass();
+  const std::string put = R"(queues put {"queue": "${name}", "data": "x"})";
+  at.run(put, names);
+  REQUIRE(at.fill_quota("/a/large", 115) == error_code::ok);
+  at.await_sessions();
+  CHECK(at.has_finding("tree quota_exceeded"));
+  CHECK(at.first.run(put, names.front()).error == error_code::quota_exceeded);
+  REQUIRE(at.first.client().remove("/a/large") == error_code::ok);
+  CHECK_FALSE(at.has_finding("tree quota_exceeded"));
+  at.run(put, {names.front()});
+}
+
+TEST_CASE("room: a watch on any znode that would go with an object keeps it") {
+  default_site at{{}, 64 << 10};
+  at.use_every_kind("a-watched");
+  at.use_every_kind("a-unwatched");
+  at.let_a_day_pass();
+  for (const std::string parent :
+       {"locks", "queues", "services", "config", "groups", "sync/double-barriers"}) {
+    const auto path = "/troupe/" + parent + "/a-watched";
+    REQUIRE(at.admin.read(exists_op{path, true}).value().error == error_code::ok);
+  }
+  REQUIRE(at.fill_quota("/a/large", 100) == error_code::ok);
+  at.await_sessions();
+  REQUIRE(at.fill_quota("/a/more", 99) == error_code::ok);
+  at.site.ensemble().run_for(2s);
+  CHECK(at.objects_named("a-unwatched") == no_kind);
+  CHECK(at.objects_named("a-watched") == every_kind);
+  CHECK(at.admin.take_events().empty());
+}
+
+TEST_CASE("room: a watcher whose member has restarted finds its queue again") {
+  default_site at{{}, 64 << 10};
+  at.use_queue("a-watched");
+  at.use_queue("a-unwatched");
+  at.let_a_day_pass();
+  auto& ensemble = at.site.ensemble();
+  const std::uint32_t member = ensemble.leader() == 3 ? 2 : 3;
+  auto& watcher = ensemble.client(member);
+  watcher.act_as({{"super", ""}});
+  REQUIRE(watcher.open());
+  const auto watch = [&] {
+    return watcher.read(get_children_op{"/troupe/queues/a-watched/entries", true}).value().error;
+  };
+  at.await_sessions();
+  REQUIRE(watch() == error_code::ok);
+  ensemble.crash(member);
+  at.site.heal();
+  REQUIRE(at.fill_quota("/a/large", 99) == error_code::ok);
+  ensemble.run_for(7s);
+  REQUIRE(watch() == error_code::ok);
+  at.await_sessions();
+  CHECK(at.objects_named("a-watched") == "queues");
+  CHECK(at.objects_named("a-unwatched") == no_kind);
 }
 
 }  // namespace

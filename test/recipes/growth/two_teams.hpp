@@ -21,8 +21,8 @@ struct quiet_log {
 
 struct two_teams : quiet_log {
   explicit two_teams(const std::map<std::string, std::string>& options = {},
-                     std::size_t quota_bytes = 1'000'000)
-      : site(1, options) {
+                     std::size_t quota_bytes = 1'000'000, std::uint64_t seed = 1)
+      : site(seed, options) {
     site.add_team("a", quota_bytes);
     site.add_team("b", quota_bytes);
     first.rotate_token(std::chrono::days{100});

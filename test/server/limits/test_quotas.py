@@ -377,7 +377,7 @@ class Teams(QuotaCase):
             for topic in ("shop-large", "shop-small"):
                 self.consume(topic, "g")
         self.api.acquire("/troupe/locks/shop-l").ok()
-        wait_until(lambda: self.call("topics", "stats", topic="shop-small")["messages"] == 64,
+        wait_until(lambda: self.quota("shop")["bytes"] <= 64 << 10,
                    "the removal of consumed messages")
         wait_until(lambda: "quota_idle_data_removed" in self.findings(), "the finding")
 
@@ -402,9 +402,12 @@ class Teams(QuotaCase):
         self.assertEqual(kept(), 7)
         self.call("topics", "seek", topic="shop-log", group="slow", to="1")
         self.consume("shop-log", "fast")
-        self.assertEqual(kept(), 6)
+        self.api.put("/tree/shop", "x" * 10_000).ok()
+        wait_until(lambda: kept() == 6, "the removal of the only consumed message")
+        self.assertEqual(self.api.put("/tree/shop/a", "x" * 20_000).status, 507)
         self.call("topics", "delete_group", topic="shop-log", group="slow")
-        self.assertEqual(kept(), 3)
+        self.api.put("/tree/shop/a", "x" * 20_000).ok()
+        wait_until(lambda: kept() == 3, "the removal of more messages")
 
     def test_a_refusal_names_the_largest_object_to_its_readers(self):
         self.call("topics", "configure", topic="shop-log", max_bytes=1 << 20)

@@ -101,6 +101,8 @@ std::vector<message> every_message() {
           {20, zab::session_claims{{{1, {0x1122}, milliseconds{4000}}, {2, {3}, {}}}}},
           {21, zab::session_answers{{{1, true, milliseconds{4000}}, {2, false, {}}}}},
           {22, zab::sessions_moved{{session_id{1}, session_id{2}}}},
+          {0, zab::watch_query{7, {"/a", "/b/c"}, {{"/troupe/queues", 4096}}}},
+          {0, zab::watch_answer{7, {1, 5}}},
           {0, zab::committed_members{{zxid::of(3, 1), "server.1=a:2888\nversion=300000001"}}}};
 }
 

@@ -22,7 +22,8 @@ inline std::string name_of(const body& said) {
       "join",     "promised",     "accepted", "durable", "tree",      "differs",
       "taken",    "forward",      "touched",  "pong",    "new epoch", "cut",
       "snapshot", "chunk",        "end",      "entries", "begins",    "commit",
-      "ping",     "tree differs", "leave",    "claims",  "answers",   "moved"};
+      "ping",     "tree differs", "leave",    "claims",  "answers",   "moved",
+      "members",  "watch query",  "watch answer"};
   return names[said.index()];
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -189,11 +190,23 @@ struct committed_members {
   membership_record record;
 };
 
+/// The messages of troupe/roles/watches.hpp. The actor handles them, outside any conversation.
+struct watch_query {
+  std::uint64_t round = 0;
+  std::vector<std::string> subtrees = {};
+  std::vector<std::pair<std::string, std::int64_t>> reclaimable = {};
+};
+struct watch_answer {
+  std::uint64_t round = 0;
+  std::vector<std::uint32_t> watched = {};
+};
+
 using body =
     std::variant<join, epoch_promised, leader_accepted, durable, tree_digest, history_differs,
                  snapshot_taken, forward, touched, pong, new_epoch, cut, snapshot_begin,
                  snapshot_chunk, snapshot_end, entries, new_leader, commit, ping, tree_differs,
-                 leave, session_claims, session_answers, sessions_moved, committed_members>;
+                 leave, session_claims, session_answers, sessions_moved, committed_members,
+                 watch_query, watch_answer>;
 
 using troupe::ensemble_tag;
 

@@ -1,7 +1,6 @@
 #include "actors/tree/core/deciding/room_ledger.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 
 #include <troupe/base/check.hpp>
@@ -11,7 +10,8 @@ namespace {
 
 static_assert(room_size::znode_overhead == state::node_bytes);
 
-constexpr milliseconds removal_report_time = std::chrono::hours{1};
+/// Positions in `room_ledger::questions_`.
+constexpr std::size_t due_questions = 0, first_questions = 1, repeated_questions = 2;
 
 void add_room_size(room_size& sum, const room_size& more, std::int64_t sign) {
   sum.znodes += sign * more.znodes;
@@ -20,18 +20,14 @@ void add_room_size(room_size& sum, const room_size& more, std::int64_t sign) {
   TROUPE_CHECK(sum.znodes >= 0, "a limit subtracts only what it has counted");
 }
 
-/// History does not fill a limit. But it is evicted once the free room is below a quarter of its
-/// size, so reclaimable data goes below a third. A negative `max` means no limit.
-std::int64_t fill_excess(std::int64_t max, std::int64_t used, std::int64_t history,
-                         room_access::fill level) {
+/// A negative `max` means no limit.
+std::int64_t fill_excess(std::int64_t used, std::int64_t max, room_access::fill level) {
   if (max < 0) return 0;
-  const std::int64_t divisor = level == room_access::fill::half ? 2 : 4;
-  history = std::min(history, used);
-  return used - max + std::max(max / divisor - history, 2 * history / (3 * divisor));
+  return used - max + (level == room_access::fill::nine_tenths ? max / 10 : 0);
 }
 
-std::int64_t max_or_none(std::uint64_t bytes) {
-  return bytes == 0 ? -1 : static_cast<std::int64_t>(bytes);
+std::int64_t max_or_none(std::uint64_t max) {
+  return max == 0 || max > INT64_MAX ? -1 : static_cast<std::int64_t>(max);
 }
 
 bool lowers_excess(const quota_usage& excess, const quota_usage& cost) {
@@ -39,6 +35,28 @@ bool lowers_excess(const quota_usage& excess, const quota_usage& cost) {
 }
 
 }  // namespace
+
+quota_usage room_ledger::limit_entry::cost_before(stage end) const noexcept {
+  quota_usage sum;
+  for (std::size_t when = 0; when < end; ++when)
+    sum += cost_of(offered[when]);
+  return sum;
+}
+
+/// An object counts as watched until the members have answered.
+room_size room_ledger::entry::size_in(stage when) const noexcept {
+  if (!is_object()) {
+    if (when == when_full) return *data.recent_messages;
+    if (when != at_nine_tenths) return {};
+    auto older = data.size;
+    add_room_size(older, *data.recent_messages, -1);
+    return older;
+  }
+  auto own = not_yet;
+  if (data.age == idle_age::old) own = watches.is_unwatched() ? at_nine_tenths : last_of_all;
+  if (data.age == idle_age::recent && watches.is_unwatched()) own = when_full;
+  return when == own ? data.size : room_size{};
+}
 
 // ---------------------------------------------------------------- the lists
 
@@ -69,41 +87,57 @@ std::vector<room_ledger::limit_entry*> room_ledger::limits_of(const std::string&
 }
 
 void room_ledger::drop_if_unused(const limit_entry& limit) {
-  if (limit.offered.znodes == 0 && limit.history.znodes == 0) limits_.erase(limit_key{limit.key});
+  if (limit.offers == 0) limits_.erase(limit_key{limit.key});
 }
 
-void room_ledger::count_offer(const entry& counted, std::int64_t sign) {
-  if ((counted_[counted.data.counted] += sign) == 0) counted_.erase(counted.data.counted);
-  for (auto* const limit : counted.limits) {
-    add_room_size(limit->offered, counted.data.size, sign);
-    limit->offers += static_cast<std::uint64_t>(sign);
-    if (limit->account)
-      limit->account->reclaimable = limit->cost_of(limit->offered);
-    else if (limit->key.first != limit_kind::bulk)
-      budget_.set_reclaimable(limit->mount, limit->offered.stored_bytes);
-    drop_if_unused(*limit);
+void room_ledger::publish(const limit_entry& limit) {
+  const auto removable = limit.cost_before(not_yet);
+  const auto too_young = limit.cost_of(limit.offered[not_yet]);
+  if (limit.account) {
+    limit.account->reclaimable = removable;
+    limit.account->too_young = too_young;
+  } else if (limit.key.first != limit_kind::bulk) {
+    budget_.set_idle_bytes(limit.mount, {removable.bytes, too_young.bytes});
   }
 }
 
-void room_ledger::count_history(const entry& counted, std::int64_t sign) {
+void room_ledger::count_offer(const entry& counted, std::int64_t sign) {
+  if (!counted.data.counted.empty() && counted.size_in(not_yet).znodes == 0)
+    counted_[counted.data.counted].reclaimable += static_cast<std::uint64_t>(sign);
   for (auto* const limit : counted.limits) {
-    add_room_size(limit->history, counted.data.size, sign);
+    for (const auto when : {at_nine_tenths, when_full, last_of_all, not_yet}) {
+      const auto size = counted.size_in(when);
+      add_room_size(limit->offered[when], size, sign);
+      if (counted.is_object() && size.znodes > 0) limit->objects[when] += sign;
+    }
+    limit->offers += sign;
+    if (counted.data.age == idle_age::young) limit->young_offers += sign;
+    publish(*limit);
     drop_if_unused(*limit);
   }
 }
 
 void room_ledger::offer(const std::string& path, reclaimable data) {
   if (data.size.znodes <= 0) return withdraw(path);
+  if (data.top.empty()) data.top = path;
   entry added{std::move(data), limits_of(path)};
+  const bool is_young = added.data.age == idle_age::young;
+  if (const auto known = offers_.find(path);
+      known != offers_.end() && !is_young && known->second.data.top == added.data.top)
+    added.watches = known->second.watches;
   count_offer(added, 1);
   withdraw(path);
-  by_age_.insert(&*offers_.emplace(path, std::move(added)).first);
-  TROUPE_CHECK(by_age_.size() == offers_.size(), "each offer has one place in the order");
+  if (added.is_object() && !is_young)
+    questions_[added.watches.is_known() ? repeated_questions : first_questions].insert(path);
+  const auto stored = offers_.emplace(path, std::move(added)).first;
+  if (!is_young) by_age_.insert(&*stored);
 }
 
 room_ledger::entries::iterator room_ledger::erase_offer(entries::iterator offer) {
   count_offer(offer->second, -1);
   by_age_.erase(&*offer);
+  for (auto& paths : questions_)
+    paths.erase(offer->first);
   return offers_.erase(offer);
 }
 
@@ -117,135 +151,211 @@ void room_ledger::end_pass(const std::string& mount) {
     at = std::exchange(at->second.is_renewed, false) ? std::next(at) : erase_offer(at);
 }
 
-void room_ledger::set_history(const std::string& path, room_size size) {
-  entry added;
-  if (size.znodes > 0) added = {{size}, limits_of(path)};
-  count_history(added, 1);
-  count_history(std::exchange(histories_[path], std::move(added)), -1);
-  if (size.znodes <= 0) histories_.erase(path);
+void room_ledger::set_min_idle(const std::string& counted, milliseconds min_idle) {
+  counted_[counted].min_idle = min_idle;
 }
 
 void room_ledger::forget(const std::string& mount) {
   const auto prefix = mount + "/";
   for (auto at = offers_.lower_bound(prefix); at != offers_.end() && at->first.starts_with(prefix);)
     at = erase_offer(at);
-  for (auto at = histories_.lower_bound(prefix);
-       at != histories_.end() && at->first.starts_with(prefix); at = histories_.erase(at))
-    count_history(at->second, -1);
+  std::erase_if(counted_, [&](const auto& each) {
+    return each.second.reclaimable == 0 && (each.first == mount || each.first.starts_with(prefix));
+  });
 }
 
 void room_ledger::clear() {
   forget("");
-  TROUPE_CHECK(limits_.empty() && counted_.empty(), "an empty ledger counts nothing");
-  removals_.clear();
+  TROUPE_CHECK(limits_.empty() && counted_.empty() && by_age_.empty(),
+               "an empty ledger counts nothing");
+  budget_.clear_idle_bytes();
+  held_until_ = {};
+  removals_.end_term();
 }
 
 std::uint64_t room_ledger::offers_in(const std::string& mount) const {
   const auto found = limits_.find({limit_kind::mount, committed_.mounts().find(mount)});
-  return found == limits_.end() ? 0 : found->second.offers;
+  if (found == limits_.end()) return 0;
+  return static_cast<std::uint64_t>(found->second.offers - found->second.young_offers);
 }
 
-std::uint64_t room_ledger::offers_counted_at(const std::string& counted) const {
+room_access::counted_objects room_ledger::counted_at(const std::string& counted) const {
   const auto found = counted_.find(counted);
-  return found == counted_.end() ? 0 : static_cast<std::uint64_t>(found->second);
+  return found == counted_.end() ? counted_objects{} : found->second;
 }
 
-// ---------------------------------------------------------------- the rule
-
-quota_usage room_ledger::quota_excess_of(const limit_entry& limit, fill level) const {
-  const auto* const quota = committed_.quotas().find(limit.quota_subject);
-  if (!options_.enforce_quota || quota == nullptr || quota->shared != limit.account) return {};
-  auto used = limit.account->usage;
-  used += limit.account->in_flight;
-  for (const auto& sum : pending_.growth().by_quota)
-    if (sum.quota->shared == limit.account) used += sum.more;
-  const auto history = limit.cost_of(limit.history);
-  return {fill_excess(quota->limits.count_hard, used.count, history.count, level),
-          fill_excess(quota->limits.bytes_hard, used.bytes, history.bytes, level)};
+void room_ledger::note_removal(const std::string& path, const std::string& limit,
+                               wall_time elapsed) {
+  removals_.add(path, {limit, is_watched(path)}, elapsed);
 }
 
-/// History is no bulk data, but it narrows the share.
-std::int64_t room_ledger::bulk_excess(fill level) const {
-  auto [used, max] = budget_.bulk();
-  if (max == 0) return 0;
-  for (const auto& [mount, bytes] : pending_.growth().by_mount)
-    if (mount->limits.bulk) used += bytes;
-  const auto history = limits_.at({limit_kind::tree, nullptr}).history.stored_bytes;
-  return std::max(used - max, fill_excess(max + history / 4 * 3, used, 0, level));
-}
+// ---------------------------------------------------------------- watches
 
-quota_usage room_ledger::excess_of(const limit_entry& limit, fill level) const {
-  if (limit.key.first == limit_kind::quota) return quota_excess_of(limit, level);
-  if (limit.key.first == limit_kind::bulk) return {0, bulk_excess(level)};
-  const auto history = limit.history.stored_bytes;
-  if (limit.key.first == limit_kind::tree) {
-    const auto used = budget_.tree_bytes() + pending_.growth().total;
-    return {0, fill_excess(max_or_none(budget_.limit()), used, history, level)};
-  }
-  auto used = budget_.mount_bytes(*limit.mount);
-  for (const auto& [mount, bytes] : pending_.growth().by_mount)
-    if (mount == limit.mount) used += bytes;
-  return {0, fill_excess(max_or_none(limit.mount->limits.max_bytes), used, history, level)};
-}
-
-std::string room_ledger::limit_above(const std::string& path, fill level) const {
+bool room_ledger::is_watched(const std::string& path) const {
   const auto found = offers_.find(path);
-  if (found == offers_.end()) return {};
-  for (const auto* const limit : found->second.limits)
-    if (lowers_excess(excess_of(*limit, level), limit->cost_of(found->second.data.size)))
-      return limit->name;
-  return {};
+  return found != offers_.end() && found->second.watches.is_known() &&
+         !found->second.watches.is_unwatched();
 }
 
-/// Plans the removals of all mounts, and returns the part of one. So no recipe waits for another.
-std::vector<room_access::due_object> room_ledger::due(const std::string& mount,
-                                                      std::uint64_t surplus, std::size_t max) {
-  const auto is_short = [](const limit_entry& limit) {
-    return lowers_excess(limit.missing, limit.cost_of(limit.offered));
-  };
-  std::size_t short_limits = 0;
-  for (auto& [key, limit] : limits_) {
-    limit.missing = excess_of(limit, fill::half);
-    if (is_short(limit)) ++short_limits;
-  }
-  const auto prefix = mount + "/";
-  std::vector<due_object> found;
-  for (const auto* const offer : by_age_) {
-    if ((short_limits == 0 && surplus == 0) || found.size() == max) break;
-    const auto& [data, limits, is_renewed] = offer->second;
-    const bool is_own = offer->first.starts_with(prefix);
-    const auto cause = std::ranges::find_if(limits, [&size = data.size](const limit_entry* limit) {
-      return lowers_excess(limit->missing, limit->cost_of(size));
-    });
-    if (cause == limits.end() && (!is_own || surplus == 0)) continue;
-    for (auto* const limit : limits) {
-      const bool was_short = is_short(*limit);
-      limit->missing += -limit->cost_of(data.size);
-      if (was_short && !is_short(*limit)) --short_limits;
+std::vector<room_ledger::watch_question>
+room_ledger::watch_questions(std::size_t max_objects, std::int64_t max_znodes) const {
+  std::vector<watch_question> found;
+  for (const auto& paths : questions_) {
+    for (const auto& path : paths) {
+      if (found.size() == max_objects || max_znodes <= 0) return found;
+      const auto& data = offers_.at(path).data;
+      max_znodes -= data.size.znodes;
+      found.push_back({path, data.top});
     }
-    if (!is_own) continue;
-    if (surplus > 0) --surplus;
-    found.push_back({offer->first,
-                     cause == limits.end() ? "the number of objects in " + mount : (*cause)->name});
   }
   return found;
 }
 
-// ---------------------------------------------------------------- the finding
-
-void room_ledger::note_removal(const std::string& limit, wall_time elapsed) {
-  if (!removals_.insert_or_assign(limit, elapsed).second) return;
-  std::erase_if(removals_, [&](const auto& removal) {
-    return elapsed - removal.second >= removal_report_time;
-  });
+void room_ledger::note_watches(const std::string& path, bool has_watch, wall_time elapsed) {
+  const auto found = offers_.find(path);
+  if (found == offers_.end() || found->second.data.age == idle_age::young) return;
+  for (auto& paths : questions_)
+    paths.erase(path);
+  // The limits must not lose their last offer in between.
+  auto updated = found->second;
+  updated.watches.note(has_watch, elapsed);
+  count_offer(updated, 1);
+  count_offer(found->second, -1);
+  found->second.watches = updated.watches;
 }
 
-std::vector<std::string> room_ledger::recent_limits(wall_time now) const {
-  const auto elapsed = now - pending_.steps().offset(committed_.applied());
-  std::vector<std::string> names;
-  for (const auto& [limit, at] : removals_)
-    if (elapsed - at < removal_report_time) names.push_back(limit);
-  return names;
+void room_ledger::hold_objects_until(wall_time elapsed) noexcept {
+  held_until_.ms = std::max(held_until_.ms, elapsed.ms);
+}
+
+// ---------------------------------------------------------------- the rule
+
+std::pair<quota_usage, quota_usage> room_ledger::usage_of(const limit_entry& limit) const {
+  const auto& growth = pending_.growth();
+  if (limit.key.first == limit_kind::quota) {
+    const auto* const quota = committed_.quotas().find(limit.quota_subject);
+    if (!options_.enforce_quota || quota == nullptr || quota->shared != limit.account)
+      return {{}, {-1, -1}};
+    auto used = limit.account->usage;
+    used += limit.account->in_flight;
+    for (const auto& sum : growth.by_quota)
+      if (sum.quota->shared == limit.account) used += sum.more;
+    return {used, {quota->limits.count_hard, quota->limits.bytes_hard}};
+  }
+  if (limit.key.first == limit_kind::tree)
+    return {{0, budget_.tree_bytes() + growth.total}, {-1, max_or_none(budget_.limit())}};
+  const bool is_bulk = limit.key.first == limit_kind::bulk;
+  auto used = is_bulk ? budget_.bulk().bytes : budget_.mount_bytes(*limit.mount);
+  for (const auto& [mount, bytes] : growth.by_mount)
+    if (is_bulk ? mount->limits.bulk : mount == limit.mount) used += bytes;
+  const auto max =
+      is_bulk ? static_cast<std::uint64_t>(budget_.bulk().limit) : limit.mount->limits.max_bytes;
+  return {{0, used}, {-1, max_or_none(max)}};
+}
+
+quota_usage room_ledger::excess_of(const limit_entry& limit, fill level) const {
+  auto [used, max] = usage_of(limit);
+  if (level == fill::still_full) used += -limit.cost_before(when_full);
+  return {fill_excess(used.count, max.count, level), fill_excess(used.bytes, max.bytes, level)};
+}
+
+std::string room_ledger::limit_above(const std::string& path, fill level) {
+  const auto found = offers_.find(path);
+  const bool is_offered = found != offers_.end();
+  const auto size = is_offered ? found->second.data.size : room_size{1, 1, 1};
+  std::string name;
+  for (const auto* const limit : is_offered ? found->second.limits : limits_of(path)) {
+    if (name.empty() && lowers_excess(excess_of(*limit, level), limit->cost_of(size)))
+      name = limit->name;
+    drop_if_unused(*limit);
+  }
+  return name;
+}
+
+struct room_ledger::due_request {
+  const std::string& mount;
+  object_count own;
+  wall_time now;
+  std::size_t remaining = 0;  ///< The number of the mount's objects that may still be planned.
+  due_objects found = {};
+};
+
+std::size_t room_ledger::begin_stage(stage when) {
+  std::size_t short_limits = 0;
+  for (auto& [key, limit] : limits_) {
+    limit.missing = {};
+    if (limit.offered[when].znodes == 0) continue;
+    limit.missing = excess_of(limit, when == at_nine_tenths ? fill::nine_tenths : fill::full);
+    limit.missing += -limit.cost_before(when);
+    if (lowers_excess(limit.missing, limit.cost_of(limit.offered[when]))) ++short_limits;
+  }
+  return short_limits;
+}
+
+std::int64_t room_ledger::surplus_in(stage when, const due_request& request) const {
+  const auto found = limits_.find({limit_kind::mount, committed_.mounts().find(request.mount)});
+  if (found == limits_.end()) return 0;
+  const auto& objects = found->second.objects;
+  auto count = static_cast<std::int64_t>(request.own.count);
+  for (std::size_t earlier = 0; earlier < when; ++earlier)
+    count -= objects[earlier];
+  const auto level = when == at_nine_tenths ? fill::nine_tenths : fill::full;
+  return std::clamp<std::int64_t>(fill_excess(count, max_or_none(request.own.max), level), 0,
+                                  objects[when]);
+}
+
+/// Plans the removals of all mounts, and returns the part of one. So no recipe waits for another.
+void room_ledger::plan_stage(stage when, due_request& request) {
+  const auto is_short = [when](const limit_entry& limit) {
+    return lowers_excess(limit.missing, limit.cost_of(limit.offered[when]));
+  };
+  auto short_limits = begin_stage(when);
+  auto surplus = surplus_in(when, request);
+  const auto prefix = request.mount + "/";
+  for (const auto* const offer : by_age_) {
+    if ((short_limits == 0 && surplus == 0) || request.remaining == 0) break;
+    const auto& path = offer->first;
+    const auto& planned = offer->second;
+    const auto size = planned.size_in(when);
+    if (size.znodes == 0) continue;
+    const bool is_own = path.starts_with(prefix);
+    const auto cause = std::ranges::find_if(planned.limits, [&size](const limit_entry* limit) {
+      return lowers_excess(limit->missing, limit->cost_of(size));
+    });
+    if (cause == planned.limits.end() && (!is_own || surplus == 0)) continue;
+    for (auto* const limit : planned.limits) {
+      const bool was_short = is_short(*limit);
+      limit->missing += -limit->cost_of(size);
+      if (was_short && !is_short(*limit)) --short_limits;
+    }
+    if (!is_own) continue;
+    if (surplus > 0) --surplus;
+    --request.remaining;
+    if (planned.is_object() && request.now.ms < held_until_.ms) continue;
+    if (planned.is_object() && !planned.watches.is_fresh(request.now, held_until_)) {
+      questions_[due_questions].insert(path);
+      request.found.awaits_members = true;
+      continue;
+    }
+    request.found.objects.push_back(
+        {path,
+         cause == planned.limits.end() ? "the number of objects in " + request.mount
+                                       : (*cause)->name,
+         when == when_full ? idle_age::recent : idle_age::old, planned.data.top});
+  }
+}
+
+room_access::due_objects room_ledger::due(const std::string& mount, object_count own,
+                                          wall_time elapsed, std::size_t max) {
+  due_request request{mount, own, elapsed, max};
+  for (const auto when : {at_nine_tenths, when_full, last_of_all}) {
+    // An object that the members have not been asked about may yet free the room.
+    if (when != at_nine_tenths && !questions_[first_questions].empty()) break;
+    plan_stage(when, request);
+    // The earlier stage may overestimate its data, or find that an object is watched.
+    if (request.remaining < max) break;
+  }
+  return std::move(request.found);
 }
 
 }  // namespace troupe::tree

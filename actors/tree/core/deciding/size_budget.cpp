@@ -19,6 +19,12 @@ bool exceeds_budget(std::int64_t bytes, std::uint64_t limit, size_budget::writer
   return limit != 0 && bytes > static_cast<std::int64_t>(allowed);
 }
 
+std::string too_young_note(std::int64_t amount, const char* unit) {
+  if (amount <= 0) return {};
+  return "; empty objects take " + std::to_string(amount) + unit +
+         ", but are too young to be removed";
+}
+
 /// A quota can cover the objects of several users.
 bool may_see_object(const state& committed, const std::string& path, const identities& caller) {
   const auto& access = committed.access();
@@ -46,10 +52,12 @@ decision_refused quota_excess::refusal(const state& committed, const identities&
                             may_see_object(committed, account.largest, caller);
   const auto advice = names_object ? account.largest + " takes the most, so make it keep less"
                                    : std::string{"consume or delete data"};
+  const auto young = of_bytes ? too_young_note(account.too_young.bytes, " bytes")
+                              : too_young_note(account.too_young.count, " znodes");
   return {error_code::quota_exceeded,
           quota->description() + " allows " + std::to_string(limit) +
               (of_bytes ? " bytes" : " znodes") + ", and this call needs " + std::to_string(size) +
-              "; " + advice + ", or raise the quota",
+              young + "; " + advice + ", or raise the quota",
           {std::string{quota->subject}, static_cast<std::uint64_t>(limit),
            static_cast<std::uint64_t>(size)}};
 }
@@ -80,17 +88,18 @@ std::optional<quota_excess> tree_growth::exceeded_quota(bool is_new_work) const 
 
 std::string size_budget::excess::message() const {
   const auto bytes = std::to_string(limit) + " bytes";
+  const auto young = too_young_note(too_young, " bytes");
   if (of == kind::tree)
     return "the tree has reached or would exceed its limit of " + bytes +
-           " (max_bytes of tree.znode); delete znodes, or raise the option";
+           " (max_bytes of tree.znode)" + young + "; delete znodes, or raise the option";
   if (of == kind::mount) {
-    return "the mount " + mount + " would exceed its limit of " + bytes +
-           " (max_mount_bytes); consume or delete its data, or raise the option";
+    return "the mount " + mount + " would exceed its limit of " + bytes + " (max_mount_bytes)" +
+           young + "; consume or delete its data, or raise the option";
   }
   return "the mount " + mount +
          " cannot grow, because the messages of all mounts would exceed their share of " + bytes +
-         " (three quarters of the memory left below max_bytes of tree.znode); consume or delete "
-         "messages, or raise the option";
+         " (three quarters of the memory left below max_bytes of tree.znode)" + young +
+         "; consume or delete messages, or raise the option";
 }
 
 std::int64_t size_budget::tree_bytes() const {
@@ -101,22 +110,23 @@ std::int64_t size_budget::mount_bytes(const mount_table::mount& mount) const {
   return mount.bytes + (mount.index + 1 < in_flight_.size() ? in_flight_[mount.index + 1] : 0);
 }
 
-void size_budget::set_reclaimable(const mount_table::mount* mount, std::int64_t bytes) {
+void size_budget::set_idle_bytes(const mount_table::mount* mount, idle_bytes bytes) {
   const auto slot = mount == nullptr ? 0 : mount->index + 1;
-  if (reclaimable_.size() <= slot) reclaimable_.resize(slot + 1);
-  reclaimable_[slot] = bytes;
+  if (idle_.size() <= slot) idle_.resize(slot + 1);
+  idle_[slot] = bytes;
 }
 
-std::int64_t size_budget::reclaimable_in(const mount_table::mount& mount) const {
-  return mount.index + 1 < reclaimable_.size() ? reclaimable_[mount.index + 1] : 0;
+size_budget::idle_bytes size_budget::idle_in(const mount_table::mount* mount) const noexcept {
+  const auto slot = mount == nullptr ? 0 : mount->index + 1;
+  return slot < idle_.size() ? idle_[slot] : idle_bytes{};
 }
 
 size_budget::bulk_usage size_budget::bulk(bool counts_reclaimable) const {
   bulk_usage usage;
   for (const auto& mount : committed_.mounts().all())
     if (mount.limits.bulk)
-      usage.bytes += mount_bytes(mount) - (counts_reclaimable ? 0 : reclaimable_in(mount));
-  const auto all = tree_bytes() - (counts_reclaimable ? 0 : reclaimable_.front());
+      usage.bytes += mount_bytes(mount) - (counts_reclaimable ? 0 : reclaimable(&mount));
+  const auto all = tree_bytes() - (counts_reclaimable ? 0 : reclaimable(nullptr));
   const auto room = static_cast<std::int64_t>(limit_) - (all - usage.bytes);
   if (limit_ != 0) usage.limit = std::max<std::int64_t>(room / 4 * 3, 1);
   return usage;
@@ -124,21 +134,23 @@ size_budget::bulk_usage size_budget::bulk(bool counts_reclaimable) const {
 
 std::optional<size_budget::excess> size_budget::check(const tree_growth& growth, writer by) const {
   if (growth.total > 0 &&
-      exceeds_budget(tree_bytes() - reclaimable_.front() + growth.total, limit_, by))
-    return excess{excess::kind::tree, limit_};
+      exceeds_budget(tree_bytes() - reclaimable(nullptr) + growth.total, limit_, by))
+    return excess{excess::kind::tree, limit_, {}, idle_in(nullptr).too_young};
   for (const auto& [mount, more] : growth.by_mount) {
     // Consuming and deleting work even in a mount whose limit was lowered.
     const bool consumes =
         mount->limits.bulk ? by != writer::client : by == writer::recipe && growth.deletes;
     if (more <= 0 || consumes) continue;
-    const auto bytes = mount_bytes(*mount) - reclaimable_in(*mount) + more;
+    const auto bytes = mount_bytes(*mount) - reclaimable(mount) + more;
     if (exceeds_budget(bytes, mount->limits.max_bytes, by))
-      return excess{excess::kind::mount, mount->limits.max_bytes, mount->path};
+      return excess{excess::kind::mount, mount->limits.max_bytes, mount->path,
+                    idle_in(mount).too_young};
     // A message that moves between mounts needs no room.
     if (!mount->limits.bulk || limit_ == 0 || growth.total <= 0) continue;
     const auto all = bulk(false);
     if (all.bytes + more > all.limit && bytes > all.limit / guaranteed_bulk_divisor)
-      return excess{excess::kind::bulk, static_cast<std::uint64_t>(all.limit), mount->path};
+      return excess{excess::kind::bulk, static_cast<std::uint64_t>(all.limit), mount->path,
+                    idle_in(mount).too_young};
   }
   return std::nullopt;
 }

@@ -93,7 +93,8 @@ public:
     enum class kind : std::uint8_t { tree, mount, bulk };
     kind of = kind::tree;
     std::uint64_t limit = 0;
-    std::string mount = {};  ///< Empty for `kind::tree`.
+    std::string mount = {};      ///< Empty for `kind::tree`.
+    std::int64_t too_young = 0;  ///< As in `idle_bytes`.
 
     [[nodiscard]] std::string message() const;
   };
@@ -101,18 +102,28 @@ public:
     std::int64_t bytes = 0;
     std::int64_t limit = 0;  ///< Three quarters of the room that the other znodes leave.
   };
+  struct idle_bytes {
+    std::int64_t reclaimable = 0;  ///< `check` does not count them.
+    std::int64_t too_young = 0;    ///< Of empty objects that may not go yet.
+  };
 
   /// `limit` is that of the tree, in bytes. Zero: none, also for bulk data.
   size_budget(const state& committed, std::uint64_t limit) : committed_(committed), limit_(limit) {}
 
   void set_limit(std::uint64_t limit) noexcept { limit_ = limit; }
   [[nodiscard]] std::uint64_t limit() const noexcept { return limit_; }
-  /// `check` does not count these bytes of the mount, or of the tree if `mount` is null.
-  void set_reclaimable(const mount_table::mount* mount, std::int64_t bytes);
+  /// Of the mount, or of the tree if `mount` is null.
+  void set_idle_bytes(const mount_table::mount* mount, idle_bytes bytes);
+  void clear_idle_bytes() noexcept { idle_.clear(); }
+  [[nodiscard]] std::int64_t reclaimable(const mount_table::mount* mount) const noexcept {
+    return idle_in(mount).reclaimable;
+  }
 
   [[nodiscard]] std::optional<excess> check(const tree_growth& growth, writer by) const;
   /// With the transactions in flight.
   [[nodiscard]] bulk_usage bulk() const { return bulk(true); }
+  /// The same as if the reclaimable data had gone.
+  [[nodiscard]] bulk_usage needed_bulk() const { return bulk(false); }
   [[nodiscard]] std::int64_t tree_bytes() const;
   [[nodiscard]] std::int64_t mount_bytes(const mount_table::mount& mount) const;
 
@@ -134,7 +145,7 @@ private:
   };
 
   void apply_usage(zxid at);
-  [[nodiscard]] std::int64_t reclaimable_in(const mount_table::mount& mount) const;
+  [[nodiscard]] idle_bytes idle_in(const mount_table::mount* mount) const noexcept;
   [[nodiscard]] bulk_usage bulk(bool counts_reclaimable) const;
   void add(pending_growth growth);
 
@@ -144,7 +155,7 @@ private:
   std::deque<pending_usage> pending_usage_;
   /// The sums of `pending_`: first the tree's, then one for each mount.
   std::vector<std::int64_t> in_flight_ = std::vector<std::int64_t>(1);
-  std::vector<std::int64_t> reclaimable_ = std::vector<std::int64_t>(1);  ///< In the same order.
+  std::vector<idle_bytes> idle_;  ///< In the same order.
 };
 
 }  // namespace troupe::tree

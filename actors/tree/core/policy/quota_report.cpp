@@ -60,6 +60,27 @@ quota_json limit_json(std::int64_t limit) { return limit < 0 ? quota_json{} : qu
 /// Descriptions of quotas, by the used share of their hard limit, the fullest first.
 using quotas_by_share = std::multimap<double, health::named_object, std::greater<>>;
 
+/// The usage without the data that may go.
+quota_usage needed_usage(const quota_table::entry& quota) {
+  auto usage = quota.shared->usage;
+  usage += -quota.shared->reclaimable;
+  return usage;
+}
+
+bool is_exceeded(const quota_table::entry& quota) {
+  const auto usage = needed_usage(quota);
+  const auto& limits = quota.limits;
+  return (limits.bytes_hard > -1 && usage.bytes > limits.bytes_hard) ||
+         (limits.count_hard > -1 && usage.count > limits.count_hard);
+}
+
+std::vector<health::named_object> fullest_first(quotas_by_share quotas) {
+  std::vector<health::named_object> named;
+  for (auto& entry : quotas)
+    named.push_back(std::move(entry.second));
+  return named;
+}
+
 /// Adds the quota if it has reached 80 % of a hard limit, and returns whether it has.
 bool add_if_nearly_full(const quota_table::entry& quota, quotas_by_share& into) {
   quotas_by_share limits;
@@ -74,8 +95,8 @@ bool add_if_nearly_full(const quota_table::entry& quota, quotas_by_share& into) 
                                             (used < limit ? " is nearly full" : state) + usage +
                                             "."});
   };
-  check(quota.shared->usage.bytes, quota.limits.bytes_hard, " bytes)");
-  check(quota.shared->usage.count, quota.limits.count_hard, " znodes)");
+  check(needed_usage(quota).bytes, quota.limits.bytes_hard, " bytes)");
+  check(needed_usage(quota).count, quota.limits.count_hard, " znodes)");
   if (!limits.empty()) into.insert(*limits.begin());
   return !limits.empty();
 }
@@ -123,23 +144,28 @@ bool is_open_quota(const state& committed, const quota_table::entry& quota) {
 
 void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts) {
-  quotas_by_share fullest;
-  std::set<const quota_table::account*> hard, nearly_full;
+  quotas_by_share fullest, most_exceeded;
+  std::set<const quota_table::account*> hard, nearly_full, exceeded;
   for (const auto& [subject, quota] : quotas.all()) {
     if (!leads || !quota.limits.is_hard()) continue;
     hard.insert(quota.shared.get());
     if (is_enforced && !nearly_full.contains(quota.shared.get()) &&
         add_if_nearly_full(quota, fullest))
       nearly_full.insert(quota.shared.get());
+    if (is_enforced && is_exceeded(quota) && exceeded.insert(quota.shared.get()).second)
+      add_if_nearly_full(quota, most_exceeded);
   }
   health::add_finding(facts,
                       {"quota_nearly_full", "quotas at 80 % of a hard limit or more",
                        "run `troupe quota`. Consume or delete data, or raise the quota"},
                       nearly_full.size());
-  std::vector<health::named_object> named;
-  for (auto& entry : fullest)
-    named.push_back(std::move(entry.second));
-  health::add_objects(facts, "quota_nearly_full", named);
+  health::add_objects(facts, "quota_nearly_full", fullest_first(std::move(fullest)));
+  health::add_finding(facts,
+                      {"quota_exceeded", "quotas above a hard limit",
+                       "new work is refused until the data fits. Run `troupe quota`, then consume "
+                       "or delete data, or raise the quota"},
+                      exceeded.size());
+  health::add_objects(facts, "quota_exceeded", fullest_first(std::move(most_exceeded)));
   health::add_finding(facts,
                       {"quota_not_enforced", "hard quotas that are not enforced",
                        "set `enforce_quota: true` on tree.znode of all members, and reload"},

@@ -179,6 +179,13 @@ bool watch_table::has(watcher_id watcher, std::string_view path, watch_selector 
          (*found & kinds_of(selector)) != 0;
 }
 
+bool watch_table::has_one_time_watch(std::string_view path) const {
+  const auto where = find(path);
+  return where != slab_memory::none && std::ranges::any_of(at(where).watchers, [](entry watcher) {
+           return (watcher & (watch_data | watch_child)) != 0;
+         });
+}
+
 bool watch_table::remove(watcher_id watcher, std::string_view path, watch_selector selector) {
   const auto number = numbers_.find(watcher);
   const auto where = find(path);

@@ -54,6 +54,8 @@ public:
   bool add(watcher_id watcher, std::string_view path, watch_kind kind, const identities& who);
   /// Whether the watcher has one of the watches that `selector` selects at this path.
   [[nodiscard]] bool has(watcher_id watcher, std::string_view path, watch_selector selector) const;
+  /// Whether any watcher has a data or child watch at this path, which a deletion would end.
+  [[nodiscard]] bool has_one_time_watch(std::string_view path) const;
   /// Removes them; false if there was none.
   bool remove(watcher_id watcher, std::string_view path, watch_selector selector);
 

@@ -79,6 +79,7 @@ public:
     std::optional<wall_time> largest_at = {};
     std::int64_t acl_bytes = 0;  ///< The sum of its quotas' `acl_bytes`.
     quota_usage reclaimable = {};  ///< Refuses no write. Only the `room_ledger` changes it.
+    quota_usage too_young = {};    ///< Of empty objects that may not go yet. The same holds.
   };
   struct entry {
     quota_usage usage;

@@ -4,8 +4,6 @@
 #include <set>
 #include <utility>
 
-#include <troupe/base/room.hpp>
-
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/outcome.hpp"
@@ -29,15 +27,6 @@ constexpr duration budget_check_period = 1'000, eviction_idle_time = 2'000;
 constexpr duration eviction_cursor_life = 600'000, cut_short_time = 3'600'000;
 
 bool can_evict(book& with) { return with.tree().has_level(troupe::feature_level::v0_5); }
-
-/// The past does not count as filling a limit, so it displaces no idle object while it has room.
-void report_past(book& with, const std::string& job, std::size_t bytes) {
-  auto* const room = with.tree().room();
-  if (room == nullptr) return;
-  const auto size = static_cast<std::int64_t>(bytes);
-  const auto znodes = static_cast<std::int64_t>(bytes / small_record_bytes);
-  room->set_history(with.paths().job(job), {znodes, size, size});
-}
 
 bool mount_has_room(book& with, std::size_t bytes) {
   return with.tree().has_room(with.paths().folder("runs"), bytes);
@@ -341,7 +330,6 @@ bool can_afford_eviction(const book& with) {
 }
 
 void forget_past(book& with, const std::string& job) {
-  report_past(with, job, 0);
   with.common().retention->forget(job);
 }
 
@@ -352,11 +340,9 @@ void measure_past(book& with, const std::string& job) {
   const auto logs = log_store{with}.estimate_bytes(job, with.eviction_cost);
   with.common().retention->set_bytes(job, logs + estimate_history(with, job) +
                                               estimate_finished_runs(with, job));
-  report_past(with, job, with.common().retention->of(job).bytes);
 }
 
 bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
-  report_past(with, job, with.common().retention->of(job).bytes);
   std::set<std::string> measured;
   for (;;) {
     const auto victim = victim_for_job(with, job, bytes);
@@ -399,8 +385,6 @@ std::vector<std::string> jobs_over_budget(book& with) {
   auto& hints = *with.common().retention;
   if (with.elapsed() < hints.next_check || !can_evict(with)) return {};
   hints.next_check = with.elapsed() + budget_check_period;
-  for (const auto& [job, own] : hints.jobs())
-    report_past(with, job, own.bytes);
   if (auto victim = victim_in_mount(with, 0); !victim.empty()) return {std::move(victim)};
   std::vector<std::string> jobs;
   for (const auto& [job, own] : hints.jobs())

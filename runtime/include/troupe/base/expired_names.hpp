@@ -24,6 +24,14 @@ public:
     std::int64_t upper_bound = 0;  ///< Equals `number` in an exact match.
   };
 
+  /// All transactions before `next` had happened at the elapsed time `at_ms`.
+  struct reading {
+    std::int64_t next = 0;
+    std::int64_t at_ms = 0;
+    bool operator==(const reading&) const = default;
+  };
+  static constexpr std::size_t max_readings = 4;
+
   /// Skips invalid lines (docs/internals/formats.md).
   explicit expired_names(std::string_view stored = {});
   [[nodiscard]] std::string encode() const;
@@ -39,6 +47,11 @@ public:
   /// All earlier transactions are old enough for their objects to be idle. Zero if unknown.
   [[nodiscard]] std::int64_t idle_before() const noexcept { return idle_before_; }
   void set_idle_before(std::int64_t transaction) noexcept { idle_before_ = transaction; }
+  /// Oldest first.
+  [[nodiscard]] const std::vector<reading>& readings() const noexcept { return readings_; }
+  /// Keeps the two newest readings, and the two on either side of the age `period_ms`. Every
+  /// transaction is therefore known to be a period old after two periods at the latest.
+  void add_reading(reading now, std::int64_t period_ms);
 
 private:
   struct entry {
@@ -47,8 +60,10 @@ private:
   };
 
   void make_room();
+  void parse_reading(std::string_view text);
 
   std::vector<entry> entries_;  ///< Oldest first.
+  std::vector<reading> readings_;
   std::optional<std::int64_t> lower_bound_;
   std::int64_t upper_bound_ = 0, idle_before_ = 0;
 };

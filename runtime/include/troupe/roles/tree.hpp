@@ -26,6 +26,7 @@
 #include <troupe/base/txn.hpp>
 #include <troupe/roles/handle.hpp>
 #include <troupe/roles/storage.hpp>
+#include <troupe/roles/watches.hpp>
 
 namespace troupe::role::tree {
 
@@ -212,6 +213,8 @@ struct attach_sequencer {
   sequencer broadcast;
   /// Reads of `/zookeeper/config` return this text while the history has none.
   std::string members = {};
+  /// Without it, the leader of an ensemble takes every idle object for a watched one.
+  watches::relay watch_relay = {};
 };
 struct attach_sessions {
   session_listener listener;

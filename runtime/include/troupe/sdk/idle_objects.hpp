@@ -1,6 +1,8 @@
 /// Removes the objects that calls have created implicitly (docs/operate/growth.md).
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -23,6 +25,8 @@ class idle_clock {
 public:
   explicit idle_clock(milliseconds period) : period_(period) {}
 
+  /// Zero for a clock that takes every znode for idle.
+  [[nodiscard]] milliseconds period() const noexcept { return period_; }
   /// A suitable pause between two passes over the objects.
   [[nodiscard]] milliseconds pause() const;
   /// Call it at the start of each pass. Returns false if the pass must remove nothing.
@@ -30,24 +34,37 @@ public:
   /// True for a missing znode.
   [[nodiscard]] bool is_idle(txn& in, const znode& node);
   /// Whether the transaction is known to be older than the period.
-  [[nodiscard]] bool is_old(zxid transaction) const noexcept { return transaction < horizon_; }
+  [[nodiscard]] bool is_old(zxid transaction) const noexcept {
+    if (period_.count() == 0 || transaction < horizon_) return true;
+    newest_undated_ = std::max(newest_undated_, transaction);
+    return false;
+  }
 
 private:
   friend class idle_sweeper;
 
   const milliseconds period_;
-  zxid horizon_;  ///< All transactions before it are older than the period.
+  zxid horizon_;                 ///< All transactions before it are older than the period.
+  mutable zxid newest_undated_;  ///< The newest transaction for which `is_old` has been false.
   std::deque<std::pair<wall_time, zxid>> readings_;  ///< The next zxid at each recent pass.
 };
 
 /// When the idle objects of a mount go.
 struct idle_policy {
   milliseconds period{0};  ///< An object is idle so long after its last use. Zero: all stay.
-  bool is_timed = false;   ///< It goes then, and not only once a limit is half full.
+  bool is_timed = false;   ///< It goes then, and not only once a limit is nine tenths full.
+  /// At a full limit, an object without watches goes after this time already. Zero: after `period`.
+  /// If it is set, `idle_kind::inspect` also gets clocks with this period and with none.
+  milliseconds short_period{0};
+
+  /// Returns the policy with a `short_period`, which a timed policy ignores.
+  [[nodiscard]] idle_policy when_full_after(milliseconds time = std::chrono::minutes{10}) const {
+    return {period, is_timed, std::min(period, time)};
+  }
 };
 
 /// Declares the option `keep_idle` without a default. `object` names what is removed, such as "an
-/// empty queue". Without the option, it may go after `min_idle`, once a limit is half full.
+/// empty queue". Without the option, it may go after `min_idle`, when room is short.
 [[nodiscard]] option_spec idle_policy_option(const std::string& object, milliseconds min_idle);
 [[nodiscard]] idle_policy idle_policy_of(const option_values& options, milliseconds min_idle);
 /// Declares the option `keep_idle` with a default, for `expire_idle_objects`.
@@ -60,7 +77,8 @@ struct idle_policy {
 
 /// Whether the znode exists, is persistent and idle, and has no ACL or quota of its own.
 [[nodiscard]] bool may_expire(txn& in, const znode& object, idle_clock& idle);
-/// Returns the size and the last use of an object that consists of these subtrees.
+/// Returns the size and the last use of an object that consists of these subtrees. The first one is
+/// the one that clients can watch.
 [[nodiscard]] reclaimable measure_object(txn& in, std::vector<znode> subtrees);
 
 /// Returns the next objects, and advances the position. That is empty before and after a pass.
@@ -83,8 +101,8 @@ struct idle_kind {
   std::string record = ".sdk/expired";
 };
 
-/// Removes the mount's idle objects, oldest first, while one of their limits is more than half
-/// full, or at once with a timed policy. No limit refuses a call because of them. Call it once.
+/// Removes the mount's idle objects when room is short (docs/operate/growth.md), or at once with a
+/// timed policy. No limit refuses a call because of objects that may go. Call it once.
 void remove_idle_objects(recipe& owner, idle_policy policy, idle_kind kind);
 
 /// Repeatedly runs `expire` for each child of the mount, or of `parent`, that `may_expire` after

@@ -13,7 +13,7 @@
 
 namespace troupe::sdk {
 
-/// A pass offers the mount's idle objects to the tree. Between passes, the sweeper removes those
+/// A pass offers the mount's empty objects to the tree. Between passes, the sweeper removes those
 /// that the tree says are due. The next pass makes up for a step that was rolled back.
 /// Use it only inside transactions.
 class idle_sweeper {
@@ -21,8 +21,7 @@ public:
   /// The pause between two checks for due objects, and after a step that has failed.
   static constexpr milliseconds poll_pause{1000};
 
-  idle_sweeper(idle_policy policy, idle_kind kind)
-      : policy_(policy), kind_(std::move(kind)), clock_(policy.period) {}
+  idle_sweeper(idle_policy policy, idle_kind kind);
 
   /// Does the work of one transaction, and returns the pause before the next.
   [[nodiscard]] milliseconds step(txn& in);
@@ -32,23 +31,32 @@ private:
     std::string position = {};
     std::deque<znode> listed = {};
     bool has_listed_all = false;
-    zxid newest_use = {};  ///< Among the offered objects.
+    zxid newest_use = {};       ///< Among the old objects.
+    zxid newest_undated = {};   ///< The last use of an object that is not known to be old.
+    std::uint64_t undated = 0;  ///< The number of such objects.
+    bool lacks_room = false;    ///< One of them is under a limit that is above nine tenths.
   };
   struct step_work;
 
   void begin_term(txn& in);
+  void load_ages(txn& in);
+  void begin_pass(txn& in);
   void continue_pass(txn& in, step_work& work);
+  void offer(txn& in, const znode& object, reclaimable data);
   void end_pass(txn& in);
+  /// Stores what a later leader needs to tell the age of the objects.
+  void store_ages(txn& in, const pass& ended);
   /// Returns false if no object was due.
   bool remove_due(txn& in, step_work& work);
   [[nodiscard]] std::optional<reclaimable> inspect(txn& in, const znode& object, step_work& work);
-  void remove(txn& in, const znode& object, step_work& work);
-  [[nodiscard]] std::uint64_t surplus(txn& in) const;
+  void remove(txn& in, const znode& object, step_work& work, idle_age age);
+  [[nodiscard]] room_access::object_count count(txn& in) const;
   [[nodiscard]] znode record(const txn& in) const;
 
   const idle_policy policy_;
   const idle_kind kind_;
   idle_clock clock_;
+  std::optional<idle_clock> short_clock_;  ///< Exists if the short period is shorter.
   std::optional<std::uint32_t> epoch_;
   std::uint64_t passes_ = 0;  ///< Those that have ended in this epoch.
   std::optional<pass> pass_;

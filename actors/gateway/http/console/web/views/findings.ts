@@ -19,7 +19,8 @@ const serverViews: [section: string, label: string, findings: string[]][] = [
     "component_warning", "timers_failing", "recipe_upgrade_failed", "tls_reload_failing",
     "certificate_expiring", "deployment_invalid", "backup_overdue", "open_port"]],
   ["tree", "Browse the tree", ["tree_nearly_full", "bulk_nearly_full", "mount_nearly_full",
-    "unserved_mount", "open_acl", "quota_nearly_full", "quota_not_enforced", "quota_acls_full"]],
+    "unserved_mount", "open_acl", "quota_nearly_full", "quota_not_enforced", "quota_acls_full",
+    "quota_exceeded", "quota_watched_object_removed"]],
   ["top", "Show the busiest clients", ["watches_refused", "waiting_refused"]],
   ["sessions", "Show the sessions", ["files_low"]],
 ];
