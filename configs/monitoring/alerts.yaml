@@ -570,6 +570,16 @@ groups:
           summary: "Work in {{ $labels.component }} of {{ $labels.job }} makes no progress: {{ $labels.finding }}."
           description: Run `troupe doctor`, which names the job, topic or rule, and says what to do.
 
+      - alert: TroupeWorkerHung
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="scheduler_worker_hung"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A worker of {{ $labels.component }} of {{ $labels.job }} has a handler that hangs."
+          description: Run `troupe tasks workers`, and restart the worker that it names.
+
       - alert: TroupeServiceDown
         expr: >-
           max by (job, component, finding)

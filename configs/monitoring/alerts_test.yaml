@@ -568,6 +568,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="scheduler_no_worker"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_worker_hung"}'
+        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="trigger_backlog"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="discovery_service_down"}'
@@ -600,6 +602,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="TroupeRestoreUnfinished"}', value: 1 }
           - { labels: '{alertname="TroupeNoWorker"}', value: 1 }
+          - { labels: '{alertname="TroupeWorkerHung"}', value: 1 }
           - { labels: '{alertname="TroupeWorkStalled"}', value: 1 }
           - { labels: '{alertname="TroupeServiceDown"}', value: 1 }
           - { labels: '{alertname="TroupeQueueUnconsumed"}', value: 1 }
