@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "actors/audit/file_actor.hpp"
+#include "runtime/internal/local_path.hpp"
 
 namespace troupe::audit {
 namespace {
@@ -33,6 +34,8 @@ std::vector<sdk::option_spec> options() {
 
 std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   const auto& path = values.text("path");
+  if (const auto url = internal::url_in_place_of_path(path))
+    return {{"path", url->reason, url->hint}};
   if (!path.empty() && !path.ends_with('/')) return {};
   return {{"path", "the path is empty or ends with a slash",
            "write a path such as /var/log/troupe/audit.log"}};

@@ -76,12 +76,15 @@ void declare_import(command_spec& program, const run_command& run) {
       "import", "Create a data directory from the files of a stopped ZooKeeper server");
   command.example("import /var/lib/zookeeper --data-dir /var/lib/troupe");
   command.add_option("ZOOKEEPER_DATA_DIR", options->zookeeper_data_dir, "The dataDir of zoo.cfg")
+      ->local_path()
       ->required()
       ->check(empty_path_problem);
   command.add_option("--log-dir", options->zookeeper_log_dir, "The dataLogDir of zoo.cfg")
-      ->type_name("DIR");
+      ->type_name("DIR")
+      ->local_path();
   command.add_option("--data-dir", options->data_dir, "The new directory for node.data_dir")
       ->type_name("DIR")
+      ->local_path()
       ->required()
       ->check(empty_path_problem);
   command.add_option("--id", *id, "The server's node.id (default: the id in the file myid, or 1)")
@@ -91,7 +94,8 @@ void declare_import(command_spec& program, const run_command& run) {
   command
       .add_option("--encryption-key-file", options->key_file,
                   "Encrypt the new directory with the key in this file")
-      ->type_name("FILE");
+      ->type_name("FILE")
+      ->local_path();
   command.add_flag("--ignore-digest", options->ignore_digest,
                    "Warn instead of failing if the tree does not match ZooKeeper's digest");
   command.add_flag(
@@ -109,18 +113,21 @@ void declare_export(command_spec& program, const run_command& run) {
       "export", "Write a stopped server's data as a snapshot that ZooKeeper starts from");
   command.example("export /var/lib/troupe --zookeeper /var/lib/zookeeper-new");
   command.add_option("DATA_DIR", options->source, "A Troupe data directory, or a backup file")
+      ->local_path()
       ->required()
       ->check(empty_path_problem);
   command
       .add_option("--zookeeper", options->zookeeper_data_dir,
                   "The directory to write to, for use as dataDir in zoo.cfg")
       ->type_name("DIR")
+      ->local_path()
       ->required()
       ->check(empty_path_problem);
   command
       .add_option("--encryption-key-file", options->key_file,
                   "The key file, if the data is encrypted")
-      ->type_name("FILE");
+      ->type_name("FILE")
+      ->local_path();
   command.add_flag("--drop-access-control", options->drop_access_control,
                    "Export although access control is on; only ACLs then protect the znodes");
   command.callback([=] {

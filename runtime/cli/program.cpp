@@ -38,18 +38,22 @@ void add_repeated(command_spec& command, const std::string& name, const std::str
 void add_plugin_path(command_spec& command, std::vector<std::string>& directories) {
   add_repeated(command, "--plugin-path", "DIR", directories,
                "Search this directory for plugins first; may be repeated");
+  command.get_option("--plugin-path")->local_path();
 }
 
 /// The arguments that name plugins where there is no deployment.
 void add_plugins(command_spec& command, plugin_request& request) {
   add_repeated(command, "--plugin", "NAME|PATH", request.plugins,
                "Also load this plugin; may be repeated");
+  command.get_option("--plugin")->local_path();
   add_plugin_path(command, request.directories);
 }
 
 /// The arguments that name a deployment, the same for `check` and `graph`.
 void add_deployment(command_spec& command, deployment_request& request) {
-  command.add_option("CONFIG", request.path, "Deployment file, or ZooKeeper's zoo.cfg")->required();
+  command.add_option("CONFIG", request.path, "Deployment file, or ZooKeeper's zoo.cfg")
+      ->local_path()
+      ->required();
   add_deployment_options(command, request);
 }
 
@@ -124,6 +128,7 @@ void add_run(command_spec& app, deployment_request& request, bool& is_temporary,
       "CONFIG", request.path,
       "Deployment file, or ZooKeeper's zoo.cfg (default: a single server with all recipes on "
       "loopback, with its data in ./data)");
+  file->local_path();
   add_deployment_options(command, request);
   command
       .add_flag("--temporary", is_temporary,
@@ -166,6 +171,7 @@ void add_new_plugin(command_spec& app, new_plugin_request& request, const surrou
   command.add_option("NAME", request.name, "The plugin's name, such as work_groups")->required();
   command.add_option("--in", request.folder, "The parent directory in which to create NAME")
       ->type_name("DIR")
+      ->local_path()
       ->show_default();
   command.callback([&] { code = new_plugin(request, around); });
 }

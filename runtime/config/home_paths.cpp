@@ -7,6 +7,8 @@
 
 #include <troupe/sdk/tls_options.hpp>
 
+#include "runtime/internal/local_path.hpp"
+
 namespace troupe::config {
 namespace {
 
@@ -30,11 +32,17 @@ void expand_path(located_entry* entry, const environment& variables, report& err
   auto& path = entry->value.text;
   const auto variable = bare_variable(path);
   const bool has_line_end = path.find_first_of("\r\n") != std::string::npos;
-  if (!path.starts_with('~') && variable.empty() && !has_line_end) return;
+  const auto url = internal::url_in_place_of_path(path);
+  if (!path.starts_with('~') && variable.empty() && !has_line_end && !url) return;
   // A path that cannot be examined might exist, so it is kept too.
   std::error_code unknown;
   if (std::filesystem::exists(path, unknown) || unknown) return;
 
+  if (url) {
+    errors.error(entry->value.where, url->reason, url->hint);
+    entry->value.broken = true;
+    return;
+  }
   const auto refuse = [&](const std::string& reason, std::string hint) {
     errors.error(entry->value.where, quoted(path) + reason, std::move(hint));
     entry->value.broken = true;

@@ -349,7 +349,9 @@ public:
         .option("--label", &arguments::label, "The subscribers with this label get the value");
   }
   subcommand& directory() {
-    spec.add_option("DIR", given->path, "The directory, with one file for each key")->required();
+    spec.add_option("DIR", given->path, "The directory, with one file for each key")
+        ->local_path()
+        ->required();
     return option("--prefix", &arguments::prefix, "The parent of the keys, such as app");
   }
   template <class T>
@@ -400,6 +402,7 @@ void add_value_commands(cli::command_host& host) {
                       "Also delete the history and the schema, and restart the numbering");
   subcommand schema{host, "schema", "Print or set a key's JSON Schema", manage_schema};
   schema.key().option("FILE", &arguments::path, "The new schema");
+  schema.spec.get_option("FILE")->local_path();
   schema.spec.add_flag("--remove", schema.given->remove, "Remove the key's schema")
       ->excludes(schema.spec.get_option("FILE"));
   schema.spec.footer(

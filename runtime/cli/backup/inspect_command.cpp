@@ -195,7 +195,8 @@ void declare_inspect(command_spec& program, const runners& run) {
   command.example("inspect /var/lib/troupe");
   add_file_name(command, "DIR", options->directory, "The data directory; it is only read")
       ->required();
-  command.add_option("OTHER", options->others, "Compare DIR with these, and name the newest");
+  command.add_option("OTHER", options->others, "Compare DIR with these, and name the newest")
+      ->local_path();
   command.footer(
       "Among the survivors of an ensemble, the one with the highest rank is the newest.");
   add_key_file(command, options->key_file);

@@ -38,7 +38,7 @@ std::string align_cells(const text_cells& rows) {
 
 argument_spec* add_file_name(command_spec& command, const std::string& name, std::string& into,
                              const std::string& help) {
-  return command.add_option(name, into, help)->check([](const std::string& word) {
+  return command.add_option(name, into, help)->local_path()->check([](const std::string& word) {
     return word.empty() ? "the name is empty; write a path" : "";
   });
 }

@@ -146,6 +146,7 @@ void add_call_verb(command_spec& app, const take_job& take) {
       .add_option("--file", request->object.file,
                   "Read the JSON object from this file, or - for stdin")
       ->type_name("FILE")
+      ->local_path()
       ->excludes(command.get_option("ARGUMENT"));
   command.add_option("--wait", request->wait_s, "How long the call may wait, such as 5s")
       ->seconds()

@@ -130,6 +130,7 @@ void declare_migrate(command_spec& program, const surroundings& around,
       "migrate", "Check a running ZooKeeper, and write the files for the switch to Troupe");
   command.example("migrate /etc/zookeeper/conf/zoo.cfg --check");
   command.add_option("ZOO_CFG", request->zoo_cfg.path, "ZooKeeper's configuration file")
+      ->local_path()
       ->required();
   auto* const check =
       command.add_flag("--check", request->check, "Only rehearse the import; change nothing");
@@ -138,6 +139,7 @@ void declare_migrate(command_spec& program, const surroundings& around,
                   "Also write the deployment, key stores and a systemd unit here; no file is "
                   "overwritten")
       ->type_name("DIR")
+      ->local_path()
       ->check(output_name_problem)
       ->excludes(check);
   command

@@ -63,7 +63,8 @@ void declare_tls_flags(command_spec& program, tls_flags& flags) {
                    "Connect with TLS. The --tls-... options imply it, as does $TROUPE_SECURITY_DIR "
                    "unless TROUPE_TLS=false");
   const auto add_file = [&](const char* name, std::string& file, const char* help) {
-    program.add_option(name, file, help)->type_name("FILE")->check([](const std::string& word) {
+    auto* const option = program.add_option(name, file, help)->type_name("FILE")->local_path();
+    option->check([](const std::string& word) {
       return word.empty() ? "the file name is empty; name a file" : "";
     });
   };
@@ -115,6 +116,7 @@ void declare_token_file(command_spec& program, std::string& file) {
                   "A file with a token from `troupe token create` (default: the token in "
                   "$TROUPE_AUTH_TOKEN, or the file $TROUPE_AUTH_TOKEN_FILE)")
       ->type_name("FILE")
+      ->local_path()
       ->check([](const std::string& word) {
         return word.empty() ? "the file name is empty; name a file" : "";
       });

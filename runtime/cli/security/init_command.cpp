@@ -165,6 +165,7 @@ void declare_init(command_spec& program, const take_standalone_job& run) {
       .add_option(
           "DIR", request->directory,
           "The directory for the CA, the members' directories and the administrator's login")
+      ->local_path()
       ->required()
       ->check([](const std::string& word) {
         return word.empty() ? "the name is empty; name a directory" : "";

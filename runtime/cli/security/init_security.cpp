@@ -166,6 +166,7 @@ command_spec& declare_init_security(command_spec& program, init_request& request
   command
       .add_option("DIR", request.directory,
                   "The directory for the files; no existing file is overwritten")
+      ->local_path()
       ->required()
       ->check([](const std::string& word) {
         return word.empty() ? "the name is empty; name a directory" : "";

@@ -91,12 +91,14 @@ command_spec& declare_convert(command_spec& program, convert_request& request) {
       *program.add_subcommand("convert", "Convert a zoo.cfg to a deployment file, and print it");
   command.example("convert /etc/zookeeper/conf/zoo.cfg > troupe.yaml");
   command.add_option("ZOO_CFG", request.deployment.path, "ZooKeeper's configuration file")
+      ->local_path()
       ->required();
   command
       .add_option("--secrets-dir", request.secrets_dir,
                   "Write the deployment's password and certificate files to this directory; "
                   "existing files are not overwritten")
       ->type_name("DIR")
+      ->local_path()
       ->check([](const std::string& word) {
         return word.empty() ? "the name is empty; name a directory" : "";
       });

@@ -127,6 +127,24 @@ class EveryCommand(CommandCase):
                     if re.search(r"(?m)^  [A-Z]+ +The message", command.help):
                         self.assertIn("--lines", command.options, "declare it with add_messages")
 
+    def test_a_url_is_refused_in_place_of_each_local_path(self) -> None:
+        url, placeholder = "s3://bucket/name", r"[A-Z_|]*(FILE|DIR|CONFIG|ZOO_CFG|OTHER)\b"
+        lines = [["tasks", "apply", url], ["describe", "--plugin", url]]
+        for command in commands():
+            lines += [[*command.words, option.split()[0].split(",")[-1], url]
+                      for option in command.options if re.match(rf"\S+ {placeholder}", option)]
+            lines += [[*command.words, *["a"] * position, url]
+                      for position, name in enumerate(labels(command.help, "Arguments"))
+                      if re.match(placeholder, name)]
+        lines += [["status", option, url] for option in ("--token-file", "--tls-ca", "--tls-key")]
+        self.assertGreater(len(lines), 60)
+        for words in lines:
+            with self.subTest(words):
+                self.assertRegex(self.usage_error(*words),
+                                 r"s3://\.\.\. is a URL, but this must be a local path; name a path",
+                                 "declare it with local_path()")
+        self.assertEqual(list(self.home.iterdir()), [])
+
     def test_each_recipe_completes_its_names(self) -> None:
         self.define("sample", {"name": "a", "command": "true"})
         self.troupe("create", "/troupe/locks/sample")
