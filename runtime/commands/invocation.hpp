@@ -14,6 +14,7 @@ struct invocation {
   std::atomic<bool> has_timeout_option = false;
   /// `troupe shell` reads its commands from stdin.
   std::atomic<bool> is_shell = false;
+  std::atomic<bool> has_stdin_ended = false;
   std::atomic<bool> prints_json = false;
   std::atomic<bool> has_warned_of_newline = false;
   /// A session was opened. The `reconnector` explains later waits for a server.

@@ -18,7 +18,7 @@ troupe_process_test(clients:shell_lock shell/test_shell_lock.py 120)
 troupe_process_test(clients:shell_multi shell/test_shell_multi.py 120)
 troupe_process_test(clients:suspend shell/test_suspend.py 120)
 troupe_process_test(clients:typed_shell shell/test_typed_shell.py 120)
-troupe_process_test(clients:values shell/test_values.py 60)
+troupe_process_test(clients:values shell/test_values.py 120)
 troupe_process_test(clients:waits shell/test_waits.py 120)
 
 troupe_process_test(clients:http_api http/test_http_api.py 180)

@@ -7,7 +7,7 @@ set(fuzz_targets access_file access_record
                  peer_greeting peer_link recipe_message server_files shell_line snapshot transaction
                  tokens_file zab_message sasl_config packed_storage member_list tree_lines zoo_cfg
                  zookeeper_files distinguished_name plugin_file http_framing http_parsers
-                 quorum_link)
+                 quorum_link message_lines)
 file(GLOB target_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/targets/*.cpp")
 set(support_sources client_world.cpp native_world.cpp wire_requests.cpp)
 

@@ -27,6 +27,7 @@ std::span<const target> targets() noexcept {
       {"sasl_config", sasl_config},
       {"server_files", server_files},
       {"shell_line", shell_line},
+      {"message_lines", message_lines},
       {"snapshot", snapshot},
       {"tokens_file", tokens_file},
       {"transaction", transaction},

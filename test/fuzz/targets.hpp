@@ -39,6 +39,8 @@ void zoo_cfg(std::string_view input);
 void plugin_file(std::string_view input);
 /// A line of `troupe shell`.
 void shell_line(std::string_view input);
+/// The input of `--lines`.
+void message_lines(std::string_view input);
 /// A request to the HTTP API: lines with the method, the target and eight header values; the body.
 void http_api(std::string_view input);
 /// The bytes of a connection to the HTTP port.

@@ -35,6 +35,7 @@ std::set<fs::path> read_dot_keys(const fs::path& directory) {
   if (!fs::is_regular_file(list)) return paths;
   std::ifstream file{list};
   for (std::string line; std::getline(file, line);) {
+    if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
     if (line.ends_with('\r')) line.pop_back();
     for (fs::path path{line}; path.has_relative_path(); path = path.parent_path())
       paths.insert(path);

@@ -1,7 +1,9 @@
 /// `troupe queue` (docs/recipes/queues.md).
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <ostream>
+#include <span>
 
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
@@ -28,26 +30,48 @@ struct arguments {
   consumer_options consumer;
 };
 
-void put_message(recipe_client& client, const arguments& given, const std::string& data,
-                 std::size_t line) {
-  auto params = cli::data_field(data, client.at);
-  params.update({{"queue", given.queue},
-                 {"priority", given.priority},
-                 {"delay_ms", cli::to_milliseconds(given.delay_s)},
-                 {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
-                 {"dedup_id", cli::id_of_line(given.dedup_id, line)},
-                 {"group", given.group}});
+json_value new_message(const recipe_client& client, const arguments& given,
+                       const cli::input_message& input) {
+  auto message = cli::data_field(input.data, client.at);
+  message.update({{"priority", given.priority},
+                  {"delay_ms", cli::to_milliseconds(given.delay_s)},
+                  {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
+                  {"dedup_id", cli::id_of_line(given.dedup_id, input.line)},
+                  {"group", given.group}});
+  return message;
+}
+
+/// The end of an id, "-ZXID-NUMBER", has a fixed width and grows from put to put.
+std::string put_order(const std::string& id) {
+  const auto start = id.rfind('-', id.rfind('-') - 1);
+  return start == std::string::npos ? std::string{} : id.substr(start);
+}
+
+void put_batch(recipe_client& client, const arguments& given,
+               std::span<const cli::input_message> batch) {
+  auto messages = json_value::array();
+  for (const auto& input : batch)
+    messages.push_back(new_message(client, given, input));
+  auto params = batch.size() == 1 ? messages.front() : json_value::object({{"messages", messages}});
+  params["queue"] = given.queue;
   const auto results = client.call("put", params);
-  if (results.at("duplicates") != 0)
-    client.at.err << "troupe: the message is a duplicate: the queue has already seen this "
-                     "--dedup-id, so nothing was added\n";
-  client.print(results, results.at("ids").at(0).get<std::string>() + "\n");
+  const auto ids = results.at("ids").get<std::vector<std::string>>();
+  for (const auto& id : ids) {
+    // The server only counts the duplicates. They have the oldest ids.
+    const bool is_duplicate = std::ranges::count_if(ids, [&](const std::string& other) {
+                                return put_order(other) < put_order(id);
+                              }) < results.at("duplicates").get<std::ptrdiff_t>();
+    if (is_duplicate)
+      client.at.err << "troupe: the message is a duplicate: the queue has already seen this "
+                       "--dedup-id, so nothing was added\n";
+    client.print({{"ids", json_value::array({id})}, {"duplicates", is_duplicate ? 1 : 0}},
+                 id + "\n");
+  }
 }
 
 int put_messages(recipe_client& client, const arguments& given) {
-  cli::send_messages(given.data, client.at.err, [&](const std::string& data, std::size_t line) {
-    put_message(client, given, data, line);
-  });
+  cli::send_batches(given.data, client.at.err,
+                    [&](auto batch) { put_batch(client, given, batch); });
   return cli::exit_ok;
 }
 

@@ -1,6 +1,8 @@
 /// `troupe topic` (docs/recipes/topics.md).
+#include <algorithm>
 #include <memory>
 #include <ostream>
+#include <span>
 
 #include <troupe/base/quantities.hpp>
 #include <troupe/commands/name_completion.hpp>
@@ -23,21 +25,33 @@ struct arguments {
   std::optional<std::int64_t> max_messages, max_bytes, max_age_ms;
 };
 
-void publish_message(recipe_client& client, const arguments& given, const std::string& data,
-                     std::size_t line) {
-  auto params = cli::data_field(data, client.at);
-  params.update({{"topic", given.topic}, {"dedup_id", cli::id_of_line(given.dedup_id, line)}});
+void publish_batch(recipe_client& client, const arguments& given,
+                   std::span<const cli::input_message> batch) {
+  auto messages = json_value::array();
+  for (const auto& input : batch) {
+    messages.push_back(cli::data_field(input.data, client.at));
+    messages.back()["dedup_id"] = cli::id_of_line(given.dedup_id, input.line);
+  }
+  auto params = batch.size() == 1 ? messages.front() : json_value::object({{"messages", messages}});
+  params["topic"] = given.topic;
   const auto results = client.call("publish", params);
-  if (results.at("duplicates") != 0)
-    client.at.err << "troupe: the message is a duplicate: its --dedup-id was already used, so "
-                     "nothing was added\n";
-  client.print(results, results.at("offsets").at(0).dump() + "\n");
+  const auto offsets = results.at("offsets").get<std::vector<std::int64_t>>();
+  for (const auto offset : offsets) {
+    // The server only counts the duplicates. They have the lowest offsets.
+    const bool is_duplicate = std::ranges::count_if(offsets, [&](std::int64_t other) {
+                                return other < offset;
+                              }) < results.at("duplicates").get<std::ptrdiff_t>();
+    if (is_duplicate)
+      client.at.err << "troupe: the message is a duplicate: its --dedup-id was already used, so "
+                       "nothing was added\n";
+    client.print({{"offsets", json_value::array({offset})}, {"duplicates", is_duplicate ? 1 : 0}},
+                 std::to_string(offset) + "\n");
+  }
 }
 
 int publish_messages(recipe_client& client, const arguments& given) {
-  cli::send_messages(given.data, client.at.err, [&](const std::string& data, std::size_t line) {
-    publish_message(client, given, data, line);
-  });
+  cli::send_batches(given.data, client.at.err,
+                    [&](auto batch) { publish_batch(client, given, batch); });
   return cli::exit_ok;
 }
 

@@ -2,6 +2,8 @@
 """Commands take a value from an argument, a file or stdin in the same way."""
 
 import base64
+import json
+import pathlib
 import subprocess
 
 from support import servers
@@ -98,11 +100,102 @@ class Values(CommandCase):
             self.assertEqual(self.troupe(*words, stdin="a\n\nc").stdout.count("\n"), 3)
             self.assertEqual(self.troupe(*read[:3], "-n", "3").stdout, "a\n\nc\n")
 
+    def send_list(self, write: list[str], content: bytes, *words: str,
+                  code: int = 0) -> subprocess.CompletedProcess[str]:
+        (self.home / "list").write_bytes(content)
+        return self.troupe(*write, "--lines", "--file", "list", *words, code=code)
+
+    def messages(self, read: list[str], count: int) -> list[bytes]:
+        lines = self.troupe("--json", *read[:3], "-n", str(count)).stdout.splitlines()
+        return [base64.b64decode(message["data_base64"]) if "data_base64" in message
+                else message["data"].encode() for message in map(json.loads, lines)]
+
+    def test_only_a_list_from_windows_is_cleaned(self) -> None:
+        cleaned = [b"ann", b"", b"b\rb"]
+        for name, content, expected in (
+                ("both", b"\xef\xbb\xbfann\r\n\r\nb\rb\r\n", cleaned),
+                ("mark", b"\xef\xbb\xbfann\n\nb\rb", cleaned),
+                ("crlf", b"ann\r\n\nb\rb\r\n", cleaned),
+                ("other", b"ann\n\xef\xbb\xbf\xff\r\n", [b"ann", b"\xef\xbb\xbf\xff\r"])):
+            for write, read in self.stores(name)[-2:]:
+                with self.subTest(write):
+                    self.send_list(write, content, "--dedup-id", "id")
+                    self.assertEqual(self.messages(read, len(expected)), expected)
+                    last_id = f"id-{len(expected)}"
+                    self.assertEqual(self.json(*write, "x", "--dedup-id", last_id)["duplicates"], 1)
+
+    def test_a_list_in_utf_16_is_refused(self) -> None:
+        done = self.send_list(["queue", "put", "wide"], "ann\r\n".encode("utf-16"), code=2)
+        self.assertIn("save it as UTF-8", done.stderr)
+        self.assertEqual(done.stdout, "")
+
+    def test_a_long_list_takes_few_transactions(self) -> None:
+        def newest_zxid() -> int:
+            mark = self.troupe("create", "-s", "/mark-").stdout.strip()
+            return int(self.json("stat", mark)["stat"]["czxid"], 16)
+
+        lines = [b"line %d" % number for number in range(400)]
+        for write, read in self.stores("long")[-2:]:
+            with self.subTest(write):
+                before = newest_zxid()
+                self.assertEqual(len(set(self.send_list(write, b"\n".join(lines)).stdout.split())),
+                                 len(lines))
+                self.assertLess(newest_zxid() - before, len(lines) / 4)
+                self.assertEqual(self.messages(read, len(lines)), lines)
+
+    def test_a_refused_line_stops_its_batch_there(self) -> None:
+        for write, read in self.stores("refused")[-2:]:
+            with self.subTest(write):
+                # From the tenth line on, the id is one byte too long.
+                done = self.send_list(write, b"x\n" * 20, "--dedup-id", "i" * 254, code=3)
+                self.assertIn("stopped at line 10; the lines before it were sent", done.stderr)
+                self.assertEqual(done.stdout.count("\n"), 9)
+                self.troupe(*write, "end")
+                self.assertEqual(self.messages(read, 10), [b"x"] * 9 + [b"end"])
+
+    def test_each_line_reports_whether_it_is_a_duplicate(self) -> None:
+        for write, _ in self.stores("mixed")[-2:]:
+            with self.subTest(write):
+                second = self.json(*write, "b", "--dedup-id", "id-2")
+                done = self.send_list(["--json", *write], b"a\nb\nc\n", "--dedup-id", "id")
+                results = [json.loads(line) for line in done.stdout.splitlines()]
+                self.assertEqual([result["duplicates"] for result in results], [0, 1, 0])
+                self.assertEqual(results[1], {**second, "duplicates": 1})
+
+    def test_the_key_list_of_an_import_may_come_from_windows(self) -> None:
+        (self.home / "keys").mkdir()
+        (self.home / "keys" / ".env").write_text("kept")
+        (self.home / "keys" / ".troupe-keys").write_bytes(b"\xef\xbb\xbf.env\r\n")
+        self.troupe("config", "import", "keys", "--prefix", "dotted")
+        self.assertEqual(self.troupe("config", "get", "dotted/.env").stdout, "kept\n")
+
+    def test_a_local_path_may_have_a_colon(self) -> None:
+        self.assertIn("is a URL", self.troupe("backup", "rotate", "s3://daily", code=2).stderr)
+        self.assertEqual(list(self.home.iterdir()), [])
+        self.troupe("backup", "rotate", "./s3:/daily")
+        self.assertEqual(len(list((self.home / "s3:" / "daily").glob("*.backup"))), 1)
+        (self.home / "s3:" / "value").write_text("local")
+        for path in ("./s3:/value", "s3:/value", "./s3://value"):
+            self.troupe("config", "set", "colon", "--file", path)
+        self.assertIn("leave out file://",
+                      self.troupe("create", "/u", "--file", "file:///value", code=2).stderr)
+
+    def test_a_url_is_no_path_of_a_deployment(self) -> None:
+        deployment = pathlib.Path(servers.troupe_config("single.yaml")).read_text()
+        (self.home / "troupe.yaml").write_text(deployment + "  audit: { type: audit.file }\n")
+        check = ["check", "troupe.yaml", "--set"]
+        for option in ("node.data_dir", "triggers.webhook_ca_file", "audit.path"):
+            with self.subTest(option):
+                self.assertIn("is a URL", self.troupe(*check, f"{option}=s3://a", code=2).stderr)
+        # The data that an earlier release has put there still opens.
+        (self.home / "s3:" / "a").mkdir(parents=True)
+        self.troupe(*check, "node.data_dir=s3://a")
+
     def test_a_line_is_sent_before_the_input_ends(self) -> None:
         with subprocess.Popen([servers.troupe_program(), "queue", "put", "live", "--lines"],
                               stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0,
                               env=self.environment) as sender:
-            sender.stdin.write(b"first\n")
+            sender.stdin.write(b"first\nincomplete")
             self.assertEqual(self.troupe("queue", "take", "live", "--wait", "20s").stdout,
                              "first\n")
 

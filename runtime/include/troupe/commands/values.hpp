@@ -9,6 +9,7 @@
 #include <functional>
 #include <iosfwd>
 #include <optional>
+#include <span>
 #include <string>
 
 #include <troupe/commands/command_spec.hpp>
@@ -40,8 +41,20 @@ void add_messages(command_spec& command, const std::string& name, value_source& 
 /// Gets a message and the number of its line, which is 0 without `--lines`.
 using message_sender = std::function<void(const std::string& data, std::size_t line)>;
 /// Sends the value. With `--lines`, sends each line without its line feed as soon as it arrives,
-/// and names the line at which an exception stops the command.
+/// and names the line at which an exception stops the command. If the input begins with a byte
+/// order mark or a CRLF line, the mark and the carriage return at each line's end are dropped too.
 void send_messages(const value_source& source, std::ostream& err, const message_sender& send);
+
+struct input_message {
+  std::string data;
+  std::size_t line = 0;  ///< 0 without `--lines`.
+};
+/// Stores all of the messages, or none.
+using batch_sender = std::function<void(std::span<const input_message> batch)>;
+/// Like `send_messages`, but sends the lines that have already arrived together; it never waits for
+/// more. If a recipe refuses a batch, its lines are sent singly, up to the one that is refused.
+void send_batches(const value_source& source, std::ostream& err, const batch_sender& send);
+
 /// Returns "ID-LINE", so that each line has its own `--dedup-id`. An empty id or line 0 gives `id`.
 [[nodiscard]] std::string id_of_line(const std::string& id, std::size_t line);
 
