@@ -8,7 +8,8 @@ if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
   enable_testing()
 endif()
 
-set(parser_sources core/chat_format.cpp core/finding_ledger.cpp core/path_pattern.cpp endpoint.cpp)
+set(parser_sources core/chat_format.cpp core/discord_limit.cpp core/finding_ledger.cpp
+                   core/path_pattern.cpp endpoint.cpp)
 troupe_publish_schema(trigger.capnp schema)
 troupe_add_plugin(
   trigger

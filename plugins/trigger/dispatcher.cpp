@@ -91,6 +91,13 @@ void postpone(sdk::txn& txn, const settings& options, rule& of, const action_out
   txn.count(options.failed);
 }
 
+void end_stored_pause(sdk::txn& txn, const std::string& name) {
+  auto waiting = find_rule(txn, name);
+  if (!waiting || waiting->retry_at_ms == 0) return;
+  waiting->retry_at_ms = 0;
+  save_rule(txn, *waiting);
+}
+
 /// Takes the first of `ids`, and for a chat's summary those after it that the owner may read.
 void read_outgoing(sdk::txn& txn, const settings& options, const rule& of,
                    const std::vector<std::string>& ids, dispatcher::step& found) {
@@ -174,7 +181,10 @@ dispatcher::dispatcher(sdk::leader_context& context, shared_settings options,
                        const std::string& mount)
     : context_(context), options_(std::move(options)), rules_prefix_(mount + "/.sdk/data/rules/"),
       announcements_prefix_(mount + "/.sdk/data/announcements/"),
-      events_prefix_(mount + "/.sdk/data/events/"), webhooks_(context, *options_) {
+      events_prefix_(mount + "/.sdk/data/events/"), webhooks_(context, *options_),
+      on_resume_(std::make_shared<resume_signal::listener>(
+          [this](const std::string& receiver) { resume_receiver(receiver); })) {
+  options_->resumed->connect(on_resume_);
   find_rules({});
 }
 
@@ -290,7 +300,8 @@ void dispatcher::wait_for_receiver(const std::string& name, const step& found) {
 }
 
 void dispatcher::serve_receiver(const std::string& receiver) {
-  auto& [queue, pause] = outboxes_.at(receiver);
+  auto& queue = outboxes_.at(receiver).queue;
+  auto& pause = outboxes_.at(receiver).pause;
   const auto now_ms = context_.elapsed_now().ms;
   const auto is_idle = [this](const std::string& name) { return !lanes_[name].busy; };
   for (auto names = queue.take(now_ms, is_idle); !names.empty();
@@ -298,6 +309,20 @@ void dispatcher::serve_receiver(const std::string& receiver) {
     collect(receiver, names);
   if (const milliseconds delay{queue.pause_ms(now_ms)}; delay.count() > 0)
     pause = context_.start_timer(delay, [this, receiver] { serve_receiver(receiver); });
+}
+
+void dispatcher::resume_receiver(const std::string& receiver) {
+  const auto found = outboxes_.find(receiver);
+  const auto now_ms = context_.elapsed_now().ms;
+  if (found == outboxes_.end() || !found->second.queue.is_paused(now_ms)) return;
+  found->second.queue.end_pause(now_ms);
+  for (const auto& name : std::exchange(found->second.refused_rules, {})) {
+    // The change of the record starts the lane. After an error, the rule keeps its own pause.
+    context_.decide(
+        "end pause", [name](sdk::txn& txn) { end_stored_pause(txn, name); },
+        [](error_code, const std::string&) {});
+  }
+  serve_receiver(receiver);
 }
 
 void dispatcher::collect(const std::string& receiver, const std::vector<std::string>& names) {
@@ -351,6 +376,8 @@ void dispatcher::call_receiver(const std::string& receiver, const std::vector<st
 void dispatcher::receiver_answered(const std::string& receiver, const ids_by_rule& sent,
                                    const action_outcome& result) {
   auto& queue = outboxes_.at(receiver).queue;
+  auto& refused_rules = outboxes_.at(receiver).refused_rules;
+  if (!queue.is_paused(context_.elapsed_now().ms)) refused_rules.clear();
   const bool is_summary = sent.size() > 1 || sent.begin()->second.size() > 1;
   // Only the failure of a single event shows which one has caused it.
   bool costs_attempt = !is_summary;
@@ -359,7 +386,10 @@ void dispatcher::receiver_answered(const std::string& receiver, const ids_by_rul
   else
     queue.finish(result.error.empty());
   for (const auto& [name, ids] : sent) {
-    if (!result.is_rate_limited) lanes_.at(name).posts_alone = is_summary && !result.error.empty();
+    if (result.is_rate_limited)
+      refused_rules.insert(name);
+    else
+      lanes_.at(name).posts_alone = is_summary && !result.error.empty();
     record(name, ids, result, costs_attempt);
   }
   serve_receiver(receiver);

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,6 +55,7 @@ private:
   struct outbox {
     receiver_queue queue;
     sdk::timer pause;
+    std::set<std::string> refused_rules;  ///< Their records hold the current pause too.
   };
   using ids_by_rule = std::map<std::string, std::vector<std::string>>;
 
@@ -68,6 +70,8 @@ private:
   void wait_for_receiver(const std::string& name, const step& found);
   /// Begins all requests that the receiver's queue allows now.
   void serve_receiver(const std::string& receiver);
+  /// Ends the pause after a 429, for all rules of the receiver.
+  void resume_receiver(const std::string& receiver);
   void collect(const std::string& receiver, const std::vector<std::string>& names);
   /// Posts the events that fit one request, and restarts the lanes that have no part in it.
   void call_receiver(const std::string& receiver, const std::vector<std::string>& names,
@@ -91,6 +95,7 @@ private:
   std::size_t announcing_calls_ = 0;  ///< The webhooks of announcing rules that are in flight.
   std::deque<std::string> queued_;    ///< Busy lanes that wait for one of those to end.
   sdk::timer finding_;
+  const std::shared_ptr<resume_signal::listener> on_resume_;
 };
 
 }  // namespace triggers

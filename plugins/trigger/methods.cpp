@@ -176,7 +176,7 @@ void pause_rule(sdk::txn& txn, Triggers::PauseParams::Reader params,
   save_rule(txn, changed);
 }
 
-void resume_rule(sdk::txn& txn, Triggers::ResumeParams::Reader params,
+void resume_rule(sdk::txn& txn, const settings& options, Triggers::ResumeParams::Reader params,
                  Triggers::ResumeResults::Builder /*results*/) {
   auto changed = open_rule(txn, params.getName(), troupe::permission_write);
   if (txn.caller() && txn.policy().is_revoked(changed.acting) && is_same_user(txn, changed))
@@ -185,6 +185,8 @@ void resume_rule(sdk::txn& txn, Triggers::ResumeParams::Reader params,
   changed.paused.clear();
   changed.retry_at_ms = changed.minute_start_ms = 0;
   save_rule(txn, changed);
+  if (changed.kind == action::receiver)
+    txn.after_commit([signal = options.resumed, name = changed.target] { signal->send(name); });
 }
 
 /// Returns the event and the error.
@@ -278,7 +280,7 @@ void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::describeRequest, options, describe_rule);
   recipe.serve(&methods::listRequest, options, list_rules);
   recipe.serve(&methods::pauseRequest, pause_rule);
-  recipe.serve(&methods::resumeRequest, resume_rule);
+  recipe.serve(&methods::resumeRequest, options, resume_rule);
   recipe.serve(&methods::deadLettersRequest, list_letters);
   recipe.serve(&methods::redriveRequest, options, redrive);
   recipe.serve(&methods::purgeRequest, purge);

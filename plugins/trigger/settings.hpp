@@ -14,6 +14,7 @@
 
 #include "core/chat_format.hpp"
 #include "endpoint.hpp"
+#include "resume_signal.hpp"
 #include "webhook_signer.hpp"
 
 namespace triggers {
@@ -39,6 +40,7 @@ struct settings {
   troupe::milliseconds webhook_timeout{}, retry_delay{};
   std::uint64_t max_pending = 0;
   sdk::counter fired, done, failed, dead, dropped, gaps, loops;
+  std::shared_ptr<resume_signal> resumed = std::make_shared<resume_signal>();
 
   [[nodiscard]] body_format format_of(const std::string& name) const {
     const auto found = receivers.find(name);

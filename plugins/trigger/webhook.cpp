@@ -8,6 +8,7 @@
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/sockets.hpp>
 
+#include "core/discord_limit.hpp"
 #include "proxy_client.hpp"
 #include "receivers.hpp"
 
@@ -23,6 +24,12 @@ std::string canonical_host(std::string host) {
     character = troupe::ascii::to_lower(character);
   if (host.ends_with(":80")) host.resize(host.size() - 3);
   return host;
+}
+
+action_outcome outcome_of(unsigned status, troupe::milliseconds pause, const std::string& excerpt) {
+  const auto answer = "status " + std::to_string(status) + (excerpt.empty() ? "" : ": " + excerpt);
+  return {status / 100 == 2 ? "" : "the webhook has answered with " + answer, pause, answer,
+          status == 429};
 }
 
 }  // namespace
@@ -131,16 +138,16 @@ kj::Promise<action_outcome> webhook_client::read_outcome(kj::HttpClient::Respons
   return context_.ports()
       .kj_timer.timeoutAfter(1 * kj::SECONDS, read.attach(kj::mv(response.body)))
       .then(
-          [body, &posted](std::size_t size) {
-            return safe_excerpt({body->data(), size}, posted.to.url, posted.to.headers);
+          [body, status, pause, &posted](std::size_t size) {
+            const std::string_view text{body->data(), size};
+            const auto& to = posted.to;
+            const auto wait =
+                status == 429 ? discord_wait(to.format, to.url.target, text) : std::nullopt;
+            return outcome_of(status, wait.value_or(pause), safe_excerpt(text, to.url, to.headers));
           },
-          [](kj::Exception&&) { return std::string{"(an incomplete body)"}; })
-      .then([status, pause](const std::string& excerpt) {
-        const auto answer =
-            "status " + std::to_string(status) + (excerpt.empty() ? "" : ": " + excerpt);
-        return action_outcome{status / 100 == 2 ? "" : "the webhook has answered with " + answer,
-                              pause, answer, status == 429};
-      });
+          [status, pause](kj::Exception&&) {
+            return outcome_of(status, pause, "(an incomplete body)");
+          });
 }
 
 }  // namespace triggers

@@ -4,6 +4,7 @@
 import json
 import threading
 import time
+import typing
 
 from support import programs
 from support.case import main
@@ -193,6 +194,37 @@ class Delivery(ReceiverCase):
         accepted = self.limit_rate()
         self.assertEqual(self.fire("json", "abc"), [1, 1, 1])
         self.assertCountEqual([event["rule"] for event in accepted], "abc")
+
+    def refuse_with_429(self, path: str, wait: int, rules: str) -> None:
+        """Defines a rule for each znode /RULE, and lets the first one meet a rate limit."""
+        url_file = self.file("discord", f"http://{self.receiver.host}{path}")
+        self.start(receivers={"ops": {"url_file": url_file, "format": "discord"}})
+        self.receiver.answer = lambda _: 429
+        self.receiver.response_headers["Retry-After"] = str(wait)
+        self.receiver.response_body = json.dumps(
+            {"message": "You are being rate limited.", "retry_after": wait, "global": False}
+        ).encode()
+        for name in rules:
+            self.troupe("trigger", "define", name, f"/{name}", "--receiver", "ops")
+        self.troupe("create", f"/{rules[0]}")
+        wait_until(lambda: "429" in self.status(rules[0])["last_error"], "the refusal")
+        self.receiver.answer = lambda _: 200
+
+    def status(self, rule: str) -> dict[str, typing.Any]:
+        return self.access.api().call("triggers", "describe", name=rule).ok().json
+
+    def test_the_url_that_discord_gives_out_has_waits_in_milliseconds(self) -> None:
+        self.refuse_with_429("/api/webhooks/1/token", 1500, "a")
+        wait_until(lambda: self.status("a")["done"], "the delivery", poll_s=0.2)
+
+    def test_resuming_any_rule_ends_the_pause_of_its_receiver(self) -> None:
+        self.refuse_with_429("/api/v10/webhooks/1/token", 1500, "ab")
+        self.troupe("create", "/b")
+        wait_until(lambda: self.status("b")["pending"], "the event")
+        self.assertEqual(len(self.receiver.posts), 1)
+        self.troupe("trigger", "resume", "b")
+        wait_until(lambda: all(self.status(rule)["done"] for rule in "ab"), "both deliveries",
+                   poll_s=0.2)
 
     def test_an_event_that_spoils_a_summary_fails_alone(self):
         self.receiver.answer = lambda body: 400 if "Rule c" in body["text"] else 200

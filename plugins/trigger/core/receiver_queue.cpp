@@ -23,8 +23,7 @@ std::vector<std::string>
 receiver_queue::take(std::int64_t now_ms, const std::function<bool(const std::string&)>& is_idle) {
   TROUPE_CHECK(order_.size() == can_share_.size(), "a rule waits twice for its receiver");
   std::vector<std::string> taken;
-  if (now_ms < paused_until_ms_ || in_flight_ >= (is_serial_ ? 1 : max_receiver_calls))
-    return taken;
+  if (is_paused(now_ms) || in_flight_ >= (is_serial_ ? 1 : max_receiver_calls)) return taken;
   const bool may_share = now_ms >= next_shared_ms_;
   for (auto next = order_.begin(); next != order_.end() && taken.size() < max_sharing_rules;) {
     const bool shares = can_share_.at(*next);
@@ -60,6 +59,10 @@ bool receiver_queue::finish_limited(std::int64_t now_ms, std::int64_t retry_afte
   paused_until_ms_ =
       std::max(paused_until_ms_, now_ms + (retry_after_ms > 0 ? retry_after_ms : backoff_ms));
   return now_ms - since_ms >= free_refusals_ms;
+}
+
+void receiver_queue::end_pause(std::int64_t now_ms) {
+  paused_until_ms_ = std::min(paused_until_ms_, now_ms);
 }
 
 std::int64_t receiver_queue::pause_ms(std::int64_t now_ms) const {

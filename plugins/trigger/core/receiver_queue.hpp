@@ -25,6 +25,9 @@ public:
   void finish(bool is_delivered);
   /// Returns whether the refusal costs an attempt, which it does after an hour without a delivery.
   [[nodiscard]] bool finish_limited(std::int64_t now_ms, std::int64_t retry_after_ms);
+  /// Whether a 429 holds back all rules.
+  [[nodiscard]] bool is_paused(std::int64_t now_ms) const { return now_ms < paused_until_ms_; }
+  void end_pause(std::int64_t now_ms);
   /// Returns the time until `take` is worth another call, or zero if waiting changes nothing.
   [[nodiscard]] std::int64_t pause_ms(std::int64_t now_ms) const;
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <random>
 
+#include "core/discord_limit.hpp"
 #include "core/receiver_queue.hpp"
 #include "test/receiver_properties.hpp"
 
@@ -77,6 +78,29 @@ TEST_CASE("a rate limit pauses all rules, and costs attempts only after an hour"
   SECTION("so does a quiet day") { now_ms += 86'400'000; }
   REQUIRE(take().size() == 1);
   CHECK_FALSE(queue.finish_limited(now_ms, 0));
+}
+
+TEST_CASE("Discord's wait has the unit of the URL's API version") {
+  using triggers::body_format;
+  const auto wait_ms = [](body_format format, const char* target, const std::string& body) {
+    return discord_wait(format, target, body).value_or(troupe::milliseconds{-1}).count();
+  };
+  const auto limited = [](const std::string& wait) {
+    return R"({"message": "limited", "global": false, "retry_after": )" + wait + "}";
+  };
+  const auto* const given_out = "/api/webhooks/1/a";
+  CHECK(wait_ms(body_format::discord, given_out, limited("43323")) == 43'323);
+  CHECK(wait_ms(body_format::discord, "/api/v6/webhooks/1/a", limited("1500")) == 1'500);
+  CHECK(wait_ms(body_format::slack, "/api/webhooks/1/a/slack", limited("1500")) == 1'500);
+  CHECK(wait_ms(body_format::discord, "/api/v10/webhooks/1/a", limited("1500")) == 1'500'000);
+  CHECK(wait_ms(body_format::discord, given_out, limited("2.5")) == 2'500);
+  CHECK(wait_ms(body_format::discord, given_out, limited("-7")) == 1'000);
+  CHECK(wait_ms(body_format::discord, given_out, limited("1e300")) == 3'600'000);
+  // In these cases the header counts.
+  for (const auto* const body : {"", "<html>", "[1]", R"({"code": 0})", R"({"retry_after": "1"})"})
+    CHECK(wait_ms(body_format::discord, given_out, body) == -1);
+  CHECK(wait_ms(body_format::json, given_out, R"({"retry_after": 30})") == -1);
+  CHECK(wait_ms(body_format::json, "/hook", limited("30")) == -1);
 }
 
 TEST_CASE("an excerpt keeps the explanation, and drops what the request has sent") {
