@@ -342,7 +342,7 @@ func TestWorkerOutcomes(t *testing.T) {
 	stop()
 	expect(t, worker(), nil)
 	equal(t, string(describe("each~0").Result), "listed \xff")
-	for task, text := range map[string]string{"fatal": "wrapped: full", "large": "limit_exceeded"} {
+	for task, text := range map[string]string{"fatal": "wrapped: full", "large": "at most 65536"} {
 		if details := describe(task); !strings.Contains(details.Error, text) || details.Attempt != 1 {
 			t.Errorf("%s: %+v", task, details)
 		}
