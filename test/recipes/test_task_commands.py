@@ -1,6 +1,8 @@
 #!/usr/bin/python3
-"""The interpreter of a task's command, and the inputs of a large fan-in."""
+"""A command's interpreter, parameters and result, and the inputs of a large fan-in."""
 
+import json
+import re
 import subprocess
 import threading
 
@@ -63,6 +65,64 @@ class Interpreters(ShellCase):
             self.assertIn("so /bin/sh runs the command", self.read("logs", name))
         self.assertIn("/no/such", self.troupe("tasks", "explain", self.job, "1").stdout)
 
+    def test_a_late_interpreter_line_causes_a_warning(self) -> None:
+        late = {"empty": "\n#!/bin/bash\ntrue", "space": " #!/bin/bash\ntrue",
+                "comment": "# Nightly.\r\n\n  # By Ann.\n#!/usr/bin/env bash\ntrue"}
+        fine = {"first": "#!/bin/bash\n#!/bin/sh\ntrue", "only-comment": "# Nothing.",
+                "document": "# Writes a script.\ncat <<END\n#!/bin/bash\nEND"}
+        job = {"name": self.job, "tasks": [{"name": name, "command": command}
+                                           for name, command in (late | fine).items()]}
+        for verb, schedule in (("check", ""), ("apply", "@yearly"), ("define", "@yearly"),
+                               ("define", "")):
+            (self.home / "job.yaml").write_text(json.dumps(job | {"schedule": schedule}))
+            done = self.troupe(*([] if verb == "check" else ["tasks"]), verb, "job.yaml")
+            warned = re.findall(r'warning: the task "(.*)" has (.*) before the #! line',
+                                done.stdout + done.stderr)
+            self.assertEqual(warned, [("empty", "an empty line or a space"),
+                                      ("space", "an empty line or a space"),
+                                      ("comment", "a comment")], verb)
+
+
+class ParametersAndResults(ShellCase):
+
+    def test_empty_parameters(self) -> None:
+        self.define(self.job, {"name": "a", "command": 'printf %s "$TROUPE_PARAMETERS"'},
+                    parameters="all")
+        cases = [((), "all", False), (("--parameters", ""), "all", True),
+                 (("--file", "/dev/null"), "all", True),
+                 (("--parameters", "", "--allow-empty"), "", False),
+                 (("--parameters", "one", "--allow-empty"), "one", False)]
+        for key, (options, result, warns) in enumerate(cases):
+            done = self.troupe("tasks", "run", self.job, f"--key={key}", "--wait", *options)
+            self.assertEqual("default parameters; --allow-empty" in done.stderr, warns, options)
+            self.assertEqual(self.troupe("tasks", "result", self.job, str(key), "a").stdout, result)
+
+    def test_a_cut_result_causes_a_warning(self) -> None:
+        self.run_tasks({"name": "cut", "command": "seq 20000"}, {"name": "whole", "command": "seq 9"})
+        for task, is_cut in (("cut", True), ("whole", False)):
+            words = ("tasks", "result", self.job, "1", task)
+            self.assertEqual("the result is cut: the command wrote 108894 bytes"
+                             in self.troupe(*words).stderr, is_cut)
+            self.assertEqual(self.json(*words).get("cut", False), is_cut)
+
+    def test_the_results_of_a_marked_fan_out(self) -> None:
+        self.define(self.job, {"name": "price", "shards": 3, "max_attempts": 1,
+                               "command": "test $TROUPE_ITEM != 1 && echo p$TROUPE_ITEM"},
+                    {"name": "sum", "depends_on": "price",
+                     "command": "cd $TROUPE_UPSTREAM_DIR && grep -c p *"},
+                    {"name": "unused", "depends_on": "sum", "shards": 2, "command": "true"})
+        self.troupe("tasks", "pause", self.job)
+        self.troupe("tasks", "run", self.job, "--key=1")
+        self.troupe("tasks", "succeed", self.job, "1", "unused")
+        self.troupe("tasks", "resume", self.job)
+        self.troupe("tasks", "run", self.job, "--key=1", "--wait", code=1)
+        self.troupe("tasks", "succeed", self.job, "1", "price")
+        self.troupe("tasks", "run", self.job, "--key=1", "--wait")
+        self.assertEqual(self.read("result", "sum"), "price~0:1\nprice~1:0\nprice~2:1\n")
+        for task in ("price", "unused"):
+            self.assertIn("it is fanned out",
+                          self.troupe("tasks", "result", self.job, "1", task, code=3).stderr)
+
 
 class FanIn(ShellCase):
 
@@ -76,7 +136,11 @@ class FanIn(ShellCase):
         def handle(task: troupe.Task) -> object:
             if task.name != "handler":
                 return task.item.rjust(60_000) + b"\n"
-            return sum(int(task.result_of(f"part~{index}")) for index in range(self.results))
+            with self.assertLogs("troupe") as logs:
+                self.assertEqual(task.result_of("part"), b"")
+            self.assertIn("is fanned out", "".join(logs.output))
+            self.assertEqual(task.results_of("part~1"), [task.result_of("part~1")])
+            return sum(map(int, task.results_of("part")))
 
         thread = threading.Thread(target=handle.run)
         thread.start()

@@ -2,8 +2,10 @@ package troupe
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"sort"
 	"strings"
 
@@ -13,8 +15,11 @@ import (
 const (
 	// Up to this size, reading a run's tasks is cheaper than describe_job, which reads the job's runs.
 	smallRunTasks = 8
-	fannedOut     = "upstream_done" // The reason of a task that has succeeded through its items.
+	cutAdvice     = "store large output elsewhere, and return its location"
 )
+
+// cutLine ends a result that `troupe worker` has cut.
+var cutLine = regexp.MustCompile(`\n\[troupe: this result is cut: ([^\n]+)\]\n\z`)
 
 // RunState is the state in which a run has ended.
 type RunState = api.TasksRunFactsState
@@ -31,7 +36,7 @@ var (
 	ErrRunFailed    = &Error{Code: "run_failed"} // errors.As finds its *TaskFailure.
 	ErrRunCancelled = &Error{Code: "run_cancelled"}
 	// ErrNoResult means that the task was skipped or is fanned out, that the run has several final
-	// tasks, or that it has moved to the history.
+	// tasks, or that it has moved to the history. For Run.JSON, the result may also be cut or invalid.
 	ErrNoResult = &Error{Code: "no_result"}
 )
 
@@ -56,6 +61,8 @@ type Job struct {
 type StartOptions struct {
 	Key      string // If it has a run already, Start returns that run unchanged. By default random.
 	Priority *int   // From 0 to 9, highest first. It replaces the priorities of the run's tasks.
+	// AllowEmpty keeps the job's parameters from replacing empty or nil ones. It needs feature level 7.
+	AllowEmpty bool
 }
 
 // Job returns the handle of a job. It sends no request.
@@ -66,8 +73,9 @@ func (j *Job) Run(key string) *Run { return &Run{job: *j, key: key} }
 
 func (j *Job) tasks() api.Tasks { return api.Tasks{Caller: j.client, Component: j.Component} }
 
-// Start starts a run. Without parameters, the run has those of the job. With ErrOutcomeUnknown, Start
-// also returns the handle, whose key makes another Start safe.
+// Start starts a run. With nil parameters, the run has those of the job. So it has with empty ones,
+// which cause a warning; see AllowEmpty. With ErrOutcomeUnknown, Start also returns the handle, whose
+// key makes another Start safe.
 func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions) (*Run, error) {
 	run := j.Run(orDefault(options.Key, randomID()))
 	request := api.TasksStartRunParams{Job: j.Name, Key: run.key, Parameters: parameters}
@@ -78,18 +86,29 @@ func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions
 		}
 		request.Priority = api.Ptr(int64(*priority))
 	}
-	switch _, err := j.tasks().StartRun(ctx, request); {
+	if options.AllowEmpty && len(parameters) == 0 {
+		request.AllowEmpty = api.Ptr(true)
+	}
+	reply, err := j.tasks().StartRun(ctx, request)
+	switch {
 	case isAny(err, ErrOutcomeUnknown, ErrSessionExpired):
 		// The key makes this safe, also in a new session.
-		if _, err := j.tasks().StartRun(ctx, request); err != nil {
+		if reply, err = j.tasks().StartRun(ctx, request); err != nil {
 			return run, newError(ErrOutcomeUnknown, "%v may have started; start it again with the key %s (%w)",
 				run, run.key, withoutCode(ctx, err))
 		}
+	case request.AllowEmpty != nil && isUnsupported(err):
+		return nil, newError(&Error{Code: "unimplemented"}, "%v was not started, because AllowEmpty needs "+
+			"release 0.7.0 on all members and feature level 7; upgrade them, or omit it (%w)", run, err)
 	case options.Priority != nil && isUnsupported(err):
 		return nil, newError(&Error{Code: "unimplemented"}, "%v was not started, because a priority needs "+
 			"release 0.6.0 on all members; upgrade them, or omit it (%w)", run, err)
 	case err != nil:
 		return nil, err
+	}
+	if reply.UsedDefault && parameters != nil {
+		j.client.options.Logf("troupe: the parameters are empty, so %v has the job's default parameters; "+
+			"set AllowEmpty for an empty value, or pass nil for the default", run)
 	}
 	return run, nil
 }
@@ -128,34 +147,52 @@ func (r *Run) Wait(ctx context.Context) (RunState, error) {
 
 // Result waits as Wait does, and returns the result of task, or for "" of the only final task. It
 // returns ErrRunFailed or ErrRunCancelled, unless the named task has succeeded. See also ErrNoResult.
+// A cut result causes a warning; see IsCut.
 func (r *Run) Result(ctx context.Context, task string) ([]byte, error) {
-	found, err := r.succeededTask(ctx, task)
+	found, err := r.singleTask(ctx, task)
 	if err != nil {
 		return nil, err
 	}
-	if found.Reason == fannedOut {
-		return nil, newError(ErrNoResult, "task %s of %v is fanned out; call Results, or name an item such as %s~0",
-			found.name, r, found.name)
-	}
-	return found.Result, nil
+	return r.checkedResult(found), nil
 }
 
-// Results is like Result, but returns one result for each item of a fanned-out task, in order.
+// JSON is like Result, but decodes the result into value, as json.Unmarshal does. It returns
+// ErrNoResult if the result is cut or cannot be decoded.
+func (r *Run) JSON(ctx context.Context, task string, value any) error {
+	found, err := r.singleTask(ctx, task)
+	if err != nil {
+		return err
+	}
+	if line := cutLine.FindSubmatch(found.Result); line != nil {
+		return newError(ErrNoResult, "the result of task %s of %v is cut: %s; %s", found.name, r, line[1], cutAdvice)
+	}
+	if err := json.Unmarshal(found.Result, value); err != nil {
+		return newError(ErrNoResult, "the result of task %s of %v is not JSON for a %T (%w); Result returns its bytes",
+			found.name, r, value, err)
+	}
+	return nil
+}
+
+// IsCut reports whether `troupe worker` has cut this result of a command at the size limit.
+func (*Run) IsCut(result []byte) bool { return cutLine.Match(result) }
+
+// Results is like Result, but returns one result for each item of a fanned-out task, in order. An item
+// that was skipped or marked as succeeded has an empty result.
 func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
-	found, err := r.succeededTask(ctx, task)
+	found, err := r.finishedTask(ctx, task)
 	if err != nil {
 		return nil, err
 	}
-	if found.Reason != fannedOut {
-		return [][]byte{found.Result}, nil
+	if !found.isFannedOut() {
+		return [][]byte{r.checkedResult(found)}, nil
 	}
 	results := make([][]byte, found.Items)
 	for i := range results {
-		item, err := r.task(ctx, fmt.Sprint(found.name, "~", i))
+		item, err := r.item(ctx, fmt.Sprint(found.name, "~", i))
 		if err != nil {
 			return nil, err
 		}
-		results[i] = item.Result
+		results[i] = r.checkedResult(item)
 	}
 	return results, nil
 }
@@ -210,6 +247,19 @@ type namedTask struct {
 	api.TasksDescribeTaskResult
 }
 
+// isFannedOut also works with a server before 0.7.0, which does not send FannedOut.
+func (t namedTask) isFannedOut() bool {
+	return t.FannedOut || t.Items > 0 || t.Reason == "upstream_done"
+}
+
+// checkedResult warns if the result is cut.
+func (r *Run) checkedResult(task namedTask) []byte {
+	if line := cutLine.FindSubmatch(task.Result); line != nil {
+		r.job.client.options.Logf("troupe: the result of task %s of %v is cut: %s; %s", task.name, r, line[1], cutAdvice)
+	}
+	return task.Result
+}
+
 func (r *Run) task(ctx context.Context, name string) (namedTask, error) {
 	found := namedTask{name: name}
 	err := r.read(ctx, func() (err error) {
@@ -220,8 +270,30 @@ func (r *Run) task(ctx context.Context, name string) (namedTask, error) {
 	return found, err
 }
 
-// succeededTask waits for the run's end, and returns the task or the reason why it has no result.
-func (r *Run) succeededTask(ctx context.Context, name string) (namedTask, error) {
+// item reads a task of a fan-out, which can fail after the fan-out was marked as succeeded or skipped.
+func (r *Run) item(ctx context.Context, name string) (namedTask, error) {
+	found, err := r.task(ctx, name)
+	if err != nil || found.State == "succeeded" || found.State == "skipped" {
+		return found, err
+	}
+	ended, err := r.job.client.runs.wait(ctx, r)
+	if err != nil {
+		return found, err
+	}
+	return found, r.missingResult(ctx, ended, found)
+}
+
+func (r *Run) singleTask(ctx context.Context, name string) (namedTask, error) {
+	found, err := r.finishedTask(ctx, name)
+	if err == nil && found.isFannedOut() {
+		err = newError(ErrNoResult, "task %s of %v is fanned out; call Results, or name an item such as %s~0",
+			found.name, r, found.name)
+	}
+	return found, err
+}
+
+// finishedTask waits for the run's end, and returns the task or the reason why it has no result.
+func (r *Run) finishedTask(ctx context.Context, name string) (namedTask, error) {
 	found, err := r.selectTask(ctx, name)
 	if errors.Is(err, ErrNoNode) { // The run may just have been archived or deleted.
 		return r.selectTask(ctx, name)
@@ -249,10 +321,20 @@ func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ e
 	if found, err = r.task(ctx, name); err != nil || found.State == "succeeded" {
 		return found, err
 	}
-	if !succeeded {
-		return found, r.failure(ctx, ended, name)
+	if found.State == "skipped" && found.Items > 0 {
+		// One skipped item makes a fan-out skipped. If it never began, its rule has skipped all items.
+		if first, err := r.task(ctx, name+"~0"); err != nil || first.Reason != "upstream_rule" {
+			return found, err
+		}
 	}
-	return found, newError(ErrNoResult, "task %s of %v is %s, so it has no result", name, r, found.State)
+	return found, r.missingResult(ctx, ended, found)
+}
+
+func (r *Run) missingResult(ctx context.Context, ended api.TasksDescribeRunResult, task namedTask) error {
+	if ended.Summary.State != RunSucceeded {
+		return r.failure(ctx, ended, task.name)
+	}
+	return newError(ErrNoResult, "task %s of %v is %s, so it has no result", task.name, r, task.State)
 }
 
 // failure explains a run that has not succeeded. Among its dead tasks, it prefers wanted.
@@ -282,11 +364,15 @@ func failureReason(dead api.TasksTaskFacts) string {
 	if len(dead.Attempts) == 0 {
 		return dead.Reason
 	}
-	last, verb := dead.Attempts[len(dead.Attempts)-1].Reason, "ended"
-	if strings.HasSuffix(last, "_timeout") {
+	last, verb := dead.Attempts[len(dead.Attempts)-1], "ended"
+	if last.Reason == "attempts_exhausted" { // Only the loss of its worker ends an attempt in this way.
+		return "the worker " + last.Worker + " was lost during the last attempt, and max_losses allows no more; " +
+			"check whether the task crashes or blocks the worker's process"
+	}
+	if strings.HasSuffix(last.Reason, "_timeout") {
 		verb = "timed out"
 	}
-	return fmt.Sprintf("%s; the last attempt %s (%s)", dead.Reason, verb, last)
+	return fmt.Sprintf("%s; the last attempt %s (%s)", dead.Reason, verb, last.Reason)
 }
 
 func (r *Run) finalTask(ctx context.Context, ended api.TasksDescribeRunResult) (string, error) {

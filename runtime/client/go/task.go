@@ -50,7 +50,7 @@ type Task struct {
 }
 
 // Describe reads a task of the same run: this one for the run's Parameters, or an upstream one for
-// its Result.
+// its Result. A FannedOut task has no Result; describe each of its Items as TASK~0, TASK~1 and so on.
 func (t *Task) Describe(ctx context.Context, task string) (api.TasksDescribeTaskResult, error) {
 	return t.worker.calls(t.worker).DescribeTask(ctx,
 		api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: task})

@@ -19,6 +19,8 @@ from support.release import PREVIOUS_PROGRAM, upgrades_from
 ECHO = {"name": "echo", "command": 'printf %s "$TROUPE_PARAMETERS"'}
 FAIL = {"name": "fail", "command": "exit 7", "max_attempts": 1}
 ITEM = {"name": "item", "command": 'printf %s "$TROUPE_ITEM"'}
+PRICE = {"name": "price", "shards": 3, "max_attempts": 1,
+         "command": 'test "$TROUPE_ITEM" != "$TROUPE_PARAMETERS" && printf "p$TROUPE_ITEM"'}
 
 
 class Job:
@@ -41,6 +43,9 @@ class Job:
     def resume(self) -> None:
         self.admin("control", action="resume_job")
 
+    def control(self, action: str, key: str, task: str) -> None:
+        self.admin("control", action=action, run=f"k-{key}", task=task)
+
     def runs(self) -> list[str]:
         return [run["run"] for run in self.admin("list_runs")["runs"]]
 
@@ -52,6 +57,12 @@ class Job:
 
     def result(self, key: str, **fields: Any) -> str:
         return self.send("result", key, **fields).result()
+
+    def results(self, key: str, **fields: Any) -> list[str]:
+        return self.send("results", key, **fields).result()
+
+    def has_warned(self, key: str, text: str) -> bool:
+        return f"run k-{key} of job {self.name} {text}" in self.log_tail()
 
     def fails(self, op: str, key: str, code: str, pattern: str = ".", **fields: Any) -> None:
         error = self.send(op, key, **fields).next("error")
@@ -149,6 +160,77 @@ class Results:
             self.assertEqual(job.send("results", job.start("one")).result(), ["one"])
         self.play(scenario)
 
+    def test_repaired_fan_outs(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(PRICE)
+            repairs = [(action, task, job.start(str(failing)), failing)
+                       for action in ("mark_success", "skip_task")
+                       for task, failing in (("price", 1), ("price~1", 1), ("price~0", 0))]
+            for action, task, key, failing in repairs:
+                job.fails("results", key, "run_failed", f"task price~{failing} ")
+                job.control(action, key, task)
+                self.assertEqual(job.results(key),
+                                 ["" if item == failing else f"p{item}" for item in range(3)])
+                job.fails("result", key, "no_result", "price .* is fanned out")
+        self.play(scenario)
+
+    def test_fan_outs_that_never_began(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(FAIL, PRICE | {"depends_on": ["fail"]}, paused=True)
+            failed, marked = job.start(), job.start()
+            job.control("mark_success", marked, "price")
+            job.resume()
+            job.fails("results", failed, "run_failed", "task fail ", task="price")
+            self.assertEqual(job.results(marked, task="price"), [""] * 3)
+        self.play(scenario)
+
+    def test_an_item_that_fails_after_its_fan_out_was_marked(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(PRICE | {"delay_ms": 600_000})
+            key = job.start()
+            job.control("mark_success", key, "price")
+            job.send("cancel", key).result()
+            job.fails("results", key, "run_cancelled", task="price")
+        self.play(scenario)
+
+    def test_a_cut_result(self) -> None:
+        def scenario(job: Job) -> None:
+            command = 'printf "[%${TROUPE_PARAMETERS}s]" 7'
+            job.define({"name": "list", "command": command})
+            whole, cut = job.start("65534"), job.start("70000")
+            job.define({"name": "list", "shards": 2, "command": "seq $((TROUPE_ITEM * 20000))"})
+            items = job.start()
+            self.assertEqual(len(job.result(whole)), 65536)
+            self.assertEqual(len(job.result(cut)), 65536)
+            self.assertTrue(job.has_warned(cut, "is cut: the command wrote 70002 bytes"))
+            self.assertEqual([job.send("is_cut", key).result() for key in (whole, cut, items)],
+                             [[False], [True], [False, True]])
+            self.assertTrue(job.has_warned(items, "is cut"))
+            self.assertFalse(job.has_warned(whole, "is cut"))
+            if job.language in ("java", "cpp"):
+                return
+            self.assertEqual(job.send("json", whole).result(), [7])
+            job.fails("json", cut, "no_result", "is cut: the command wrote 70002 bytes")
+            job.fails("json", items, "no_result", "is fanned out")
+            job.define(ECHO)
+            job.fails("json", job.start("text"), "no_result", "task echo .* is not JSON")
+        self.play(scenario)
+
+    def test_the_error_names_a_lost_worker(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define({"name": "only", "labels": [job.name], "max_losses": 0}, worker_grace_ms=1)
+            key = job.start()
+            session = self.access.api(member=self.ensemble.running[0]).session(60_000)
+            worker = f"doomed-{job.language}"
+            session.call("tasks", "register", worker=worker, labels=[job.name]).ok()
+            [task] = wait_until(lambda: session.call(
+                "tasks", "poll", worker=worker).ok().json["assignments"], "the assignment")
+            report = {name: task[name] for name in ("name", "attempt", "fence")}
+            session.call("tasks", "report", worker=worker, reports=[report]).ok()
+            session.delete("/sessions").ok()
+            job.fails("result", key, "run_failed", f"has failed: (?=.*lost ).*the worker {worker}")
+        self.play(scenario)
+
     def test_a_failed_run(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO, FAIL | {"shards": 1}, ITEM | {"depends_on": ["echo", "fail"]},
@@ -231,6 +313,30 @@ class JobHandles(Results, HandleCase):
                 [task] = job.admin("describe_run", run=f"k-{key}")["tasks"]
                 assigned[key] = task["attempts"][0]["assigned_ms"]
             self.assertEqual(sorted(keys, key=assigned.get), keys[::-1])
+        self.play(scenario)
+
+    def test_empty_parameters(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            quiet = [job.start("")]
+            job.define(ECHO, parameters="all")
+            quiet += [job.start(use_default=True), job.start("", allow_empty=True),
+                      job.start("one", allow_empty=True)]
+            replaced = job.start("")
+            self.assertEqual(list(map(job.result, [*quiet, replaced])),
+                             ["", "all", "", "one", "all"])
+            self.assertEqual([key for key in (*quiet, replaced)
+                              if job.has_warned(key, "has the job's default parameters")],
+                             [replaced])
+        self.play(scenario)
+
+    def test_a_fan_out_that_was_marked_before_it_had_items(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, ITEM | {"depends_on": ["echo"], "for_each": "echo"}, paused=True)
+            key = job.start()
+            job.control("mark_success", key, "item")
+            job.resume()
+            self.assertEqual(job.results(key), [])
         self.play(scenario)
 
     def test_through_a_leader_kill(self) -> None:
@@ -345,6 +451,33 @@ class JobHandlesWithOldServers(Results, HandleCase):
                           priority=priority)
             self.assertEqual(job.runs(), [])
         self.play(scenario)
+
+
+class BelowLevel7:
+
+    def test_allow_empty_is_refused(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, parameters="all")
+            job.fails("start", "", "unimplemented", "needs release 0.7.0 .* feature level 7",
+                      data="", allow_empty=True)
+            self.assertEqual(job.runs(), [])
+            self.assertEqual(job.result(job.start("one", allow_empty=True)), "one")
+
+        self.play(scenario)
+        done = self.access.troupe("tasks", "run", "test_allow_empty_is_refused-cpp",
+                                  "--allow-empty", code=3)
+        self.assertIn("feature level 7, so no run was started", done.stderr)
+
+
+class JobHandlesAtLevel6(BelowLevel7, HandleCase):
+
+    settings = ("broadcast.max_level=6",)
+
+
+@upgrades_from("0.6.0")
+class JobHandlesWithRelease6(BelowLevel7, Results, HandleCase):
+
+    program = PREVIOUS_PROGRAM
 
 
 if __name__ == "__main__":

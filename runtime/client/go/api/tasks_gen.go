@@ -172,7 +172,9 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 // same key starts no second run until its run is deleted or has been over for `keep_runs`. The key
 // is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the
 // key. Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why. A
-// `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
+// `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. The job's
+// `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps them empty;
+// it needs feature level 7.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -523,6 +525,8 @@ type TasksDescribeTaskResult struct {
 	DependsOn []string `json:"depends_on"`
 	// The error message of the last attempt.
 	Error string `json:"error"`
+	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+	FannedOut bool `json:"fanned_out"`
 	// The input item, if the task is part of a fan-out.
 	Item []byte `json:"item"`
 	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
@@ -612,6 +616,10 @@ type TasksWorkerFacts struct {
 	// has a command and no labels, and with `only-commands` no task without a command. With
 	// `next-task`, `report` may return further tasks.
 	Features []string `json:"features"`
+	// The tasks of the first 8 hung handlers.
+	Hung []string `json:"hung"`
+	// Hung handlers take these slots; `slots` omits them.
+	HungSlots int64 `json:"hung_slots"`
 	// The only jobs to take; empty means all. A name may end in `*`.
 	Jobs   []string `json:"jobs"`
 	Labels []string `json:"labels"`
@@ -623,6 +631,8 @@ type TasksWorkerFacts struct {
 	SinceMs int64 `json:"since_ms"`
 	// How many tasks the worker runs at once. Default: 1.
 	Slots int64 `json:"slots"`
+	// The worker has not started a task in time.
+	Stalled bool `json:"stalled"`
 	// The number of assigned tasks.
 	Tasks  int64  `json:"tasks"`
 	Worker string `json:"worker"`
@@ -762,6 +772,8 @@ type TasksTaskDetails struct {
 	DependsOn []string `json:"depends_on"`
 	// The error message of the last attempt.
 	Error string `json:"error"`
+	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+	FannedOut bool `json:"fanned_out"`
 	// The input item, if the task is part of a fan-out.
 	Item []byte `json:"item"`
 	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
@@ -822,6 +834,7 @@ type TasksSetPoolParams struct {
 }
 
 type TasksStartRunParams struct {
+	AllowEmpty *bool  `json:"allow_empty,omitempty"`
 	Job        string `json:"job"`
 	Key        string `json:"key,omitempty"`
 	Now        *bool  `json:"now,omitempty"`
@@ -833,10 +846,11 @@ type TasksStartRunParams struct {
 }
 
 type TasksStartRunResult struct {
-	ReusedKey bool   `json:"reused_key"`
-	Run       string `json:"run"`
-	Started   bool   `json:"started"`
-	Waiting   string `json:"waiting"`
+	ReusedKey   bool   `json:"reused_key"`
+	Run         string `json:"run"`
+	Started     bool   `json:"started"`
+	UsedDefault bool   `json:"used_default"`
+	Waiting     string `json:"waiting"`
 }
 
 type TasksRunFactsState string

@@ -44,6 +44,7 @@ class Task:
 
     parameters = blocking(worker.Task.parameters)
     result_of = blocking(worker.Task.result_of)
+    results_of = blocking(worker.Task.results_of)
 
 
 TaskFunction = Callable[[Task], Any]

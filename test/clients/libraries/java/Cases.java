@@ -193,7 +193,8 @@ public final class Cases {
     var tasks = new Tasks(client);
     tasks.defineJob(new Tasks.DefineJobParams().job(new Tasks.Job().name("fan").tasks(List.of(
         new Tasks.Task().name("list"), new Tasks.Task().name("large"),
-        new Tasks.Task().name("each").dependsOn(List.of("list")).forEach("list")))));
+        new Tasks.Task().name("each").dependsOn(List.of("list")).forEach("list"),
+        new Tasks.Task().name("all").dependsOn(List.of("each"))))));
     String run = tasks.startRun(new Tasks.StartRunParams().job("fan").key("a")).run();
     Set<String> seen = ConcurrentHashMap.newKeySet();
     var large = new Tasks.DescribeTaskParams().job("fan").run(run).task("large");
@@ -203,12 +204,16 @@ public final class Cases {
         task.setItems(List.of(bytes("a"), bytes("b")));
         return bytes("got ");
       }
-      seen.add(new String(task.resultOf("list"), UTF_8)
+      if (task.assignment().task().equals("all")) {
+        seen.add(task.resultsOf("each").stream().map(item -> new String(item, UTF_8)).toList()
+            .toString());
+        return null;
+      }
+      return bytes(new String(task.resultOf("list"), UTF_8)
           + new String(task.assignment().item(), UTF_8));
-      return null;
     }).jobs("fan").slots(2)) {
       new Background(worker::run);
-      waitUntil(() -> seen.equals(Set.of("got a", "got b")));
+      waitUntil(() -> seen.equals(Set.of("[got a, got b]")));
       waitUntil(() -> !tasks.describeTask(large).error().isEmpty());
     }
     equal(1L, tasks.describeTask(large).attempt());

@@ -2,8 +2,10 @@
 
 from typing import Any
 
+from .._log import log
 from .._task_log import TaskLog
 from .._values import Json, bytes_in
+from .task_results import checked_result, is_fanned_out
 from .worker_registration import Registration
 
 
@@ -44,8 +46,25 @@ class Task:
         return bytes_in(await self._describe(self.name), "parameters")
 
     async def result_of(self, task: str) -> bytes:
-        """Reads the result of an upstream task."""
-        return bytes_in(await self._describe(task), "result")
+        """Reads the result of an upstream task. For a fanned-out task, call `results_of`."""
+        details = await self._describe(task)
+        if is_fanned_out(details):
+            log.warning("%s is fanned out, so its own result is empty; call `results_of`",
+                        self._title(task))
+        return checked_result(details, self._title(task))
+
+    async def results_of(self, task: str) -> list[bytes]:
+        """Reads one result for each item of an upstream task, or its only one if it has no fan-out.
+
+        An item that has not succeeded has an empty result.
+        """
+        details = await self._describe(task)
+        if not is_fanned_out(details):
+            return [checked_result(details, self._title(task))]
+        return [await self.result_of(f"{task}~{index}") for index in range(details["items"])]
+
+    def _title(self, task: str) -> str:
+        return f"task {task} of run {self.run} of job {self.job}"
 
     async def _describe(self, task: str) -> Json:
         return await self._registration.call("describe_task", job=self.job, run=self.run, task=task)

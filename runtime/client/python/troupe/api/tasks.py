@@ -256,22 +256,24 @@ class Tasks(_api.Calls[_api.CallerT]):
             "limit": limit, "paused": paused, "pool": pool, "wait_ms": wait_ms})
 
     @_api.method
-    def start_run(self, *, job: str, key: str | None = None, now: bool | None = None,
-                  parameters: bytes | None = None, priority: int | None = None,
+    def start_run(self, *, allow_empty: bool | None = None, job: str, key: str | None = None,
+                  now: bool | None = None, parameters: bytes | None = None,
+                  priority: int | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
         """Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
         same key starts no second run until its run is deleted or has been over for `keep_runs`. The
         key is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run
         had the key. Unless `now` is set, the run waits its turn under the job's `overlap`;
         `waiting` says why. A `priority` from 0 to 9, highest first, replaces the priorities of the
-        run's tasks.
+        run's tasks. The job's `parameters` replace empty ones, and `used_default` reports that.
+        `allow_empty` keeps them empty; it needs feature level 7.
 
         priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "start_run", StartRunResult, {
-            "job": job, "key": key, "now": now, "parameters": parameters, "priority": priority,
-            "wait_ms": wait_ms})
+            "allow_empty": allow_empty, "job": job, "key": key, "now": now,
+            "parameters": parameters, "priority": priority, "wait_ms": wait_ms})
 
 
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
@@ -599,6 +601,8 @@ class DescribeTaskResult:
     """
     attempt: The attempt's number; 0 before the first attempt.
     error: The error message of the last attempt.
+    fanned_out: The task has shards or `for_each`, so only its items have results. False before
+        release 0.7.0.
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
     masking: How far the masking of secrets may change the result: any, words or none. Empty below
@@ -614,6 +618,7 @@ class DescribeTaskResult:
     command: str
     depends_on: list[str]
     error: str
+    fanned_out: bool = False
     item: bytes
     items: int
     masking: str = ""
@@ -675,15 +680,20 @@ class WorkerFacts:
     features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no
         task that has a command and no labels, and with `only-commands` no task without a command.
         With `next-task`, `report` may return further tasks.
+    hung: The tasks of the first 8 hung handlers.
+    hung_slots: Hung handlers take these slots; `slots` omits them.
     jobs: The only jobs to take; empty means all. A name may end in `*`.
     load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.
     slots: How many tasks the worker runs at once. Default: 1.
+    stalled: The worker has not started a task in time.
     tasks: The number of assigned tasks.
     """
     assignments: list[str]
     draining: bool
     features: list[str] = _api.empty_list()
+    hung: list[str] = _api.empty_list()
+    hung_slots: int = 0
     jobs: list[str]
     labels: list[str]
     load: int
@@ -691,6 +701,7 @@ class WorkerFacts:
     session: int
     since_ms: int
     slots: int
+    stalled: bool = False
     tasks: int
     worker: str
 
@@ -798,6 +809,8 @@ class TaskDetails:
     """
     attempt: The attempt's number; 0 before the first attempt.
     error: The error message of the last attempt.
+    fanned_out: The task has shards or `for_each`, so only its items have results. False before
+        release 0.7.0.
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
     masking: How far the masking of secrets may change the result: any, words or none. Empty below
@@ -813,6 +826,7 @@ class TaskDetails:
     command: str
     depends_on: list[str]
     error: str
+    fanned_out: bool = False
     item: bytes
     items: int
     masking: str
@@ -846,4 +860,5 @@ class StartRunResult:
     reused_key: bool = False
     run: str
     started: bool
+    used_default: bool = False
     waiting: str = ""

@@ -44,6 +44,9 @@ type command struct {
 	Repeat        *int
 	WaitForServer bool `json:"wait_for_server"`
 
+	AllowEmpty bool `json:"allow_empty"`
+	UseDefault bool `json:"use_default"`
+
 	Group            string
 	Latest, Takeover bool
 	SkipMissed       bool `json:"skip_missed"`
@@ -109,7 +112,7 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return "", nil
 		}
 		return string(value), err
-	case "start", "wait", "result", "results", "cancel":
+	case "start", "wait", "result", "results", "is_cut", "json", "cancel":
 		return c.useJob(ctx, client.Job(c.Job))
 	case "check":
 		if c.target.lock.Load().Context().Err() != nil {
@@ -284,7 +287,12 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 	}
 	switch c.Op {
 	case "start":
-		run, err := job.Start(ctx, []byte(c.Data), troupe.StartOptions{Key: c.Key, Priority: c.Priority})
+		var parameters []byte
+		if !c.UseDefault {
+			parameters = []byte(c.Data)
+		}
+		run, err := job.Start(ctx, parameters,
+			troupe.StartOptions{Key: c.Key, Priority: c.Priority, AllowEmpty: c.AllowEmpty})
 		if err != nil {
 			return nil, err
 		}
@@ -294,6 +302,18 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 	case "result":
 		result, err := job.Run(c.Key).Result(ctx, c.Task)
 		return string(result), err
+	case "is_cut":
+		run := job.Run(c.Key)
+		results, err := run.Results(ctx, "")
+		answers := []bool{}
+		for _, result := range results {
+			answers = append(answers, run.IsCut(result))
+		}
+		return answers, err
+	case "json":
+		var value any
+		err := job.Run(c.Key).JSON(ctx, "", &value)
+		return value, err
 	case "results":
 		results, err := job.Run(c.Key).Results(ctx, c.Task)
 		texts := []string{}

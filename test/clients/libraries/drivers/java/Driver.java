@@ -29,6 +29,7 @@ import troupe.Lock;
 import troupe.Loop;
 import troupe.Mirror;
 import troupe.Options;
+import troupe.RunHandle;
 import troupe.Task;
 import troupe.TroupeException;
 import troupe.api.Locks;
@@ -118,9 +119,12 @@ public final class Driver {
         var options = new JobHandle.StartOptions();
         if (!text("key").isEmpty()) options.key(text("key"));
         if (command.has("priority")) options.priority((int) number("priority"));
-        return client.job(text("job")).start(text("data"), options).key();
+        options.allowEmpty(command.path("allow_empty").asBoolean());
+        var job = client.job(text("job"));
+        if (command.path("use_default").asBoolean()) return job.start(options).key();
+        return job.start(text("data"), options).key();
       }
-      case "wait", "result", "results" -> {
+      case "wait", "result", "results", "is_cut" -> {
         return awaitRun();
       }
       case "append" -> {
@@ -168,6 +172,7 @@ public final class Driver {
     return switch (text("op")) {
       case "wait" -> run.await(timeout).name().toLowerCase(Locale.ROOT);
       case "result" -> new String(run.result(name, timeout), UTF_8);
+      case "is_cut" -> run.results(name, timeout).stream().map(RunHandle::isCut).toList();
       default -> run.results(name, timeout).stream().map(item -> new String(item, UTF_8)).toList();
     };
   }

@@ -1,5 +1,6 @@
 package troupe;
 
+import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.Map;
@@ -21,6 +22,7 @@ public final class JobHandle {
   public static final class StartOptions {
     private String key;
     private Integer priority;
+    private boolean allowEmpty;
 
     /** If the key has a run already, {@code start} returns that run unchanged. Default: random. */
     public StartOptions key(String value) {
@@ -37,12 +39,28 @@ public final class JobHandle {
       priority = value;
       return this;
     }
+
+    /** Keeps the job's parameters from replacing empty ones. It needs feature level 7. */
+    public StartOptions allowEmpty(boolean value) {
+      allowEmpty = value;
+      return this;
+    }
   }
 
   JobHandle(Caller client, RunMonitor monitor, String component, String name) {
     id = new Id(component, name);
     tasks = new Tasks(client, component);
     this.monitor = monitor;
+  }
+
+  /** Starts a run with the job's parameters. */
+  public RunHandle start() {
+    return start(new StartOptions());
+  }
+
+  /** Starts a run with the job's parameters, and a key or a priority. */
+  public RunHandle start(StartOptions options) {
+    return start((byte[]) null, options);
   }
 
   /** Starts a run with parameters in UTF-8. */
@@ -56,29 +74,40 @@ public final class JobHandle {
   }
 
   /**
-   * Starts a run. Empty parameters mean those of the job. After OutcomeUnknown, start the run again
-   * with the {@code key} of the exception's {@link TroupeException#problem}.
+   * Starts a run. Null means the job's parameters. They also replace empty ones, with a warning,
+   * unless {@link StartOptions#allowEmpty} is set. After OutcomeUnknown, start the run again with
+   * the {@code key} of the exception's {@link TroupeException#problem}.
    */
   public RunHandle start(byte[] parameters, StartOptions options) {
     RunHandle run = run(options.key != null ? options.key : UUID.randomUUID().toString());
     var request = new Tasks.StartRunParams().job(id.name()).key(run.key()).parameters(parameters);
     if (options.priority != null) request.priority(options.priority);
+    boolean staysEmpty = options.allowEmpty && parameters != null && parameters.length == 0;
+    if (staysEmpty) request.allowEmpty(true);
+    Tasks.StartRunResult reply;
     try {
-      tasks.startRun(request);
+      reply = tasks.startRun(request);
     } catch (TroupeException.OutcomeUnknown | TroupeException.SessionExpired inDoubt) {
-      startAgain(run, request);
+      reply = startAgain(run, request);
     } catch (TroupeException error) {
-      if (options.priority == null || !Receipts.UNSUPPORTED.contains(error.code())) throw error;
-      throw new TroupeException("unimplemented", run + " was not started, because a priority needs "
-          + "release 0.6.0 on all members; upgrade them, or omit it (" + error.getMessage() + ")");
+      boolean needsNewServers = staysEmpty || options.priority != null;
+      if (!needsNewServers || !Receipts.UNSUPPORTED.contains(error.code())) throw error;
+      String need = staysEmpty ? "allowEmpty needs release 0.7.0 on all members and feature level 7"
+          : "a priority needs release 0.6.0 on all members";
+      throw new TroupeException("unimplemented", run + " was not started, because " + need
+          + "; upgrade them, or omit it (" + error.getMessage() + ")");
+    }
+    if (reply.usedDefault() && parameters != null) {
+      Transport.LOG.log(WARNING, "the parameters are empty, so " + run + " has the job's default "
+          + "parameters; set allowEmpty for an empty value, or omit them for the default");
     }
     return run;
   }
 
   /** The key makes this safe, also in a new session. */
-  private void startAgain(RunHandle run, Tasks.StartRunParams request) {
+  private Tasks.StartRunResult startAgain(RunHandle run, Tasks.StartRunParams request) {
     try {
-      tasks.startRun(request);
+      return tasks.startRun(request);
     } catch (TroupeException error) {
       throw TroupeException.of(Map.of("code", "outcome_unknown", "key", run.key(), "detail",
           run + " may have started; start it again with the key " + run.key() + " ("

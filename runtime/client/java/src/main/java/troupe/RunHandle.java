@@ -20,9 +20,12 @@ public final class RunHandle {
   private final String key;
 
   private record NamedTask(String name, DescribeTaskResult details) {
-    /** Whether the task has succeeded through its items. */
     boolean isFannedOut() {
-      return details.reason().equals("upstream_done");
+      return TaskResults.isFannedOut(details);
+    }
+
+    byte[] checkedResult(RunHandle run) {
+      return TaskResults.checkedResult(details, "task " + name + " of " + run);
     }
   }
 
@@ -71,26 +74,35 @@ public final class RunHandle {
 
   /**
    * Waits as {@code await} does, and returns the result of a task, or for null of the only final
-   * one. Throws RunFailed or RunCancelled, unless the named task has succeeded, and NoResult.
+   * one. Throws RunFailed or RunCancelled, unless the named task has succeeded, and NoResult. A
+   * cut result causes a warning; see {@link #isCut}.
    */
   public byte[] result(String task, Duration timeout) throws InterruptedException {
-    NamedTask found = within(timeout, reader -> reader.succeededTask(task));
-    if (!found.isFannedOut()) return found.details().result();
+    NamedTask found = within(timeout, reader -> reader.finishedTask(task));
+    if (!found.isFannedOut()) return found.checkedResult(this);
     throw new TroupeException.NoResult("task " + found.name() + " of " + this
         + " is fanned out; call `results`, or name an item such as " + found.name() + "~0");
   }
 
-  /** Like {@code result}, but returns one result for each item of a fanned-out task, in order. */
+  /**
+   * Like {@code result}, but returns one result for each item of a fanned-out task, in order. An
+   * item that was skipped or marked as succeeded has an empty result.
+   */
   public List<byte[]> results(String task, Duration timeout) throws InterruptedException {
     return within(timeout, reader -> {
-      NamedTask found = reader.succeededTask(task);
-      if (!found.isFannedOut()) return List.of(found.details().result());
+      NamedTask found = reader.finishedTask(task);
+      if (!found.isFannedOut()) return List.of(found.checkedResult(this));
       var results = new ArrayList<byte[]>();
       for (int index = 0; index < found.details().items(); index++) {
-        results.add(reader.task(found.name() + "~" + index).result());
+        results.add(reader.item(found.name() + "~" + index).checkedResult(this));
       }
       return results;
     });
+  }
+
+  /** Whether {@code troupe worker} has cut this result of a command at the size limit. */
+  public static boolean isCut(byte[] result) {
+    return TaskResults.cutReason(result).isPresent();
   }
 
   /** Cancels the run, unless it has ended. {@code await} returns once its tasks have stopped. */
@@ -123,7 +135,12 @@ public final class RunHandle {
   /** Explains a dead task that has no error message. */
   private static String failureReason(Tasks.TaskFacts dead) {
     if (dead.attempts().isEmpty()) return dead.reason();
-    String last = dead.attempts().get(dead.attempts().size() - 1).reason();
+    Tasks.AttemptFacts attempt = dead.attempts().get(dead.attempts().size() - 1);
+    String last = attempt.reason();
+    if (last.equals("attempts_exhausted")) { // Only the loss of its worker ends an attempt so.
+      return "the worker " + attempt.worker() + " was lost during the last attempt, and max_losses "
+          + "allows no more; check whether the task crashes or blocks the worker's process";
+    }
     String verb = last.endsWith("_timeout") ? "timed out" : "ended";
     return dead.reason() + "; the last attempt " + verb + " (" + last + ")";
   }
@@ -150,7 +167,7 @@ public final class RunHandle {
     }
 
     /** Waits for the run's end. Returns the task, or throws the reason why it has no result. */
-    NamedTask succeededTask(String wanted) {
+    NamedTask finishedTask(String wanted) {
       DescribeRunResult ended = awaitEnd();
       try {
         return select(ended, wanted);
@@ -159,7 +176,16 @@ public final class RunHandle {
       }
     }
 
-    DescribeTaskResult task(String task) {
+    /** An item can fail after its fan-out was marked as succeeded or skipped. */
+    NamedTask item(String name) {
+      DescribeTaskResult details = task(name);
+      if (List.of("succeeded", "skipped").contains(details.state())) {
+        return new NamedTask(name, details);
+      }
+      throw missingResult(awaitEnd(), name, details);
+    }
+
+    private DescribeTaskResult task(String task) {
       return read(() -> job.tasks.describeTask(
           new Tasks.DescribeTaskParams().job(job.id.name()).run(name()).task(task)));
     }
@@ -172,9 +198,22 @@ public final class RunHandle {
       }
       String name = wanted != null ? wanted : finalTask(ended);
       DescribeTaskResult details = task(name);
-      if (details.state().equals("succeeded")) return new NamedTask(name, details);
-      requireSuccess(ended, wanted);
-      throw new TroupeException.NoResult(
+      if (details.state().equals("succeeded") || isPartlySkipped(name, details)) {
+        return new NamedTask(name, details);
+      }
+      throw missingResult(ended, name, details);
+    }
+
+    /** One skipped item makes a fan-out skipped. If it never began, its rule has skipped all. */
+    private boolean isPartlySkipped(String name, DescribeTaskResult details) {
+      return details.state().equals("skipped") && details.items() > 0
+          && !task(name + "~0").reason().equals("upstream_rule");
+    }
+
+    private TroupeException missingResult(
+        DescribeRunResult ended, String name, DescribeTaskResult details) {
+      requireSuccess(ended, name);
+      return new TroupeException.NoResult(
           "task " + name + " of " + run + " is " + details.state() + ", so it has no result");
     }
 

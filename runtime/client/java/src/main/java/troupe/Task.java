@@ -1,11 +1,13 @@
 package troupe;
 
+import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import troupe.api.Tasks;
 
 /** One attempt of a task, as its handler sees it. Any thread may use it. */
@@ -54,9 +56,26 @@ public final class Task {
     return describe(assignment.task()).parameters();
   }
 
-  /** Reads the result of an upstream task. */
+  /** Reads the result of an upstream task. For a fanned-out task, call {@link #resultsOf}. */
   public byte[] resultOf(String task) {
-    return describe(task).result();
+    var details = describe(task);
+    if (TaskResults.isFannedOut(details)) {
+      Transport.LOG.log(WARNING,
+          titleOf(task) + " is fanned out, so its own result is empty; call `resultsOf`");
+    }
+    return TaskResults.checkedResult(details, titleOf(task));
+  }
+
+  /**
+   * Reads one result for each item of an upstream task, or its only one if it has no fan-out. An
+   * item that has not succeeded has an empty result.
+   */
+  public List<byte[]> resultsOf(String task) {
+    var details = describe(task);
+    if (!TaskResults.isFannedOut(details)) {
+      return List.of(TaskResults.checkedResult(details, titleOf(task)));
+    }
+    return LongStream.range(0, details.items()).mapToObj(i -> resultOf(task + "~" + i)).toList();
   }
 
   /** Sets the items for the tasks that fan out over this one. */
@@ -69,6 +88,10 @@ public final class Task {
     if (!isCancelled) return false;
     hasSeenCancellation = true;
     return true;
+  }
+
+  private String titleOf(String task) {
+    return "task " + task + " of run " + assignment.run() + " of job " + assignment.job();
   }
 
   Tasks.DescribeTaskResult describe(String task) {

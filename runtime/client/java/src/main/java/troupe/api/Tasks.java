@@ -204,7 +204,9 @@ public final class Tasks {
    * starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
    * earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
    * Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why. A
-   * `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
+   * `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. The job's
+   * `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps them
+   * empty; it needs feature level 7.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -741,6 +743,8 @@ public final class Tasks {
   /**
    * @param attempt The attempt's number; 0 before the first attempt.
    * @param error The error message of the last attempt.
+   * @param fannedOut The task has shards or `for_each`, so only its items have results. False
+   *   before release 0.7.0.
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
    * @param masking How far the masking of secrets may change the result: any, words or none. Empty
@@ -753,22 +757,29 @@ public final class Tasks {
    *   release 0.6.0.
    */
   public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
-      String error, byte[] item, long items, String masking, byte[] parameters, byte[] payload,
-      byte[] progress, String reason, byte[] result, String state, long workerGraceMs,
-      String workerKind) {
+      String error, boolean fannedOut, byte[] item, long items, String masking, byte[] parameters,
+      byte[] payload, byte[] progress, String reason, byte[] result, String state,
+      long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
         byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, item, items, "", parameters, payload, progress,
-          reason, result, state, workerGraceMs, "");
+      this(attempt, command, dependsOn, error, false, item, items, "", parameters, payload,
+          progress, reason, result, state, workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, item, items, masking, parameters, payload, progress,
-          reason, result, state, workerGraceMs, "");
+      this(attempt, command, dependsOn, error, false, item, items, masking, parameters, payload,
+          progress, reason, result, state, workerGraceMs, "");
+    }
+    /** Leaves the components of later releases empty. */
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
+      this(attempt, command, dependsOn, error, false, item, items, masking, parameters, payload,
+          progress, reason, result, state, workerGraceMs, workerKind);
     }
   }
 
@@ -832,21 +843,32 @@ public final class Tasks {
    * @param features What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it
    *   gets no task that has a command and no labels, and with `only-commands` no task without a
    *   command. With `next-task`, `report` may return further tasks.
+   * @param hung The tasks of the first 8 hung handlers.
+   * @param hungSlots Hung handlers take these slots; `slots` omits them.
    * @param jobs The only jobs to take; empty means all. A name may end in `*`.
    * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
    * @param slots How many tasks the worker runs at once. Default: 1.
+   * @param stalled The worker has not started a task in time.
    * @param tasks The number of assigned tasks.
    */
   public record WorkerFacts(List<String> assignments, boolean draining, List<String> features,
-      List<String> jobs, List<String> labels, long load, List<Amount> resources,
-      @Json(unsigned = true) long session, long sinceMs, long slots, long tasks, String worker) {
+      List<String> hung, long hungSlots, List<String> jobs, List<String> labels, long load,
+      List<Amount> resources, @Json(unsigned = true) long session, long sinceMs, long slots,
+      boolean stalled, long tasks, String worker) {
     /** Leaves the components of later releases empty. */
     public WorkerFacts(List<String> assignments, boolean draining, List<String> jobs,
         List<String> labels, long load, List<Amount> resources, long session, long sinceMs,
         long slots, long tasks, String worker) {
-      this(assignments, draining, List.of(), jobs, labels, load, resources, session, sinceMs, slots,
-          tasks, worker);
+      this(assignments, draining, List.of(), List.of(), 0L, jobs, labels, load, resources, session,
+          sinceMs, slots, false, tasks, worker);
+    }
+    /** Leaves the components of later releases empty. */
+    public WorkerFacts(List<String> assignments, boolean draining, List<String> features,
+        List<String> jobs, List<String> labels, long load, List<Amount> resources, long session,
+        long sinceMs, long slots, long tasks, String worker) {
+      this(assignments, draining, features, List.of(), 0L, jobs, labels, load, resources, session,
+          sinceMs, slots, false, tasks, worker);
     }
   }
 
@@ -1025,6 +1047,8 @@ public final class Tasks {
   /**
    * @param attempt The attempt's number; 0 before the first attempt.
    * @param error The error message of the last attempt.
+   * @param fannedOut The task has shards or `for_each`, so only its items have results. False
+   *   before release 0.7.0.
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
    * @param masking How far the masking of secrets may change the result: any, words or none. Empty
@@ -1037,8 +1061,17 @@ public final class Tasks {
    *   release 0.6.0.
    */
   public record TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-      byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-      String reason, byte[] result, String state, long workerGraceMs, String workerKind) {}
+      boolean fannedOut, byte[] item, long items, String masking, byte[] parameters, byte[] payload,
+      byte[] progress, String reason, byte[] result, String state, long workerGraceMs,
+      String workerKind) {
+    /** Leaves the components of later releases empty. */
+    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
+      this(attempt, command, dependsOn, error, false, item, items, masking, parameters, payload,
+          progress, reason, result, state, workerGraceMs, workerKind);
+    }
+  }
 
   public static final class RerunParams {
     private String job;
@@ -1092,12 +1125,14 @@ public final class Tasks {
   }
 
   public static final class StartRunParams {
+    private Boolean allowEmpty;
     private String job;
     private String key;
     private Boolean now;
     private byte[] parameters;
     private Long priority;
     private Long waitMs;
+    public StartRunParams allowEmpty(boolean value) { allowEmpty = value; return this; }
     /** Required. */
     public StartRunParams job(String value) { job = value; return this; }
     public StartRunParams key(String value) { key = value; return this; }
@@ -1109,10 +1144,15 @@ public final class Tasks {
     public StartRunParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record StartRunResult(boolean reusedKey, String run, boolean started, String waiting) {
+  public record StartRunResult(boolean reusedKey, String run, boolean started, boolean usedDefault,
+      String waiting) {
     /** Leaves the components of later releases empty. */
     public StartRunResult(String run, boolean started) {
-      this(false, run, started, "");
+      this(false, run, started, false, "");
+    }
+    /** Leaves the components of later releases empty. */
+    public StartRunResult(boolean reusedKey, String run, boolean started, String waiting) {
+      this(reusedKey, run, started, false, waiting);
     }
   }
 
