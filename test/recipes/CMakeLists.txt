@@ -22,12 +22,13 @@ endif()
 # All recipes together, for a long time.
 if(TARGET plugin_scheduler)
   troupe_small_test_program(growth_tests growth growth/growth_test.cpp growth/retention_test.cpp
-                            growth/room_test.cpp growth/shared_site.cpp growth/team.cpp
-                            ../simulation/accidents/status_probe.cpp)
+                            growth/room_model_test.cpp growth/room_test.cpp growth/shared_site.cpp
+                            growth/team.cpp ../simulation/accidents/status_probe.cpp)
   if(NOT TROUPE_TEST_OBJECTS)
     add_dependencies(growth_tests program_and_plugins)
   endif()
   troupe_process_test(recipes:growth growth/test_real_members.py 1200 TIER long)
+  troupe_process_test(recipes:room growth/test_room.py 400)
 endif()
 
 # The singleton and the pools, on an embedded server.
