@@ -361,6 +361,9 @@ ZAB = {
     "sessions_moved": "sessionsMoved = [1, 2]",
     "tree_digest": "treeDigest = (at = 2, digest = 5)",
     "tree_differs": "treeDiffers = 3",
+    "watch_query": """watchQuery = (round = 7, subtrees = ["/a", "/b/c"],
+                                    reclaimable = [(mount = "/troupe/queues", bytes = 4096)])""",
+    "watch_answer": "watchAnswer = (round = 7, watched = [1, 5])",
 }
 
 
