@@ -335,7 +335,7 @@ class Additions060(unittest.TestCase):
 
     def test_answers_are_unchanged(self) -> None:
         self.open()
-        self.replay(self.context["reads"], MESSAGES | AGES | {"version"})
+        self.replay(self.context["reads"], MESSAGES | AGES | {"version", "feature_level"})
         self.replay(self.context["writes"], MESSAGES | GENERATED)
 
     def test_indexed_runs_finish_by_priority_or_in_line(self) -> None:
