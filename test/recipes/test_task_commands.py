@@ -98,7 +98,8 @@ class ParametersAndResults(ShellCase):
             self.assertEqual(self.troupe("tasks", "result", self.job, str(key), "a").stdout, result)
 
     def test_a_cut_result_causes_a_warning(self) -> None:
-        self.run_tasks({"name": "cut", "command": "seq 20000"}, {"name": "whole", "command": "seq 9"})
+        self.run_tasks({"name": "cut", "command": "seq 20000"},
+                       {"name": "whole", "command": "seq 9"})
         for task, is_cut in (("cut", True), ("whole", False)):
             words = ("tasks", "result", self.job, "1", task)
             self.assertEqual("the result is cut: the command wrote 108894 bytes"

@@ -205,8 +205,7 @@ public final class Cases {
         return bytes("got ");
       }
       if (task.assignment().task().equals("all")) {
-        seen.add(task.resultsOf("each").stream().map(item -> new String(item, UTF_8)).toList()
-            .toString());
+        seen.add("" + task.resultsOf("each").stream().map(one -> new String(one, UTF_8)).toList());
         return null;
       }
       return bytes(new String(task.resultOf("list"), UTF_8)
