@@ -1,9 +1,8 @@
 // Compares a storage with a model of its history.
 #include <algorithm>
-#include <map>
+#include <cstring>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -12,7 +11,7 @@
 #include <troupe/sdk/history_hash.hpp>
 #include <troupe/testing/role_contract.hpp>
 
-#include "runtime/internal/classic_stream.hpp"
+#include "runtime/testing/storage/storage_model.hpp"
 #include "runtime/testing/storage/storage_rig.hpp"
 
 namespace troupe::testing {
@@ -21,90 +20,8 @@ namespace {
 namespace messages = role::storage;
 using messages::history_point;
 
-std::string hex_text(std::uint64_t number) {
-  internal::text_output out;
-  out << "0x" << std::hex << number;
-  return out.str();
-}
-
-void expect(bool holds, const std::string& problem) {
-  if (!holds) throw storage_violation{problem};
-}
-
-void expect_point(const std::string& subject, history_point found, history_point wanted) {
-  expect(found.zxid == wanted.zxid, subject + " is at " + hex_text(found.zxid.value) +
-                                        " instead of " + hex_text(wanted.zxid.value));
-  expect(found.hash == wanted.hash, subject + " has the hash " + hex_text(found.hash) +
-                                        " instead of " + hex_text(wanted.hash) + " at " +
-                                        hex_text(found.zxid.value) + "; use sdk::extend_history");
-}
-
-struct model_snapshot {
-  messages::recovery::snapshot_begin header;
-  std::string bytes;
-};
-
-/// What a correct storage holds. A position is an index of `log`.
-struct storage_model {
-  struct entry {
-    history_point point;
-    blob body;
-  };
-
-  [[nodiscard]] std::size_t last() const { return log.size() - 1; }
-  [[nodiscard]] zxid id(std::size_t position) const { return log.at(position).point.zxid; }
-
-  [[nodiscard]] std::size_t position_of(zxid wanted) const {
-    for (std::size_t i = 0; i < log.size(); ++i)
-      if (id(i) == wanted) return i;
-    throw storage_violation{hex_text(wanted.value) + " was truncated, replaced or never appended"};
-  }
-
-  /// Checks that `txns` follow `position`, and returns the position of the last one.
-  [[nodiscard]] std::size_t follow(std::size_t position, std::span<const encoded_txn> txns) const {
-    for (const auto& txn : txns) {
-      const auto name = hex_text(txn.zxid.value);
-      expect(position_of(txn.zxid) == position + 1,
-             name + " must not follow " + hex_text(id(position).value));
-      ++position;
-      expect(txn.body.view() == log[position].body.view(), name + " has another body");
-    }
-    return position;
-  }
-
-  void check(const model_snapshot& found) const {
-    const auto name = "the snapshot " + hex_text(found.header.zxid.value);
-    const auto known = snapshots.find(found.header.zxid);
-    expect(known != snapshots.end(), name + " was replaced or never finished");
-    const auto& [header, bytes] = known->second;
-    expect_point("the snapshot", {header.zxid, found.header.history_hash},
-                 {header.zxid, header.history_hash});
-    expect(found.header.tree_digest == header.tree_digest, name + " has another tree_digest");
-    expect(found.bytes == bytes, name + " has other bytes");
-  }
-
-  void check(const messages::described& found) const {
-    expect_point("the end of the history", found.last, log.back().point);
-    expect(found.log_after <= newest_snapshot(), "log_after is beyond the newest snapshot");
-    for (const auto& end : found.epoch_ends) {
-      const auto position = position_of(end.zxid);
-      expect_point("an entry of epoch_ends", end, log[position].point);
-      expect(position == last() || id(position + 1).epoch() != end.zxid.epoch(),
-             "epoch_ends lists " + hex_text(end.zxid.value) + ", which ends no epoch");
-    }
-    expect(found.epoch_ends.empty() ? id(last()) == zxid{} : found.epoch_ends.back() == found.last,
-           "epoch_ends does not end with the end of the history");
-  }
-
-  [[nodiscard]] zxid newest_snapshot() const {
-    return snapshots.empty() ? zxid{} : snapshots.rbegin()->first;
-  }
-
-  std::vector<entry> log{entry{}};  ///< Begins with the empty history, or an installed snapshot.
-  std::size_t committed = 0, acknowledged = 0;
-  std::map<zxid, model_snapshot> snapshots;
-  messages::epochs epochs;
-};
+/// A column or a length field of 16 bits holds less.
+constexpr std::size_t large_bytes = std::size_t{64} << 10U;
 
 class storage_checker {
 public:
@@ -115,6 +32,8 @@ public:
     constexpr int steps = 60;
     try {
       recover();
+      promise_epoch();
+      reopen();
       begin_epoch();
       for (int i = 0; i < steps; ++i) {
         change();
@@ -129,17 +48,23 @@ public:
 
 private:
   void change() {
-    switch (random_.below(10)) {
+    switch (random_.below(13)) {
     case 0:
       return begin_epoch();
     case 1:
       return truncate();
     case 2:
-      return write_snapshot();
+      return write_snapshot(random_.chance(1, 4));
     case 3:
       return install();
     case 4:
       return interrupt_append();
+    case 5:
+      return promise_epoch();
+    case 6:
+      return append_large_body();
+    case 7:
+      return hold_snapshot();
     default:
       return append();
     }
@@ -149,58 +74,92 @@ private:
     return first + random_.below(model_.last() - first + 1);
   }
 
-  std::string random_bytes() {
-    std::string bytes(8 * (1 + random_.below(100)), '\0');
-    std::ranges::generate(bytes, [this] { return static_cast<char>(random_()); });
+  /// Returns up to 800 bytes more than `min_size`.
+  std::string random_bytes(std::size_t min_size = 0) {
+    constexpr auto word_size = sizeof(std::uint64_t);
+    std::string bytes(min_size + word_size * (1 + random_.below(100)), '\0');
+    for (std::size_t i = 0; i + word_size <= bytes.size(); i += word_size) {
+      const std::uint64_t word = random_();
+      std::memcpy(&bytes[i], &word, word_size);
+    }
     return bytes;
   }
 
+  std::vector<std::string> random_chunks() {
+    return {random_bytes(), random_bytes(random_.chance(1, 8) ? large_bytes : 0)};
+  }
+
+  /// Accepts an epoch without claiming it, as a server does during an election.
+  void promise_epoch() {
+    ++model_.epochs.accepted;
+    write_epochs();
+    needs_epoch_ = true;
+  }
+
   void begin_epoch() {
-    step_ = "write_epochs";
-    const auto epoch = model_.epochs.accepted + 1;
-    model_.epochs = {.accepted = epoch, .current = epoch, .member = true, .shared = true};
-    check_epochs(rig_.call<messages::epochs_written>(messages::write_epochs{model_.epochs}).epochs);
+    model_.epochs.current = ++model_.epochs.accepted;
+    model_.epochs.member = true;
+    write_epochs();
     needs_epoch_ = false;
   }
 
-  void check_epochs(const messages::epochs& found) const {
-    const auto text = [](const messages::epochs& of) {
-      return "accepted " + std::to_string(of.accepted) + ", current " + std::to_string(of.current) +
-             (of.member ? ", member" : "") + (of.shared ? ", shared" : "") +
-             (of.offered ? ", offered" : "");
-    };
-    expect(text(found) == text(model_.epochs),
-           "the epochs are (" + text(found) + ") instead of (" + text(model_.epochs) + ")");
+  void write_epochs() {
+    step_ = "write_epochs";
+    auto& epochs = model_.epochs;
+    epochs.member = epochs.member || random_.chance(1, 2);
+    epochs.shared = epochs.current != 0 && random_.chance(1, 2);
+    epochs.offered = !epochs.shared && random_.chance(1, 2);
+    model_.check(rig_.call<messages::epochs_written>(messages::write_epochs{epochs}).epochs);
   }
 
-  void send_transactions() {
+  /// The first body has more than `min_size` bytes.
+  void send_transactions(std::size_t min_size = 0) {
     if (needs_epoch_) begin_epoch();
     step_ = "append";
     model_.committed = position_from(model_.committed);
     for (auto batches = 1 + random_.below(3); batches > 0; --batches) {
+      if (random_.chance(1, 16)) raise_level();
       messages::append batch{{}, model_.id(model_.committed)};
+      batch.required_level = model_.sent_level;
+      batch.excludes_older_releases = model_.sent_level >= feature_level::v0_3;
       for (auto left = 1 + random_.below(4); left > 0; --left) {
         const auto last = model_.log.back().point;
         const encoded_txn txn{
             std::max(zxid{last.zxid.value + 1}, zxid::of(model_.epochs.current, 1)),
-            blob{random_bytes()}};
-        model_.log.push_back({sdk::extend_history(last, txn), txn.body});
+            blob{random_bytes(std::exchange(min_size, 0))}};
+        model_.log.push_back({sdk::extend_history(last, txn), txn.body, model_.sent_level});
         batch.txns.push_back(txn);
       }
       rig_.send(std::move(batch));
     }
   }
 
+  /// No format needs a level below 3.
+  void raise_level() {
+    const auto next = static_cast<feature_level>(static_cast<int>(model_.sent_level) + 1);
+    model_.sent_level = std::clamp(next, feature_level::v0_3, program_level);
+  }
+
   void await_acknowledgement() {
     const auto durable = rig_.receive<messages::persisted>().zxid;
     if (durable.epoch() == model_.epochs.current && durable > model_.id(model_.acknowledged))
-      model_.acknowledged = model_.position_of(durable);
+      model_.acknowledge(model_.position_of(durable));
   }
 
-  void append() {
-    send_transactions();
+  void append(std::size_t min_size = 0) {
+    send_transactions(min_size);
     while (model_.acknowledged < model_.last())
       await_acknowledgement();
+  }
+
+  void append_large_body() {
+    constexpr std::size_t max_znode_bytes = std::size_t{1} << 20U;
+    const auto position = model_.last();
+    append(random_.chance(1, 8) ? max_znode_bytes : large_bytes);
+    step_ = "read_range after a large append";
+    check_ranges(position);
+    step_ = "a large append";
+    reopen();
   }
 
   void interrupt_append() {
@@ -220,7 +179,7 @@ private:
     needs_epoch_ = true;
   }
 
-  void write_snapshot() {
+  void write_snapshot(bool is_interrupted) {
     append();
     const auto point = model_.log[model_.committed].point;
     if (point.zxid <= model_.newest_snapshot()) return;
@@ -229,13 +188,33 @@ private:
     using progress = messages::snapshot_progress;
     if (rig_.call<progress>(messages::snapshot_begin{point.zxid, made.header.tree_digest}).failed)
       return;
-    for (const auto& chunk : {random_bytes(), random_bytes()}) {
+    for (const auto& chunk : random_chunks()) {
       made.bytes += chunk;
       expect(!rig_.call<progress>(messages::snapshot_chunk{blob{chunk}}).failed, "a chunk fails");
     }
-    if (random_.chance(1, 4)) return reopen();
+    if (is_interrupted) return reopen();
     expect(rig_.call<progress>(messages::snapshot_end{}).finished, "it does not finish");
     model_.snapshots[point.zxid] = made;
+  }
+
+  /// A learner reads a snapshot and then the log after it, while the tree writes newer snapshots.
+  void hold_snapshot() {
+    if (model_.snapshots.empty()) return;
+    const auto token = ++token_;
+    const auto held = model_.newest_snapshot();
+    step_ = "read_snapshot";
+    const auto first = query<messages::snapshot_piece>(messages::read_snapshot{token, {}});
+    const bool reads_early = random_.chance(1, 2);
+    if (reads_early) check_snapshot(first, held);
+    for (int i = 0; i < 4; ++i)
+      write_snapshot(false);
+    const auto holding = " while a reader holds the snapshot " + hex_text(held.value);
+    step_ = "next_snapshot_chunk" + holding;
+    if (!reads_early) check_snapshot(first, held);
+    step_ = "read_range" + holding;
+    check_ranges(model_.position_of(held));
+    step_ = "release_snapshot";
+    rig_.send(messages::release_snapshot{token});
   }
 
   void install() {
@@ -246,7 +225,7 @@ private:
     using progress = messages::install_progress;
     const messages::install_begin begin{point.zxid, made.header.tree_digest, point.hash};
     expect(!rig_.call<progress>(begin).failed, "install_begin fails");
-    for (const auto& chunk : {random_bytes(), random_bytes()}) {
+    for (const auto& chunk : random_chunks()) {
       made.bytes += chunk;
       expect(!rig_.call<progress>(messages::install_chunk{blob{chunk}}).failed, "a chunk fails");
     }
@@ -301,13 +280,10 @@ private:
     expect(position >= model_.acknowledged,
            hex_text(model_.id(model_.acknowledged).value) + " was acknowledged, but is lost");
     model_.log.resize(position + 1);
-    model_.acknowledged = position;
+    model_.acknowledge(position);
 
     const auto& end = std::get<recovery::end>(piece);
-    model_.check(
-        messages::described{0, {end.last, end.history_hash}, end.log_after, end.epoch_ends});
-    check_epochs(end.epochs);
-    expect(end.blank != end.epochs.member, "blank is not the opposite of epochs.member");
+    model_.check(end);
     expect(starts_.insert(end.start_number).second,
            "start_number repeats that of an earlier start");
   }
@@ -329,8 +305,12 @@ private:
     check_locate(model_.log[position].point);
     step_ = "read_range" + after;
     check_ranges(position);
+    check_gone();
+    if (model_.snapshots.empty()) return;
     step_ = "read_snapshot" + after;
-    if (!model_.snapshots.empty()) check_snapshot();
+    check_snapshot(query<messages::snapshot_piece>(messages::read_snapshot{++token_, {}}),
+                   model_.newest_snapshot());
+    rig_.send(messages::release_snapshot{token_});
   }
 
   void check_locate(history_point point) {
@@ -342,25 +322,57 @@ private:
            hex_text(absent.value) + " is found, but is not in the history");
   }
 
-  void check_ranges(std::size_t position) {
-    while (position < model_.last()) {
-      const auto after = model_.log[position].point;
-      const auto found = query<messages::range>(messages::read_range{++token_, after.zxid, 4096});
-      expect(!found.gone && !found.txns.empty(), "nothing follows " + hex_text(after.zxid.value));
-      expect_point("the start of the range", found.after, after);
-      position = model_.follow(position, found.txns);
-      expect(found.more == (position < model_.last()), "`more` is wrong");
-    }
+  messages::range read_range(zxid after) {
+    return query<messages::range>(messages::read_range{++token_, after, 4096});
   }
 
-  void check_snapshot() {
-    using answer = messages::snapshot_piece;
-    const auto next = [this] { return query<answer>(messages::next_snapshot_chunk{token_}).piece; };
-    auto piece = query<answer>(messages::read_snapshot{++token_, {}}).piece;
-    expect(read_snapshot(piece, next) == model_.newest_snapshot(),
-           "the newest snapshot is missing");
+  /// Returns the position of the range's last transaction.
+  [[nodiscard]] std::size_t check_range(std::size_t position, const messages::range& found) const {
+    const auto after = model_.log[position].point;
+    expect(!found.gone, "the log after " + hex_text(after.zxid.value) + " is gone");
+    expect(!found.txns.empty() || position == model_.last(),
+           "nothing follows " + hex_text(after.zxid.value));
+    expect_point("the start of the range", found.after, after);
+    position = model_.follow(position, found.txns);
+    expect(found.more == (position < model_.last()), "`more` is wrong");
+    return position;
+  }
+
+  void check_ranges(std::size_t position) {
+    while (position < model_.last())
+      position = check_range(position, read_range(model_.id(position)));
+  }
+
+  /// A follower that got a range in these cases would apply it to another history, or leave a gap.
+  void check_gone() {
+    const auto position = position_from(0);
+    const auto id = model_.id(position);
+    const zxid next{id.value + 1};
+    if (position == model_.last() || model_.id(position + 1) != next)
+      expect_gone(next, "is not in the history");
+    if (model_.id(0) != zxid{}) expect_gone({}, "precedes the installed snapshot");
+    if (id >= model_.newest_snapshot()) return;
+    const auto found = read_range(id);
+    if (found.gone) return;
+    expect(!found.txns.empty() && found.txns.front().zxid == model_.id(position + 1),
+           "`gone` is not set, although the log does not reach back to " + hex_text(id.value));
+    static_cast<void>(check_range(position, found));
+  }
+
+  void expect_gone(zxid after, const std::string& reason) {
+    const auto found = read_range(after);
+    expect(found.gone, "`gone` is not set, although " + hex_text(after.value) + " " + reason);
+    expect(found.txns.empty(), "a range that is gone has transactions");
+  }
+
+  /// Reads the rest of a snapshot after the answer to `read_snapshot`.
+  void check_snapshot(const messages::snapshot_piece& first, zxid wanted) {
+    const auto next = [&] {
+      return query<messages::snapshot_piece>(messages::next_snapshot_chunk{first.token}).piece;
+    };
+    auto piece = first.piece;
+    expect(read_snapshot(piece, next) == wanted, "the newest snapshot is missing");
     expect(std::holds_alternative<messages::reading::end>(piece), "the snapshot has no end");
-    rig_.send(messages::release_snapshot{token_});
   }
 
   storage_rig rig_;

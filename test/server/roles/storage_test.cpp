@@ -4,9 +4,9 @@
 #include <deque>
 #include <filesystem>
 #include <fstream>
-#include <iomanip>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <troupe/sdk/component_context.hpp>
@@ -28,6 +28,13 @@ enum class file_fault : std::uint8_t {
   truncates_in_memory,
   hashes_without_chain,
   forgets_epochs,
+  forgets_accepted_epoch,  ///< It takes the current epoch for the accepted one.
+  forgets_offered,
+  forgets_level,
+  cuts_bodies,  ///< At 64 KiB, in the file.
+  cuts_snapshots,
+  never_sets_gone,
+  drops_held_log,
 };
 
 /// Rewrites one real file for each change.
@@ -48,20 +55,18 @@ public:
           replay_.pop_front();
         },
         [this](messages::append& m) {
-          log_.insert(log_.end(), m.txns.begin(), m.txns.end());
+          level_ = static_cast<int>(m.required_level);
+          for (const auto& txn : m.txns)
+            log_.push_back({txn, sdk::extend_history(hash_base(), txn)});
           if (fault_ != file_fault::acknowledges_early) save();
-          broadcast_.send(messages::persisted{describe(0).last.zxid});
+          broadcast_.send(messages::persisted{last().zxid});
         },
         [this](messages::write_epochs& m) {
           epochs_ = m.epochs;
           if (fault_ != file_fault::forgets_epochs) save();
           broadcast_.send(messages::epochs_written{m.epochs});
         },
-        [this](messages::read_range& m) {
-          messages::range found{m.token, log_, point_at(m.after), false, false, base_.header.zxid};
-          std::erase_if(found.txns, [&](const auto& txn) { return txn.zxid <= m.after; });
-          reader_.send(found);
-        },
+        [this](messages::read_range& m) { reader_.send(read_range(m)); },
         [this](messages::locate& m) {
           messages::located found{m.token, m.zxid, {}};
           if (const auto point = point_at(m.zxid); point.zxid == m.zxid) found.hash = point.hash;
@@ -79,11 +84,13 @@ public:
         },
         [this](messages::install_end&) {
           log_.clear();
+          start_ = {next_.header.zxid, next_.header.history_hash};
           adopt_snapshot();
           reader_.send(messages::installed{describe(0).last});
         },
         [](messages::install_abandon&) {},
         [this](messages::read_snapshot& m) {
+          is_held_ = fault_ != file_fault::drops_held_log;
           unread_ = {{m.token, recovery::snapshot_chunk{blob{base_.bytes}}},
                      {m.token, messages::reading::end{}}};
           reader_.send(messages::snapshot_piece{m.token, base_.header});
@@ -92,7 +99,7 @@ public:
           reader_.send(unread_.front());
           unread_.pop_front();
         },
-        [](messages::release_snapshot&) {},
+        [this](messages::release_snapshot&) { is_held_ = false; },
         [this](messages::snapshot_begin& m) {
           next_ = {{m.zxid, m.tree_digest, point_at(m.zxid).hash}, {}};
           tree_.send(messages::snapshot_progress{});
@@ -124,24 +131,48 @@ private:
     std::string bytes;
   };
 
-  [[nodiscard]] messages::history_point point_at(zxid last) const {
-    messages::history_point point{base_.header.zxid, base_.header.history_hash};
-    for (const auto& txn : log_) {
-      if (txn.zxid > last) break;
-      if (fault_ == file_fault::hashes_without_chain) point = {};
-      point = sdk::extend_history(point, txn);
-    }
+  struct entry {
+    encoded_txn txn;
+    messages::history_point point;
+  };
+
+  [[nodiscard]] messages::history_point point_at(zxid id) const {
+    auto point = start_;
+    for (const auto& logged : log_)
+      if (logged.txn.zxid <= id) point = logged.point;
     return point;
   }
 
+  [[nodiscard]] messages::history_point last() const {
+    return log_.empty() ? start_ : log_.back().point;
+  }
+
+  [[nodiscard]] messages::history_point hash_base() const {
+    return fault_ == file_fault::hashes_without_chain ? messages::history_point{} : last();
+  }
+
+  [[nodiscard]] std::vector<encoded_txn> txns_after(zxid id) const {
+    std::vector<encoded_txn> txns;
+    for (const auto& logged : log_)
+      if (logged.txn.zxid > id) txns.push_back(logged.txn);
+    return txns;
+  }
+
+  [[nodiscard]] messages::range read_range(const messages::read_range& request) const {
+    const auto after = point_at(request.after);
+    if (after.zxid != request.after && fault_ != file_fault::never_sets_gone)
+      return {request.token, {}, {request.after, 0}, false, true, start_.zxid};
+    return {request.token, txns_after(request.after), after, false, false, start_.zxid};
+  }
+
   [[nodiscard]] messages::described describe(std::uint64_t token) const {
-    const auto last = point_at(zxid{~std::uint64_t{0}});
-    return {token, last, base_.header.zxid, {last}};
+    return {token, last(), start_.zxid, {last()}};
   }
 
   void truncate(zxid after) {
-    std::erase_if(log_, [&](const auto& txn) {
-      return fault_ == file_fault::truncates_too_much ? txn.zxid >= after : txn.zxid > after;
+    std::erase_if(log_, [&](const entry& logged) {
+      const auto id = logged.txn.zxid;
+      return fault_ == file_fault::truncates_too_much ? id >= after : id > after;
     });
     if (fault_ != file_fault::truncates_in_memory) save();
     reader_.send(messages::truncated{describe(0).last});
@@ -149,38 +180,66 @@ private:
 
   void adopt_snapshot() {
     base_ = next_;
-    std::erase_if(log_, [this](const auto& txn) { return txn.zxid <= base_.header.zxid; });
+    if (!is_held_) start_ = {base_.header.zxid, base_.header.history_hash};
+    std::erase_if(log_, [this](const entry& logged) { return logged.txn.zxid <= start_.zxid; });
     save();
+  }
+
+  void write_bytes(std::ostream& out, std::string_view bytes, file_fault cutting_fault) const {
+    if (fault_ == cutting_fault) bytes = bytes.substr(0, std::size_t{64} << 10U);
+    out << ' ' << bytes.size() << ':' << bytes;
+  }
+
+  static std::string read_bytes(std::istream& in) {
+    std::size_t size = 0;
+    (in >> size).ignore();
+    std::string bytes(size, '\0');
+    in.read(bytes.data(), static_cast<std::streamsize>(size));
+    return bytes;
   }
 
   void save() const {
     std::filesystem::remove(path_);  // Some file systems sync a file that is overwritten.
     std::ofstream out{path_};
     out << starts_ << ' ' << epochs_.accepted << ' ' << epochs_.current << ' ' << epochs_.member
-        << ' ' << epochs_.shared << ' ' << base_.header.zxid.value << ' '
-        << base_.header.tree_digest << ' ' << base_.header.history_hash << std::quoted(base_.bytes);
-    for (const auto& txn : log_)
-      out << txn.zxid.value << std::quoted(txn.body.view());
+        << ' ' << epochs_.shared << ' ' << epochs_.offered << ' ' << level_ << ' '
+        << base_.header.zxid.value << ' ' << base_.header.tree_digest << ' '
+        << base_.header.history_hash;
+    write_bytes(out, base_.bytes, file_fault::cuts_snapshots);
+    for (const auto& txn : txns_after(base_.header.zxid))
+      write_bytes(out << txn.zxid.value, txn.body.view(), file_fault::cuts_bodies);
+  }
+
+  void load() {
+    std::ifstream in{path_};
+    in >> starts_ >> epochs_.accepted >> epochs_.current >> epochs_.member >> epochs_.shared >>
+        epochs_.offered >> level_ >> base_.header.zxid.value >> base_.header.tree_digest >>
+        base_.header.history_hash;
+    base_.bytes = read_bytes(in);
+    start_ = {base_.header.zxid, base_.header.history_hash};
+    for (zxid id; in >> id.value;) {
+      const encoded_txn txn{id, blob{read_bytes(in)}};
+      log_.push_back({txn, sdk::extend_history(hash_base(), txn)});
+    }
+    if (fault_ == file_fault::forgets_accepted_epoch) epochs_.accepted = epochs_.current;
+    if (fault_ == file_fault::forgets_offered) epochs_.offered = false;
+    if (fault_ == file_fault::forgets_level) level_ = 0;
   }
 
   void open() {
-    std::ifstream in{path_};
-    in >> starts_ >> epochs_.accepted >> epochs_.current >> epochs_.member >> epochs_.shared >>
-        base_.header.zxid.value >> base_.header.tree_digest >> base_.header.history_hash >>
-        std::quoted(base_.bytes);
-    zxid id;
-    for (std::string body; in >> id.value >> std::quoted(body);)
-      log_.push_back({id, blob{body}});
+    load();
     ++starts_;
     save();
     if (base_.header.zxid != zxid{}) {
       replay_.push_back({base_.header});
       replay_.push_back({recovery::snapshot_chunk{blob{base_.bytes}}});
     }
-    replay_.push_back({recovery::uncommitted{log_}});
+    replay_.push_back({recovery::uncommitted{txns_after({})}});
     const auto all = describe(0);
-    replay_.push_back({recovery::end{epochs_, all.last.zxid, starts_, all.last.hash, all.log_after,
-                                     all.epoch_ends, !epochs_.member}});
+    const auto level = static_cast<feature_level>(level_);
+    replay_.push_back(
+        {recovery::end{epochs_, all.last.zxid, starts_, all.last.hash, all.log_after,
+                       all.epoch_ends, !epochs_.member, level >= feature_level::v0_3, level}});
     report_ready();
   }
 
@@ -192,7 +251,10 @@ private:
   std::uint32_t starts_ = 0;
   messages::epochs epochs_;
   snapshot base_, next_;
-  std::vector<encoded_txn> log_;
+  int level_ = 0;
+  messages::history_point start_;  ///< The log follows it.
+  std::vector<entry> log_;
+  bool is_held_ = false;  ///< A reader needs the log after its snapshot.
   std::deque<messages::recovered> replay_;
   std::deque<messages::snapshot_piece> unread_;
 };
@@ -235,7 +297,14 @@ TEST_CASE("the storage contract finds planted faults") {
       {file_fault::truncates_too_much, "truncate: the end of the history is at"},
       {file_fault::truncates_in_memory, "was truncated"},
       {file_fault::hashes_without_chain, "use sdk::extend_history"},
-      {file_fault::forgets_epochs, "the epochs are"}};
+      {file_fault::forgets_epochs, "the epochs are"},
+      {file_fault::forgets_accepted_epoch, "the epochs are (accepted 0, current 0"},
+      {file_fault::forgets_offered, ", offered)"},
+      {file_fault::forgets_level, "required_level is 0 instead of"},
+      {file_fault::cuts_bodies, "has a body of 65536 bytes instead of"},
+      {file_fault::cuts_snapshots, "has other bytes"},
+      {file_fault::never_sets_gone, "`gone` is not set"},
+      {file_fault::drops_held_log, "read_range while a reader holds the snapshot"}};
   for (const auto& [fault, finding] : findings)
     CHECK_THAT(first_storage_violation(file_storage_with(fault)), Catch::Contains(finding));
 }
