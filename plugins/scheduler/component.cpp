@@ -65,8 +65,8 @@ troupe::sdk::component_type component_type() {
                         .by_default(std::int64_t{32} << 20)
                         .between(0, std::int64_t{1} << 30));
   options.push_back(option_spec::duration(
-                        "rebalance", "An assigned task that has not started after this time may "
-                                     "move to a less loaded worker. 0 turns rebalancing off.")
+                        "rebalance", "An assigned task that has not started after this time moves "
+                                     "to another worker. 0 turns rebalancing off.")
                         .by_default(10s)
                         .between(0s, 24h));
   options.push_back(option_spec::boolean("preempt", "A task that fits no worker may displace a "

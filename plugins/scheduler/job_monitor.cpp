@@ -81,6 +81,7 @@ void job_monitor::set_waiting(unmatched_jobs unmatched, const std::vector<blocke
 
 void job_monitor::clear() {
   objects_at_limit_ = 0;
+  hung_workers_.clear();
   unmatched_.clear();
   stalled_.clear();
   stall_times_.reset();
@@ -204,6 +205,22 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
       "has fire times that may have run before a restore", holding);
 }
 
+void job_monitor::add_worker_finding(
+    std::vector<std::pair<std::string, std::string>>& facts) const {
+  const troupe::health::recipe_finding kind{
+      "scheduler_worker_hung", "workers whose handlers hang",
+      "run `troupe tasks workers`. Restart the worker to free its slots, and give the handler's "
+      "blocking calls a timeout"};
+  troupe::health::add_finding(facts, kind, hung_workers_.size());
+  std::vector<troupe::health::named_object> named;
+  for (const auto& hung : hung_workers_) {
+    if (!hung.is_open) continue;
+    named.push_back({hung.path, hung.worker + " (" + hung.problem + ")",
+                     "The worker " + hung.worker + " " + hung.problem + "."});
+  }
+  troupe::health::add_objects(facts, kind.name, named, hung_workers_.size() - named.size());
+}
+
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
                                troupe::monotonic_time now) const {
   troupe::health::add_finding(
@@ -231,6 +248,7 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                    "run `troupe tasks waiting` and `troupe tasks workers`. Cancel a run that hangs "
                    "and give its task a timeout, or add workers"},
                   "has waiting tasks that make no progress", stalled_);
+  add_worker_finding(facts);
 }
 
 }  // namespace scheduler

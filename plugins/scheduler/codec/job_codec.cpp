@@ -268,6 +268,7 @@ troupe::blob encode(const class_record& what) {
     root.setWeight(what.weight);
     root.setObstacle(text_of(what.obstacle));
     root.setJob(text_of(what.job));
+    root.setOvertaken(what.is_overtaken);
   });
 }
 
@@ -275,7 +276,7 @@ std::optional<class_record> decode_class(std::string_view bytes) {
   return decoded<wire::ClassRecord>(
       bytes, [](wire::ClassRecord::Reader root) -> std::optional<class_record> {
         return class_record{string_of(root.getJob()), demand_of(root.getDemand()), root.getWeight(),
-                            string_of(root.getObstacle())};
+                            string_of(root.getObstacle()), root.getOvertaken()};
       });
 }
 

@@ -7,7 +7,6 @@
 
 #include <troupe/base/ids.hpp>
 
-#include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/record_sizes.hpp"
 
@@ -290,42 +289,6 @@ bool decode(std::string_view bytes, bulk_record& to) {
     for (const auto step : root.getPlan())
       if (!read_enum(step, repair_steps, to.plan.emplace_back())) return false;
     return read_enum(root.getPhase(), 4, to.phase) && read_enum(root.getWhy(), reasons, to.why);
-  });
-}
-
-troupe::blob encode(const holding_record& record) {
-  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    auto root = init_record<wire::HoldingRecord>(pointer, !record.users.empty(), 3, 3);
-    root.setSession(record.session);
-    root.setGone(record.gone);
-    root.setTasks(record.tasks);
-    root.setLoad(record.load);
-    put_amounts(record.used, root.initUsed(static_cast<unsigned>(record.used.size())));
-    put_texts(root.initApart(static_cast<unsigned>(record.apart.size())), record.apart);
-    root.setBegins(record.begins);
-    put_amounts(record.spread, root.initSpread(static_cast<unsigned>(record.spread.size())));
-    if (!record.users.empty())
-      put_texts(root.initUsers(static_cast<unsigned>(record.users.size())), record.users);
-    root.setUnrestricted(record.is_unrestricted);
-  });
-}
-
-bool decode(std::string_view bytes, holding_record& to) {
-  return read_into<wire::HoldingRecord>(bytes, [&](wire::HoldingRecord::Reader root) {
-    to = {root.getSession(),
-          root.getGone(),
-          root.getTasks(),
-          root.getLoad(),
-          amounts_of(root.getUsed()),
-          {},
-          root.getBegins(),
-          amounts_of(root.getSpread())};
-    for (const auto one : root.getApart())
-      to.apart.push_back(string_of(one));
-    for (const auto user : root.getUsers())
-      to.users.push_back(string_of(user));
-    to.is_unrestricted = root.getUnrestricted();
-    return true;
   });
 }
 

@@ -140,6 +140,9 @@ void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
   to.setTasks(worker.tasks);
   put_texts(to.initAssignments(list_size(worker.assignments)), worker.assignments);
   const auto& from = worker.settings;
+  to.setHungSlots(from.hung_slots);
+  if (!from.hung.empty()) put_texts(to.initHung(list_size(from.hung)), from.hung);
+  to.setStalled(worker.is_stalled);
   auto settings = to.initSettings();
   settings.setSlots(from.slots);
   settings.setLoad(from.load);

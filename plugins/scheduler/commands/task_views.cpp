@@ -190,13 +190,14 @@ std::string draining_cell(const scheduler::worker_record& record, const read_res
 }
 
 /// Explains why the scheduler does not use a worker or a part of its record. Empty if it does.
-std::string worker_problem(const std::string& name, const read_result& node) {
+std::string worker_problem(const std::string& name, const read_result& node, bool is_stalled) {
   if (!scheduler::is_name(name))
     return "gets no tasks: its name must have 1 to 64 of the characters a-z A-Z 0-9 _ -";
   if (!node.stat.ephemeral_owner)
     return "gets no tasks: the znode is not ephemeral; recreate it as an ephemeral znode";
-  if (const auto record = scheduler::read_worker(node.data.view()); !record)
-    return "gets no tasks: " + record.error().message;
+  const auto record = scheduler::read_worker(node.data.view());
+  if (!record) return "gets no tasks: " + record.error().message;
+  if (auto hang = scheduler::hang_problem(*record, is_stalled); !hang.empty()) return hang;
   const auto unknown = scheduler::unknown_worker_keys(node.data.view());
   return unknown.empty() ? "" : "ignored keys: " + joined_by_commas(unknown);
 }
@@ -409,7 +410,7 @@ int show_workers(const task_wish& wish, task_door&, workplace& at) {
                           used_of(has, record.capacity),
                           joined_by_commas(record.labels),
                           draining_cell(record, node),
-                          worker_problem(name, node)};
+                          worker_problem(name, node, has.is_stalled)};
       },
       [&](const auto& lines) { print_workers(columns, lines, total_loads, at); });
 }

@@ -9,7 +9,7 @@ import { runView } from "./run_view";
 import { logView } from "./task_log";
 import { waitingTasks, workerList } from "./worker_list";
 
-const WORKER_FINDINGS = ["scheduler_no_worker", "scheduler_tasks_stalled"];
+const WORKER_FINDINGS = ["scheduler_no_worker", "scheduler_tasks_stalled", "scheduler_worker_hung"];
 
 function withTabs(context: Context, title: string, body: Child): Child {
   const { ui } = context;

@@ -14,6 +14,10 @@ interface Worker {
   since_ms: number;
   tasks: number;
   assignments: string[];
+  // A leader before release 0.7.0 omits these.
+  hung_slots?: number;
+  hung?: string[];
+  stalled?: boolean;
 }
 
 interface Waiting {
@@ -23,14 +27,32 @@ interface Waiting {
   reason: string;
 }
 
+/** The name of a run may contain a dot; those of jobs and tasks may not. */
+function partsOf(name: string): [string, string, string] {
+  const [, job = "", run = "", task = ""] = /^([^.]+)\.(.+)\.([^.]+)$/.exec(name) ?? [];
+  return [job, run, task];
+}
+
+function stateOf({ ui }: Context, worker: Worker): Child {
+  if (worker.hung_slots) return ui.badge(`${worker.hung_slots} hung`, "warn");
+  if (worker.stalled) return ui.badge("stalled", "warn");
+  if (worker.draining) return ui.badge("draining", "warn");
+  return worker.tasks > 0 ? ui.badge("busy", "info") : ui.badge("idle");
+}
+
 function assignments(context: Context, worker: Worker): Child {
   const { ui } = context;
   const more = worker.tasks - worker.assignments.length;
-  if (worker.tasks === 0) return "–";
+  const hung = worker.hung ?? [];
+  if (worker.tasks === 0 && hung.length === 0) return "–";
   return ui.h("div", { class: "stack" }, [
+    hung.map(name => {
+      const [job, run, task] = partsOf(name);
+      return ui.h("div", { class: "row" },
+        ui.link(runHref(context, job, run, task), `${job} › ${task}`), ui.badge("hung", "warn"));
+    }),
     worker.assignments.map(name => {
-      // The name of a run may contain a dot; those of jobs and tasks may not.
-      const [, job = "", run = "", task = ""] = /^([^.]+)\.(.+)\.([^.]+)$/.exec(name) ?? [];
+      const [job, run, task] = partsOf(name);
       return ui.h("div", { class: "row" },
         ui.link(runHref(context, job, run, task), `${job} › ${task}`),
         cancelTaskButton(context, job, run, task));
@@ -43,8 +65,7 @@ export function workerList(context: Context, after: string): Child {
   const { ui } = context;
   const columns: Column<Worker>[] = [
     ["Worker", ({ worker, session }) => ui.link(context.sessionHref(session), worker)],
-    ["State", ({ draining, tasks }) => draining ? ui.badge("draining", "warn")
-      : tasks > 0 ? ui.badge("busy", "info") : ui.badge("idle")],
+    ["State", worker => stateOf(context, worker)],
     ["Slots", ({ tasks, slots }) => `${tasks} of ${slots}`],
     ["Use", ({ tasks, slots }) => ui.meter(tasks, slots || 1, "info")],
     ["Offers", ({ labels, resources }) =>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/znodes/text.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -26,18 +27,30 @@ bool has_overdue_run(book& with, const std::string& job) {
   });
 }
 
+bool has_open_acl(book& with, const std::string& path) {
+  return with.tree().allows_object({}, path, troupe::permission_read, {});
+}
+
+std::string hang_problem_of(book& with, const std::string& worker) try {
+  const auto registration = with.tree().node(with.paths().worker(worker));
+  if (!registration || !is_name(worker)) return {};
+  const auto record = read_worker(registration->data.view());
+  if (!record) return {};
+  const auto* const holding = with.holding(worker);
+  return hang_problem(*record, holding != nullptr && holding->stalled_at != 0);
+} catch (const troupe::decision_refused&) {
+  return {};  // The worker's quarantine is a finding of its own.
+}
+
 job_health health_of_job(book& with, const std::string& job) {
   const auto* const record = with.job(job);
   const auto* const trigger = with.trigger(job);
   if (record == nullptr || record->deleted || trigger == nullptr) return {job};
   job_health health{job, true, trigger->failing, trigger->last_success};
-  const auto has_open_acl = [&](const std::string& path) {
-    return with.tree().allows_object({}, path, troupe::permission_read, {});
-  };
   health.path = with.paths().job(job);
-  health.is_open = has_open_acl(with.paths().folder("jobs")) &&
-                   has_open_acl(with.paths().job(job)) &&
-                   has_open_acl(with.paths().definition(job, record->revision));
+  health.is_open = has_open_acl(with, with.paths().folder("jobs")) &&
+                   has_open_acl(with, with.paths().job(job)) &&
+                   has_open_acl(with, with.paths().definition(job, record->revision));
   health.is_quota_full =
       with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
   health.is_retention_cut_short = is_retention_cut_short(with, job);
@@ -67,6 +80,21 @@ job_survey survey_jobs(book& with, std::span<const std::string> jobs) {
     } catch (const troupe::decision_refused&) {
       found.jobs.push_back({job});  // The job's quarantine is a finding of its own.
     }
+  }
+  return found;
+}
+
+worker_survey survey_workers(book& with, const std::string& after_worker) {
+  constexpr std::size_t page_workers = 500;
+  const auto parent = with.paths().folder("workers");
+  const auto names = with.tree().children_after(parent, after_worker, page_workers);
+  worker_survey found{{}, names.size() == page_workers ? names.back() : ""};
+  for (const auto& name : names) {
+    auto problem = hang_problem_of(with, name);
+    if (problem.empty()) continue;
+    const auto path = with.paths().worker(name);
+    found.hung.push_back(
+        {name, path, std::move(problem), has_open_acl(with, parent) && has_open_acl(with, path)});
   }
   return found;
 }

@@ -34,4 +34,19 @@ struct job_survey {
 inline constexpr std::size_t max_surveyed_jobs = 500;
 job_survey survey_jobs(book& with, std::span<const std::string> jobs);
 
+/// A worker that has hung handlers, or is stalled.
+struct hung_worker {
+  std::string worker;
+  std::string path;      ///< The znode whose grants govern the worker.
+  std::string problem;   ///< Completes "The worker w1".
+  bool is_open = false;  ///< No ACL restricts reading the worker's znode, which has the same names.
+};
+
+struct worker_survey {
+  std::vector<hung_worker> hung;
+  std::string next;  ///< The worker after which the next page begins; empty on the last page.
+};
+
+worker_survey survey_workers(book& with, const std::string& after_worker);
+
 }  // namespace scheduler

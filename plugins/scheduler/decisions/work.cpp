@@ -80,6 +80,7 @@ void fire_all(book& with, const work& what) {
 work_done do_work(book& with, const work& what) {
   work_done done;
   done.clock_offset = with.clock_offset();
+  if (what.up) done.up = what.up->with_decision_at(with.elapsed());
   for (const auto& worker : what.came) {
     if (with.aside().has(with.paths().inbox(worker))) continue;
     if (auto problem = greet(with, worker)) done.problems.push_back(std::move(*problem));
@@ -88,7 +89,7 @@ work_done do_work(book& with, const work& what) {
   take_reports(with, what, done);
   fire_all(with, what);
   if (what.time) {
-    const auto ticked = tick(with, what.timers);
+    const auto ticked = tick(with, what.timers, done.up.since);
     done.time_again = ticked.handled == what.timers;
     done.over_budget = jobs_over_budget(with);
     if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.elapsed(), 0);
@@ -105,7 +106,9 @@ work_done do_work(book& with, const work& what) {
     done.bulk_runs.push_back(*what.bulk);
   if (what.preempt) preempt(with, what.limits);
   if (what.balance) {
-    done.balanced = rebalance(with, what.balancing, what.balance_after).last_worker;
+    auto limits = what.balancing;
+    limits.up_since = done.up.since;
+    done.balanced = rebalance(with, limits, what.balance_after).last_worker;
   }
   if (!what.compact.empty()) {
     forget_expired_stops(with);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/runs/uptime.hpp"
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/history.hpp"
@@ -40,6 +41,7 @@ struct work {
   batch_request batch;
   rebalance_limits balancing;
   std::string balance_after;  ///< a worker
+  std::optional<uptime> up = {};  ///< As of the loop's last decision. Empty means no outage.
 };
 
 struct work_done {
@@ -58,6 +60,7 @@ struct work_done {
   std::vector<std::string> problems;  ///< sentences for the log
   tally seen;
   std::vector<std::string> over_budget = {};  ///< Jobs that need a compaction now.
+  uptime up = {};
 };
 
 work_done do_work(book& with, const work& what);

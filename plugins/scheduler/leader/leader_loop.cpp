@@ -156,7 +156,8 @@ void leader_loop::on_deadline(time_point now) {
     add({step_kind::assign});  // For changes that start no batch, such as a worker's new login.
   }
   if (expire(due_.compact, now + compact_period)) effects_.scan_jobs = true;
-  if (expire(due_.balance, now + troupe::milliseconds{options_.rebalance}))
+  // A task moves at most a quarter of `rebalance` late.
+  if (expire(due_.balance, now + troupe::milliseconds{(options_.rebalance + 3) / 4}))
     add({step_kind::balance});
   if (expire(due_.preempt, now + preempt_period) && has_stuck_tasks_) add({step_kind::preempt});
   retry(quarantine_.release_due(now));
@@ -173,6 +174,7 @@ std::optional<step_batch> leader_loop::next_decision() {
   if (state_ == loop_state::starting || state_ == loop_state::paused) return std::nullopt;
   if (in_flight_ || backlog_.empty()) return std::nullopt;
   in_flight_ = backlog_.take(state_ == loop_state::isolating);
+  in_flight_->request.up = uptime_;
   return in_flight_;
 }
 
@@ -196,6 +198,7 @@ step_batch leader_loop::finish_decision() {
 void leader_loop::on_committed(const work_done& done, time_point now) {
   const auto request = finish_decision().request;
   backlog_.add_remainder(request, done);
+  uptime_ = done.up;
   if (request.bulk && done.bulk_runs.empty())
     effects_.bulk_ended = loop_effects::bulk_outcome{*request.bulk};
   if (request.time) {

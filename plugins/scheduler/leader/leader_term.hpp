@@ -60,6 +60,7 @@ private:
   std::map<std::uint64_t, bulk_reply> bulk_replies_;  ///< By the number of the call.
   job_surveyor jobs_{term_, monitor_};
   load_surveyor load_{term_, monitor_};
+  worker_surveyor workers_{term_, monitor_};
 };
 
 }  // namespace scheduler

@@ -11,6 +11,7 @@ namespace scheduler {
 namespace {
 
 constexpr troupe::milliseconds survey_pause{1'000}, queue_age_period{10'000};
+constexpr troupe::milliseconds worker_survey_period{5'000};
 
 struct load_page {
   queue_age age;
@@ -106,6 +107,25 @@ void load_surveyor::measure_age_later() {
                                term_.now());
         });
   });
+}
+
+worker_surveyor::worker_surveyor(const term_context& term, job_monitor& monitor)
+    : term_(term), monitor_(monitor) {
+  survey_after({});
+}
+
+void worker_surveyor::survey_after(const std::string& worker) {
+  term_.decide(
+      "hung", [worker](book& with) { return survey_workers(with, worker); },
+      [this](const troupe::sdk::decided<worker_survey>& page) {
+        if (page.value != nullptr) {
+          hung_.insert(hung_.end(), page.value->hung.begin(), page.value->hung.end());
+          if (!page.value->next.empty()) return survey_after(page.value->next);
+          monitor_.set_hung_workers(std::move(hung_));
+        }
+        hung_.clear();
+        timer_ = term_.actor.after(worker_survey_period, [this] { survey_after({}); });
+      });
 }
 
 }  // namespace scheduler

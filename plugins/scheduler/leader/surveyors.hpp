@@ -48,4 +48,18 @@ private:
   troupe::sdk::timer age_timer_;
 };
 
+/// Finds the workers whose handlers hang, in a pass over all workers every few seconds.
+class worker_surveyor {
+public:
+  worker_surveyor(const term_context& term, job_monitor& monitor);
+
+private:
+  void survey_after(const std::string& worker);
+
+  const term_context& term_;
+  job_monitor& monitor_;
+  std::vector<hung_worker> hung_;  ///< Of the current pass.
+  troupe::sdk::timer timer_;
+};
+
 }  // namespace scheduler

@@ -351,15 +351,4 @@ TEST_CASE("importance grows with waiting, and has an end", "[assign]") {
   CHECK(importance_of(3, -5, rules) == 400);
 }
 
-TEST_CASE("a task moves only if that is worth it", "[assign]") {
-  const demand any, cold{{}, {"cold"}, "", "", {}};
-  open_worker from, to;
-  from.load = 5;
-  to.slots = 1;
-  to.load = 1;
-  CHECK(worth_moving({100, 1, &any}, from, to, 299));
-  CHECK_FALSE(worth_moving({100, 1, &any}, from, to, 300));
-  CHECK_FALSE(worth_moving({100, 1, &cold}, from, to, 0));
-}
-
 }  // namespace

@@ -195,6 +195,9 @@ void for_each_record(F f) {
   f("holding-2", holding);
   holding.spread = {{"nightly.zone", 2}};
   f("holding-3", holding);
+  holding.stalled_at = 1'766'000'000'000;
+  holding.working_slots = 3;
+  f("holding-4", holding);
   f("eviction-1", eviction_record{1, 2, 3});
   f("eviction-2", eviction_record{9, 2, 3, 4, 5, 8, {6, 7}});
   f("pool-1", pool_record{10, 4, true});
@@ -203,6 +206,7 @@ void for_each_record(F f) {
 
 const class_record sample_class{"nightly", sample_job().tasks[1].needs, 3, "no slot is free"};
 const class_record fuller_class{"nightly", fullest_job().tasks[1].needs, 3, "no slot is free"};
+const class_record overtaken_class{"nightly", {}, 3, "no slot is free", true};
 const std::vector<kept_answer> sample_answers{{7, troupe::blob{"the answer"}}};
 
 TEST_CASE("frozen records are read as they were written, and written the same", "[codec]") {
@@ -238,6 +242,8 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   const auto kind = file("class-2");
   CHECK(decode_class(kind) == fuller_class);
   CHECK(encode(fuller_class).view() == kind);
+  CHECK(decode_class(file("class-3")) == overtaken_class);
+  CHECK(encode(overtaken_class).view() == file("class-3"));
   const auto asked = file("asked-1");
   const auto answers = decode_answers(asked);
   REQUIRE(answers.size() == 1);
@@ -259,6 +265,7 @@ TEST_CASE("freeze what is not frozen yet", "[.freeze]") {
   write("definition-7", encode(job_with_unique_keys()));
   write("definition-8", encode(job_with_worker_keys()));
   write("class-2", encode(fuller_class));
+  write("class-3", encode(overtaken_class));
   write("asked-1", encode(sample_answers));
 }
 

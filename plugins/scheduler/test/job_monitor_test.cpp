@@ -99,6 +99,28 @@ TEST_CASE("a job has a finding if no worker fits, but not if all are busy",
   CHECK(finding_after(12s) == 0);
 }
 
+TEST_CASE("a worker with a hung handler is a finding, also under a new leader",
+          "[simulation][failures]") {
+  world w{45, 3};
+  const auto finding_after = [&](troupe::milliseconds time) {
+    w.ensemble.run_for(time);
+    return monitored(w.scrape(), "troupe_health_finding", R"(finding="scheduler_worker_hung")");
+  };
+  const auto old_leader = w.leader();
+  auto& client = w.ensemble.client(old_leader % 3 + 1);
+  REQUIRE(client.open(600s));
+  CHECK(finding_after(6s) == 0);
+  for (int i = 0; i < 500; ++i)
+    client.create("/tasks/workers/a" + std::to_string(i), "", troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/w", "slots: 0\nhung-slots: 1\nhung: j.k-1.t",
+                troupe::node_kind::ephemeral);
+  CHECK(finding_after(6s) == 1);
+  w.ensemble.crash(old_leader);
+  REQUIRE(
+      w.ensemble.run_until([&] { return w.ensemble.leader().value_or(old_leader) != old_leader; }));
+  CHECK(finding_after(1s) == 1);
+}
+
 TEST_CASE("the gauges count more workers than one batch sees", "[simulation][failures]") {
   world w{43};
   auto& client = w.ensemble.client(1);

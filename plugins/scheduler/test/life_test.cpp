@@ -147,8 +147,9 @@ TEST_CASE("a worker that dies loses its task after the grace, under the next fen
   CHECK(f.state("a") == s::ready);
   CHECK(f.record(f.name("a")).fence == 2);
   CHECK_FALSE(f.has_node("/tasks/eu/inbox/w"));
-  CHECK(f.complete("a", {"w", 1, 1}) == hearing::stale);
+  CHECK(f.beat("a", {"w", 1, 1}) == hearing::stale);
   f.assign();
+  CHECK(f.complete("a", {"w", 1, 1}) == hearing::stale);
   CHECK(f.complete("a", {"v", 2, 2}) == hearing::accepted);
 }
 

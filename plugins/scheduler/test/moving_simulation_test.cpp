@@ -39,9 +39,9 @@ TEST_CASE("a worker that joins gets what waits at a busy one", "[simulation]") {
   w.start("j", "1");
   begin_one(w, "busy");
   client.create(paths.worker("new"), "slots: 10", troupe::node_kind::ephemeral);
-  CHECK(w.ensemble.run_until([&] { return client.children(paths.inbox("new")).size() == 4; }));
+  CHECK(w.ensemble.run_until([&] { return client.children(paths.inbox("new")).size() == 9; }));
   w.ensemble.run_for(60s);
-  CHECK(client.children(paths.inbox("busy")).size() == 6);
+  CHECK(client.children(paths.inbox("busy")).size() == 1);
 }
 
 TEST_CASE("a task gives way to a more important one, if that is wanted", "[simulation]") {

@@ -41,8 +41,8 @@ TEST_CASE("a new worker gets what waits at a busy one, with the reason, and keep
   f.pass(10'000);
   CHECK(f.balance() == 0);  // there is nobody else
   f.worker("idle", 2, "slots: 20");
-  CHECK(f.balance() == 4);
-  CHECK((f.has("busy") == 6 && f.has("idle") == 4));
+  CHECK(f.balance() == 9);
+  CHECK((f.has("busy") == 1 && f.has("idle") == 9));
   for (int i = 0; i < 5; ++i) {
     f.pass(10'000);
     CHECK(f.balance() == 0);
@@ -65,7 +65,7 @@ TEST_CASE("a move is no failure, and no new wait", "[balance]") {
   busy f{tasks};
   f.worker("idle", 2, "slots: 20");
   f.pass(10'000);
-  CHECK(f.balance() == 4);
+  CHECK(f.balance() == 9);
   const auto moved = task_of(*f.node_names("/tasks/eu/inbox/idle").begin())->task;
   const auto record = f.record(f.name(moved));
   CHECK(record.forgiven == 1);
@@ -145,7 +145,7 @@ TEST_CASE("a pool that cannot be read keeps its own tasks from moving, and no ot
   f.pass(10'000);
   CHECK_THROWS_AS(f.balance(), troupe::decision_refused);
   f.common.aside = set_aside{std::set<std::string>{"/tasks/eu/pools/p"}};
-  CHECK(f.balance() == 4);
+  CHECK(f.balance() == 8);
 }
 
 TEST_CASE("large payloads move as far as a decision may write", "[balance]") {
@@ -177,7 +177,9 @@ TEST_CASE("workers that call themselves busy in turns do not throw tasks to and 
     if (i == 0)
       f.beat(task_of(*f.node_names("/tasks/eu/inbox/other").begin())->task, {"other", 2, 2});
   }
-  CHECK(moves == 9);
+  // Nine tasks have moved once. The eight of them that did not start there wait for a free slot.
+  CHECK(moves == 9 + 8);
+  CHECK((f.has("busy") == 1 && f.has("other") == 1));
 }
 
 std::size_t displace(begun& f) {

@@ -25,10 +25,16 @@ TEST_CASE("worker text: case, spacing and line ends do not change a record", "[t
     add(pick({"resource-Big_cpu", "Resource_Big_cpu"}), "8");
     add(pick({"jobs", "Jobs"}), pick({"a,b-*", "a, b-*"}));
     add("draining", pick({"True", "YES", "on", "1"}));
+    add(pick({"hung-slots", "Hung_Slots"}), pick({"2", "1", "many"}));
+    add("hung", pick({"a.k-1.t,a.k-2.t~0", "a.k-1.t, <b>, a.k-2.t~0"}));
     INFO("seed " << seed << ": " << text);
     const auto record = read_worker(text);
     REQUIRE(record);
-    REQUIRE(*record == worker_record{4, 0, {{"Big_cpu", 8}}, {"gpu", "EU"}, true, {"a", "b-*"}});
+    worker_record expected{4, 0, {{"Big_cpu", 8}}, {"gpu", "EU"}, true, {"a", "b-*"}};
+    expected.hung_slots = 2;
+    expected.hung = {"a.k-1.t", "a.k-2.t~0"};
+    REQUIRE(*record == expected);
+    REQUIRE(unknown_worker_keys(text).empty());
     for (auto edits = random.below(6); edits > 0; --edits)
       text.replace(random.below(text.size()), random.below(3), pick({":", "\n", "-", "9", "\xff"}));
     scheduler_tests::fuzz_worker_text(text);

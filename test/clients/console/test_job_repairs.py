@@ -129,6 +129,13 @@ class JobRepairs(BrowserCase):
         task, = self.call("describe_run", job="hung", run="k-a")["tasks"]
         self.assertIn(task["state"], ("cancelling", "cancelled"))
 
+    def test_a_hung_handler_is_shown_with_its_task(self):
+        browser = self.serve()
+        self.worker.call("tasks", "register", worker="w1",
+                         record="slots: 0\nhung-slots: 1\nhung: pay.k-a.charge\n").ok()
+        self.open("workers")
+        browser.see("1 hung", "pay › charge")
+
     def test_reruns(self):
         browser = self.serve()
         job = chain("etl", "extract", "load")

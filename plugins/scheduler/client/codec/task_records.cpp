@@ -42,6 +42,7 @@ std::optional<pool_state> pool_state_in(std::string_view bytes) {
 std::optional<holding_state> holding_state_in(std::string_view bytes) {
   return made_of<wire::HoldingRecord, holding_state>(bytes, [](auto from, holding_state& to) {
     to.load = from.getLoad();
+    to.is_stalled = from.getStalledAt() != 0;
     for (const auto one : from.getUsed())
       to.used[text_of(one.getName())] = one.getAmount();
   });

@@ -32,6 +32,7 @@ std::optional<pool_state> pool_state_in(std::string_view bytes);
 struct holding_state {
   std::int64_t load = 0;
   std::map<std::string, std::int64_t> used;  ///< of its resources
+  bool is_stalled = false;                   ///< It has not started a task in time.
 };
 std::optional<holding_state> holding_state_in(std::string_view bytes);
 

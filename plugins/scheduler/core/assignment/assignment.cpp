@@ -153,11 +153,4 @@ std::vector<alternative> explain(const std::vector<open_task>& tasks,
   return all;
 }
 
-bool worth_moving(const open_task& task, const open_worker& from, const open_worker& to,
-                  std::int64_t cost) noexcept {
-  if (obstacle_to(task, to) != obstacle::none) return false;
-  const auto gain = task.matters * (from.load - task.weight - to.load);
-  return gain > cost;
-}
-
 }  // namespace scheduler

@@ -68,9 +68,4 @@ std::vector<alternative> explain(const std::vector<open_task>& tasks,
                                  const std::vector<open_worker>& workers, const assignment& given,
                                  std::size_t task, std::size_t most);
 
-/// Whether a task that a worker has already is to go to another one: only if that lowers
-/// importance × load by more than `cost`.
-bool worth_moving(const open_task& task, const open_worker& from, const open_worker& to,
-                  std::int64_t cost) noexcept;
-
 }  // namespace scheduler

@@ -105,6 +105,13 @@ void take(const open_task& task, open_worker& worker) {
   if (!task.needs->apart.empty()) worker.apart.erase(task.needs->apart);
 }
 
+open_worker as_if_idle(open_worker worker) {
+  worker.slots = 1;
+  worker.used.clear();
+  worker.apart.clear();
+  return worker;
+}
+
 std::int64_t dominant_share(const open_worker& worker) noexcept {
   std::int64_t largest = 0;
   for (const auto& [name, used] : worker.used) {

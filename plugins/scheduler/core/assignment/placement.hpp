@@ -49,6 +49,8 @@ struct open_worker {
   resources spread;             ///< tasks that it has by their groups (spreading.hpp)
   std::shared_ptr<const job_filter> jobs = {};  ///< Null if the worker takes all jobs.
   worker_kind kind = worker_kind::any;
+  /// Grows when the worker gets or ends a task. Among equally loaded workers, the lowest is next.
+  std::uint64_t turn = 0;
 };
 
 /// Why a task cannot be on a worker.
@@ -86,6 +88,8 @@ obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept;
 void put(const open_task& task, open_worker& worker);
 /// Takes back `put`. `worker` has the task.
 void take(const open_task& task, open_worker& worker);
+/// Returns the worker with a free slot, and without the demands of its tasks.
+open_worker as_if_idle(open_worker worker);
 /// The largest share of any resource that is used, in thousandths.
 std::int64_t dominant_share(const open_worker& worker) noexcept;
 

@@ -20,7 +20,7 @@ worker_index::change change_between(const indexed_worker& before, const indexed_
     return worker_index::change::offer;
   const auto room = [](const indexed_worker& worker) {
     return std::tie(worker.all_slots, worker.tasks, worker.load, worker.capacity, worker.used,
-                    worker.apart, worker.spread);
+                    worker.apart, worker.spread, worker.turn);
   };
   return room(before) == room(after) ? worker_index::change::none : worker_index::change::room;
 }
@@ -31,7 +31,7 @@ bool worker_index::by_load::operator()(const open_worker* left, const open_worke
   if ((left->slots == 0) != (right->slots == 0)) return right->slots == 0;
   if (left->load != right->load) return left->load < right->load;
   const auto left_share = dominant_share(*left), right_share = dominant_share(*right);
-  return left_share != right_share ? left_share < right_share : left->id < right->id;
+  return std::tie(left_share, left->turn, left->id) < std::tie(right_share, right->turn, right->id);
 }
 
 worker_index::change worker_index::update(const std::string& id,
@@ -178,8 +178,11 @@ void worker_index::shortlist(const open_task& task, std::size_t count, id_set& i
   for (const auto& [label, cost] : needs.costs)
     by_cost.emplace(cost, label);
   id_set best;
+  std::int64_t last_cost = -1;
   for (const auto& [cost, label] : by_cost) {
-    if (best.size() >= count) break;
+    // Workers with the same cost take turns, so more of them count.
+    constexpr std::size_t max_tied = 64;
+    if (best.size() >= count + (std::exchange(last_cost, cost) == cost ? max_tied : 0)) break;
     if (const auto* named = find(label)) add_fitting(task, ranking{named}, 1, best);
     add_fitting(task, with_label(label), count, best);
   }

@@ -1,6 +1,7 @@
 #include "core/runs/attempt.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <troupe/base/prng.hpp>
 
@@ -97,6 +98,22 @@ duration pause_after_return(const task_record& task, const retry_rules& rules) n
     ++returned;
   }
   return returned == 0 ? 0 : backoff(rules, returned);
+}
+
+bool may_outlive(const attempt_record& attempt) noexcept {
+  using enum reason;
+  constexpr std::array reported{completed, attempt_failed, non_retryable, fan_out_exceeded,
+                                cancel_acknowledged};
+  return attempt.started != 0 && attempt.ended != 0 &&
+         std::ranges::count(reported, attempt.why) == 0;
+}
+
+std::string last_loss_error(const task_record& task) {
+  const bool is_silent = task.why == reason::heartbeat_timeout;
+  return "lost the worker " + task.attempts.back().worker +
+         "; the task may block or kill the worker's process: do such work in a child process, or "
+         "raise " +
+         (is_silent ? "heartbeat_timeout" : "worker_grace");
 }
 
 }  // namespace scheduler

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "core/znodes/records.hpp"
@@ -50,6 +51,12 @@ duration pause_after_return(const task_record& task, const retry_rules& rules) n
 
 /// min(longest, backoff · growth^(attempt - 1)).
 duration backoff(const retry_rules& rules, std::uint32_t attempt) noexcept;
+
+/// Whether the attempt has ended without a report of its outcome, so its handler may still run.
+bool may_outlive(const attempt_record& attempt) noexcept;
+
+/// The error of a LOST task whose loss exceeds `max_losses`. It fits the 200 bytes of the history.
+std::string last_loss_error(const task_record& task);
 
 /// Whether the task's attempt has timed out, and its worker has yet to confirm the stop.
 inline bool is_timing_out(const task_record& task) noexcept {

@@ -217,8 +217,11 @@ struct worker_record {
   bool draining = false;  ///< it takes no new tasks
   std::vector<std::string> jobs = {};  ///< The patterns of `job_filter::named`.
   std::vector<std::string> features = {};  ///< Such as `env`, and its `worker_kind`.
+  std::uint32_t hung_slots = 0;  ///< Handlers that outlive their attempts; `slots` omits them.
+  std::vector<std::string> hung = {};  ///< The tasks of the oldest of them, as JOB.RUN.TASK.
   bool operator==(const worker_record&) const = default;
 };
+inline constexpr std::size_t max_hung_names = 8;
 
 /// inbox/<worker>: what the worker has.
 struct holding_record {
@@ -233,6 +236,8 @@ struct holding_record {
   resources spread = {};  ///< tasks by their groups (spreading.hpp)
   std::vector<std::string> users = {};  ///< The users of access control that `session` belongs to.
   bool is_unrestricted = false;         ///< The session has every grant.
+  instant stalled_at = 0;  ///< When it last left a task unstarted (stalls.hpp); elapsed time.
+  std::uint32_t working_slots = 0;  ///< The slots that it was using at `stalled_at`.
   bool operator==(const holding_record&) const = default;
 };
 
@@ -243,6 +248,7 @@ struct class_record {
   demand needs;
   std::uint32_t weight = 1;
   std::string obstacle;  ///< why none of them could be placed when it was last tried
+  bool is_overtaken = false;  ///< The last start went to a lower priority (start_order.hpp).
   bool operator==(const class_record&) const = default;
 };
 

@@ -81,7 +81,8 @@ bool is_resource_key(std::string_view key) {
 bool is_worker_key(std::string_view key) {
   return same_key(key, "slots") || same_key(key, "load") || same_key(key, "labels") ||
          same_key(key, "draining") || same_key(key, "jobs") || same_key(key, "features") ||
-         same_key(key, takeover_hash_key) || is_resource_key(key);
+         same_key(key, "hung") || same_key(key, "hung-slots") || same_key(key, takeover_hash_key) ||
+         is_resource_key(key);
 }
 
 /// Returns the fields of a worker record with LF line ends. The record has no body, so a known
@@ -126,6 +127,21 @@ troupe::result<resources> read_resources(const text_fields& fields) {
       return failure{"the field " + std::string{key} + " has two values; remove one of them"};
   }
   return capacity;
+}
+
+bool is_entry_name(std::string_view text) {
+  constexpr std::size_t max_bytes = 256;
+  return !text.empty() && text.size() <= max_bytes && std::ranges::all_of(text, [](char c) {
+    return c == '.' || c == '~' || is_name({&c, 1});
+  });
+}
+
+/// These fields only inform, so an invalid value is skipped, and the worker still gets tasks.
+void read_hung_handlers(const text_fields& fields, worker_record& to) {
+  for (const auto name : split_list(fields.text("hung")))
+    if (is_entry_name(name) && to.hung.size() < max_hung_names) to.hung.emplace_back(name);
+  if (!fields.number("hung-slots", to.hung_slots)) to.hung_slots = 0;
+  to.hung_slots = std::max(to.hung_slots, static_cast<std::uint32_t>(to.hung.size()));
 }
 
 }  // namespace
@@ -246,7 +262,9 @@ std::string write_worker(const worker_record& what) {
               field("labels", comma_separated(what.labels)) +
               field("draining", what.draining ? "yes" : "no") +
               optional_field("jobs", comma_separated(what.jobs)) +
-              optional_field("features", comma_separated(what.features));
+              optional_field("features", comma_separated(what.features)) +
+              (what.hung_slots == 0 ? "" : field("hung-slots", what.hung_slots)) +
+              optional_field("hung", comma_separated(what.hung));
   for (const auto& [name, amount] : what.capacity)
     text += field("resource-" + name, amount);
   return text;
@@ -285,7 +303,17 @@ troupe::result<worker_record> read_worker(std::string_view text) {
   auto capacity = read_resources(*fields);
   if (!capacity) return capacity.error();
   what.capacity = std::move(*capacity);
+  read_hung_handlers(*fields, what);
   return what;
+}
+
+std::string hang_problem(const worker_record& worker, bool is_stalled) {
+  if (worker.hung_slots == 0)
+    return is_stalled ? "has not started a task in time, so a handler may hang" : "";
+  auto text = "has " + std::to_string(worker.hung_slots) +
+              (worker.hung_slots == 1 ? " hung handler" : " hung handlers");
+  if (!worker.hung.empty()) text += ": " + comma_separated(worker.hung);
+  return text;
 }
 
 std::string with_takeover_hash(std::string_view record, std::string_view hash) {

@@ -62,6 +62,8 @@ bool is_job_pattern(std::string_view text) noexcept;
 /// What a worker is: workers/<worker>. Resources are keys that begin with "resource-".
 std::string write_worker(const worker_record& what);
 troupe::result<worker_record> read_worker(std::string_view text);
+/// Completes "The worker w1" if the worker has hung handlers or is stalled. Otherwise it is empty.
+std::string hang_problem(const worker_record& worker, bool is_stalled);
 /// Adds the hash of a `register` call's `takeover_key` to a worker's record.
 std::string with_takeover_hash(std::string_view record, std::string_view hash);
 /// Returns that hash, or "" if the record has none.

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "core/znodes/explanation_lines.hpp"
+#include "decisions/archive/hang_notes.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -84,11 +85,13 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
   }
   const auto names = tasks_of(with, job, run);
   auto name = names.begin();
+  hang_notes hangs{with};
   for (; name != names.end() && outcome.text.size() <= max_outcome_bytes; ++name) {
     const auto* const task = with.task(*name);
     if (task == nullptr) continue;
     outcome.tasks.push_back({name->task, task->state, task->why, task->first_ready, task->attempt,
                              task->overdue, task->attempts});
+    if (form == outcome_form::shown) hangs.add(*name, task->state, outcome.tasks.back().attempts);
     const auto offset = with.tree().clock_offset(with.task_zxids(*name).written);
     convert_to_dates(outcome.tasks.back(), offset);
     for (auto& attempt : outcome.tasks.back().attempts)

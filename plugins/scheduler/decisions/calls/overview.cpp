@@ -153,7 +153,10 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
         worker_status{name, *settings, node->stat.ephemeral_owner, node->stat.ctime_ms});
     const auto inbox = with.paths().inbox(name);
     if (with.aside().has(inbox)) continue;
-    if (const auto* const holding = with.holding(name)) worker.tasks = holding->tasks;
+    if (const auto* const holding = with.holding(name)) {
+      worker.tasks = holding->tasks;
+      worker.is_stalled = holding->stalled_at != 0;
+    }
     if (may_read(with.tree(), inbox, caller))
       worker.assignments = with.tree().children_after(inbox, {}, max_assignments);
   }

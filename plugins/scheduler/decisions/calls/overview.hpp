@@ -44,6 +44,7 @@ struct worker_status {
   instant since = 0;
   std::uint32_t tasks = 0;
   std::vector<std::string> assignments = {};  ///< The first few, if the caller may read the inbox.
+  bool is_stalled = false;
 };
 
 struct worker_page {

@@ -43,6 +43,7 @@ std::string class_for(book& with, const class_record& what) {
       auto present = decode_class(facts->data.view());
       if (present) {
         present->obstacle.clear();
+        present->is_overtaken = false;
         present->needs.kind = what.needs.kind;
       }
       if (present == what) return path;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
+
 #include "core/assignment/spreading.hpp"
 #include "core/cron/dates.hpp"
 #include "core/runs/attempt.hpp"
@@ -84,6 +86,24 @@ const char* advice_for(task_state from, reason why) {
   if (is_held(from)) return "It is assigned to a worker; let it finish, or cancel it";
   if (is_over(from)) return "It has ended; `troupe tasks rerun` repeats unsuccessful tasks";
   return "Check the task with `troupe tasks explain`";
+}
+
+/// Counts the task for the worker of its last attempt, and for its pools. `release` undoes that.
+void occupy(book& with, const task_name& name, const task_record& task) {
+  const auto& definition = with.definition(name, task);
+  const auto& worker = task.attempts.back().worker;
+  auto* present = with.holding(worker);
+  auto& holding = present != nullptr ? *present : with.add_holding(worker);
+  ++holding.tasks;
+  holding.load += definition.weight;
+  for (const auto& [resource, amount] : definition.needs.needs)
+    if (amount > 0) holding.used[resource] += amount;
+  if (const auto units = suspect_units(with, task, definition); units > 0)
+    holding.used[suspect_resource] += units;
+  if (!definition.needs.apart.empty()) holding.apart.push_back(definition.needs.apart);
+  count_in_group(holding, name.job, definition.needs, 1);
+  count_in_pool(with, definition.needs.pool, true);
+  count_in_pool(with, std::string{all_tasks}, true);
 }
 
 /// The worker has the task no longer.
@@ -206,18 +226,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   task.attempts.push_back(std::move(attempt));
   if (task.attempts.size() > most_attempts_kept) task.attempts.erase(task.attempts.begin());
 
-  auto* present = with.holding(worker);
-  auto& holding = present != nullptr ? *present : with.add_holding(worker);
-  ++holding.tasks;
-  holding.load += definition.weight;
-  for (const auto& [resource, amount] : definition.needs.needs)
-    if (amount > 0) holding.used[resource] += amount;
-  if (const auto units = suspect_units(with, task, definition); units > 0)
-    holding.used[suspect_resource] += units;
-  if (!definition.needs.apart.empty()) holding.apart.push_back(definition.needs.apart);
-  count_in_group(holding, name.job, definition.needs, 1);
-  count_in_pool(with, definition.needs.pool, true);
-  count_in_pool(with, std::string{all_tasks}, true);
+  occupy(with, name, task);
   with.copied += definition.payload.size() + task.item.size();
   with.seen.waited.push_back(std::max<duration>(with.elapsed() - task.ready, 0));
 
@@ -226,15 +235,38 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
               troupe::blob{assignment_of(with, name, task)});
 }
 
-void hand_over(book& with, const task_name& name, task_record& task, const std::string& worker,
-               const std::string& explanation) {
-  const auto since = task.ready;
+void requeue_unstarted(book& with, const task_name& name, task_record& task) {
+  TROUPE_CHECK(task.state == task_state::assigned, "only an unstarted task returns to the queue");
   ++task.forgiven;
+  const auto since = task.ready;
   move(with, name, task, task_state::ready, reason::withdrawn);
   if (task.state != task_state::ready) return;  // It was stale.
+  remove_ready(with, task);
   task.ready = since;
-  hand_out(with, name, task, worker, explanation);
-  ++with.seen.moved;
+  task.place = add_ready(with, name, task);
+  rearm(with, name, task);
+}
+
+void reinstate(book& with, const task_name& name, task_record& task, std::uint32_t number) {
+  if (task.state == task_state::assigned) requeue_unstarted(with, name, task);
+  if (task.state == task_state::retry_wait)
+    move(with, name, task, task_state::ready, reason::backoff_over);
+  std::erase_if(task.attempts, [number](const auto& attempt) { return attempt.number > number; });
+  TROUPE_CHECK(task.state == task_state::ready && task.losses > 0 && !task.attempts.empty(),
+               "a reinstated attempt was lost, and no other has started");
+  task.forgiven -= std::min(task.forgiven, task.attempt - number + 1);
+  task.attempt = number;
+  --task.losses;
+  if (auto& started = task.attempts.back().started; started == 0) started = with.elapsed();
+  occupy(with, name, task);
+  move(with, name, task, task_state::assigned, reason::assigned);
+  move(with, name, task, task_state::running, reason::claimed);
+}
+
+void hand_over(book& with, const task_name& name, task_record& task, const std::string& worker,
+               const std::string& explanation) {
+  requeue_unstarted(with, name, task);
+  if (task.state == task_state::ready) hand_out(with, name, task, worker, explanation);
 }
 
 void after_failed_attempt(book& with, const task_name& name, task_record& task, reason ended,

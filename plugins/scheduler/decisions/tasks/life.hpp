@@ -27,6 +27,13 @@ inline constexpr std::size_t most_copied = 2 << 20;
 void hand_out(book& with, const task_name& name, task_record& task, const std::string& worker,
               const std::string& explanation);
 
+/// Takes an ASSIGNED task back. That is no failure, and the task keeps its place in the queue.
+void requeue_unstarted(book& with, const task_name& name, task_record& task);
+
+/// Makes the lost attempt `number` RUNNING again, and drops the later ones, which have not started.
+/// The fence stays ahead of all of them, and the worker gets no assignment.
+void reinstate(book& with, const task_name& name, task_record& task, std::uint32_t number);
+
 /// Takes a task that its worker has not begun, and gives it to another one at once. That is no
 /// failure, and the task has waited all the time.
 void hand_over(book& with, const task_name& name, task_record& task, const std::string& worker,

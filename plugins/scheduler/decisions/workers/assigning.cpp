@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
 #include "core/assignment/assignment.hpp"
+#include "core/assignment/start_order.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
@@ -63,6 +65,25 @@ void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t
   });
 }
 
+/// Takes tasks in the order of their importance, and returns them in the order of their starts.
+std::vector<candidate> in_start_order(const std::vector<candidate>& all, bool follows_overtaking) {
+  std::vector<std::int32_t> priorities;
+  priorities.reserve(all.size());
+  for (const auto& task : all)
+    priorities.push_back(task.which->priority);
+  std::vector<candidate> ordered;
+  for (const auto& start : start_order(priorities, follows_overtaking)) {
+    auto& task = ordered.emplace_back(all[start.task]);
+    if (!start.overtakes) continue;
+    task.overtakes = all[*start.overtakes].which;
+    task.overtaken_class = all[*start.overtakes].of;
+  }
+  // Placement goes by importance, so that must not contradict the order.
+  for (auto i = ordered.size(); i > 1; --i)
+    ordered[i - 2].matters = std::max(ordered[i - 2].matters, ordered[i - 1].matters);
+  return ordered;
+}
+
 /// The heads of all these classes; what matters most first.
 std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class>& classes,
                                      std::size_t most) {
@@ -76,6 +97,8 @@ std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class
   std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return a.matters != b.matters ? a.matters > b.matters : a.which->since < b.which->since;
   });
+  all = in_start_order(
+      all, std::ranges::any_of(classes, [](const auto& kind) { return kind.what.is_overtaken; }));
   // What a pool has no room for does not keep others from being looked at.
   std::map<std::string, std::size_t> room;
   std::erase_if(all, [&](const candidate& one) {
@@ -120,6 +143,7 @@ public:
     auto chosen = candidates_of(with_, fitting_, room);
     trim_lookahead(chosen, limits_.tasks);
     hand_out_all(chosen, workers_for(chosen));
+    if (assigned_ > 0) record_overtaking();
     for (const auto& [id, tasks] : receivers_)
       cache_.refresh_worker(with_, id);
     for (const auto& kind : fitting_)
@@ -197,6 +221,19 @@ private:
     return nullptr;
   }
 
+  /// Marks the classes whose most urgent task was overtaken and still waits, so that the next start
+  /// goes by priority. Classes that compete for other slots keep their own turns.
+  void record_overtaking() {
+    for (auto& kind : fitting_) {
+      const bool is_overtaken = std::ranges::any_of(
+          overtaken_, [&](const auto& waiting) { return waiting.second == &kind; });
+      if (std::exchange(kind.what.is_overtaken, is_overtaken) == is_overtaken) continue;
+      if (!with_.tree().node(kind.path)) continue;
+      must(with_.tree().set_data(kind.path, encode(kind.what), troupe::any_version), "write",
+           kind.path);
+    }
+  }
+
   /// Saves the batch that would only find out that the workers are full now.
   void examine_again(const waiting_class& kind) {
     const std::string name{troupe::base_name(kind.path)};
@@ -233,6 +270,7 @@ private:
       if (cache_.verify_worker(with_, id)) progressed_ = true;
       if (const auto* worker = cache_.workers().find(id)) workers.push_back(*worker);
     }
+    std::ranges::stable_sort(workers, {}, &open_worker::turn);
     for (const auto& kind : fitting_)
       if (!kind.what.needs.spread.empty() && std::ranges::count(chosen, &kind, &candidate::of) > 0)
         cache_.workers().copy_zone_counts(task_of_kind(kind.what), workers);
@@ -255,6 +293,9 @@ private:
       on_behalf_of(chosen[i].of->path,
                    [&] { hand_out(with_, name, *task, worker, explanation_of(why, workers)); });
       receivers_[worker].push_back(name);
+      overtaken_.erase(chosen[i].which);
+      if (chosen[i].overtakes != nullptr)
+        overtaken_[chosen[i].overtakes] = chosen[i].overtaken_class;
       ++assigned_;
       progressed_ = true;
     }
@@ -266,6 +307,8 @@ private:
   std::size_t window_ = 0;  ///< The number of tasks to plan for.
   std::vector<waiting_class> fitting_;
   std::map<std::string, std::vector<task_name>> receivers_;
+  /// The tasks that this batch has overtaken and has not assigned, with their classes.
+  std::map<const waiting_class::one*, const waiting_class*> overtaken_;
   std::size_t listed_ = 0, assigned_ = 0, requeued_ = 0;
   bool progressed_ = false;  ///< If not, another batch with the same kinds would do the same.
 };

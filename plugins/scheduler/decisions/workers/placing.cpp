@@ -89,6 +89,52 @@ std::vector<std::size_t> those_placed(const assignment& given) {
   return found;
 }
 
+assignment best_places(book& with, const std::vector<candidate>& chosen,
+                       const std::vector<open_task>& tasks,
+                       const std::vector<open_worker>& workers) {
+  std::vector<std::size_t> all(tasks.size());
+  std::iota(all.begin(), all.end(), std::size_t{0});
+  auto given = arrange(sort_out(with, chosen, all), tasks, workers);
+  if (!give_precedence(tasks, workers, given)) return given;
+  // Who came in has whatever place was left to it. Among themselves they may find better ones.
+  const auto winners = those_placed(given);
+  auto better = arrange(sort_out(with, chosen, winners), tasks, workers);
+  const bool fair = those_placed(better) == winners && !give_precedence(tasks, workers, better);
+  return fair ? better : given;
+}
+
+/// The solvers break ties in any way. This moves each task to the first worker that is as good as
+/// its own, and that would otherwise get nothing.
+void take_turns(book& with, const std::vector<candidate>& chosen,
+                const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
+                assignment& given) {
+  std::vector<std::size_t> received(workers.size());
+  std::vector<std::size_t> places;
+  for (const auto& worker : given) {
+    if (!worker) return;  // Free room may be reserved for this task.
+    ++received[*worker];
+    places.push_back(*worker);
+  }
+  for (std::size_t task = 0; task < tasks.size(); ++task) {
+    const auto& needs = *tasks[task].needs;
+    const auto& own = workers[places[task]];
+    const auto near = near_whom(with, chosen[task].which->name);
+    for (std::size_t next = 0; next < places[task]; ++next) {
+      const auto& other = workers[next];
+      if (received[next] > 0 || other.load > own.load) continue;
+      if (obstacle_to(tasks[task], other) != obstacle::none ||
+          cost_of(needs, near, other) > cost_of(needs, near, own) ||
+          dominant_share(other) > dominant_share(own) ||
+          (!needs.spread.empty() && zone_of(other, needs.spread) != zone_of(own, needs.spread)))
+        continue;
+      --received[places[task]];
+      ++received[next];
+      given[task] = next;
+      break;
+    }
+  }
+}
+
 }  // namespace
 
 std::size_t planning_window(std::size_t batch, const worker_totals& workers) {
@@ -124,15 +170,9 @@ std::string near_whom(book& with, const task_name& name) {
 
 assignment place(book& with, const std::vector<candidate>& chosen,
                  const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
-  std::vector<std::size_t> all(tasks.size());
-  std::iota(all.begin(), all.end(), std::size_t{0});
-  auto given = arrange(sort_out(with, chosen, all), tasks, workers);
-  if (!give_precedence(tasks, workers, given)) return given;
-  // Who came in has whatever place was left to it. Among themselves they may find better ones.
-  const auto winners = those_placed(given);
-  auto better = arrange(sort_out(with, chosen, winners), tasks, workers);
-  const bool fair = those_placed(better) == winners && !give_precedence(tasks, workers, better);
-  return fair ? better : given;
+  auto given = best_places(with, chosen, tasks, workers);
+  take_turns(with, chosen, tasks, workers, given);
+  return given;
 }
 
 }  // namespace scheduler

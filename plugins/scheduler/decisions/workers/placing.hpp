@@ -16,6 +16,9 @@ struct candidate {
   const waiting_class* of;
   const waiting_class::one* which;
   importance matters;
+  /// Set if the task is ahead only through waiting: the most urgent task that it overtakes.
+  const waiting_class::one* overtakes = nullptr;
+  const waiting_class* overtaken_class = nullptr;
 };
 
 /// Returns how many tasks one decision plans for, although it assigns only the first `batch`. Those
@@ -36,6 +39,7 @@ std::string near_whom(book& with, const task_name& name);
 /// spread to zones that have few of them; then all others, so that Σ importance × load is small.
 /// But no task is left without room that it would have without those behind it.
 /// @param tasks the `chosen` ones, what matters most first
+/// @param workers in the order of their turns; among equally good ones, the first gets the task
 assignment place(book& with, const std::vector<candidate>& chosen,
                  const std::vector<open_task>& tasks, const std::vector<open_worker>& workers);
 

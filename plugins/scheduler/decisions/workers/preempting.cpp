@@ -79,7 +79,7 @@ public:
     inbox_reader inboxes{with};
     for (std::size_t i = 0; i < workers_.size(); ++i)
       for (auto& task : inboxes.tasks_of(workers_[i].id))
-        if (may_lose(*task.record)) held_.push_back({std::move(task), i});
+        if (!task.is_suspect && may_lose(*task.record)) held_.push_back({std::move(task), i});
     std::sort(held_.begin(), held_.end(), [](const holder& a, const holder& b) {
       const auto key = [](const task_record& task) {
         return std::tuple{task.priority, -task.attempts.back().assigned};

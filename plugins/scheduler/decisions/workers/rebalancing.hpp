@@ -1,4 +1,4 @@
-/// Moving tasks that wait at a busy worker to one that has less to do.
+/// Moves the tasks that their workers do not start.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,7 @@ struct rebalance_limits {
   duration patience = 10'000;
   std::size_t tasks = 64;     ///< moved at most
   std::size_t workers = 256;  ///< looked at
+  instant up_since = 0;       ///< The wait counts from the end of the last outage (uptime.hpp).
 };
 
 struct rebalance_reply {
@@ -21,11 +22,9 @@ struct rebalance_reply {
   std::string last_worker;  ///< where the next one should begin to look
 };
 
-/// Gives tasks that their workers have not begun to others that have less load: less by more than
-/// twice the weight of the task, so that none is worth moving back. None ever comes to a worker
-/// that had it before, so this ends whatever workers say of their load. Left alone are tasks whose
-/// place is chosen by costs or that are spread, and workers that do not say when they begin: nobody
-/// knows what waits there.
+/// Moves each task that has stayed unstarted for `patience` to a free slot. If the other workers
+/// are full, the task returns to its place in the queue. Its worker becomes stalled (stalls.hpp).
+/// Tasks with `costs`, `near` or `spread` stay. Workers that do not report starts are not examined.
 rebalance_reply rebalance(book& with, const rebalance_limits& limits,
                           std::string_view after_worker);
 

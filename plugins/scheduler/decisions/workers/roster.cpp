@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/runs/job_inputs.hpp"
+#include "core/runs/stalls.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/restored_workers.hpp"
 #include "decisions/nodes/suspects.hpp"
@@ -33,8 +34,12 @@ std::optional<indexed_worker> available_worker(book& with, const std::string& id
   worker.jobs = filter_of(with, id, facts->stat.ephemeral_owner, *said);
   if (auto* has = with.holding(id)) {
     has->gone = false;  // it has come back; what it lost it may still reclaim
-    worker.slots = said->slots - std::min(said->slots, has->tasks);
-    worker.surplus = has->tasks - std::min(said->slots, has->tasks);
+    worker.all_slots = usable_slots(*has, said->slots, with.elapsed());
+    worker.slots = worker.all_slots - std::min(worker.all_slots, has->tasks);
+    worker.surplus = has->tasks - std::min(worker.all_slots, has->tasks);
+    // Workers that have had no task take their first turns in the order of their names.
+    const auto inbox = with.tree().node(with.paths().inbox(id));
+    if (inbox && inbox->stat.cversion != 0) worker.turn = inbox->stat.pzxid.value;
     worker.tasks = has->tasks;
     worker.load += has->load;
     worker.used = has->used;
@@ -89,13 +94,13 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   const auto told = with_.tree().node(with_.paths().assignment(task->attempts.back().worker, name));
   if (!told || told->stat.num_children > 0) return;
   const auto& definition = with_.definition(name, *task);
-  if (suspect_units(with_, *task, definition) > 0) return;  // It could end up beside a suspect.
   const auto& known = with_.definition(name.job, with_.run(name.job, name.run)->revision);
   if (with_.aside().has(with_.paths().pool(definition.needs.pool))) return;
   const auto matters =
       importance_of(task->priority, with_.elapsed() - task->ready, with_.common().growth);
   const auto& needs = known.demands[task->definition];
-  into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}});
+  const bool is_suspect = suspect_units(with_, *task, definition) > 0;
+  into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}, is_suspect});
 }
 
 roster workers_after(book& with, std::string_view after, std::size_t most) {

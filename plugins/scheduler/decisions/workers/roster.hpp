@@ -43,6 +43,7 @@ struct held_task {
   task_name name;
   task_record* record = nullptr;
   open_task what;
+  bool is_suspect = false;  ///< It has lost a worker, so `what` lacks a demand (suspects.hpp).
 };
 
 /// Reads what workers have, as much of it as one decision may look at.
@@ -53,6 +54,7 @@ public:
   /// Tasks that this worker has, without those that are set aside, and those of which it has said
   /// something that nobody has read. The first one is any of them.
   std::vector<held_task> tasks_of(const std::string& worker);
+  [[nodiscard]] bool is_exhausted() const noexcept { return records_ == 0; }
 
 private:
   void read(const task_name& name, std::vector<held_task>& into);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/runs/stalls.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/repair.hpp"
@@ -9,6 +10,7 @@
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/stopping.hpp"
 #include "decisions/tasks/successors.hpp"
+#include "decisions/workers/late_outcomes.hpp"
 #include "decisions/workers/worker_access.hpp"
 
 namespace scheduler {
@@ -37,13 +39,30 @@ task_record* begun(book& with, const task_name& name, const claim& by) {
   return task;
 }
 
+/// Whether the task remembers this attempt, and has had no report of its start.
+bool is_unstarted(book& with, const task_name& name, const claim& by) {
+  const auto* task = with.task(name);
+  return task != nullptr && std::ranges::any_of(task->attempts, [&](const auto& attempt) {
+           return attempt.worker == by.worker && attempt.fence == by.fence && attempt.started == 0;
+         });
+}
+
+/// The worker has shown that a slot is free again.
+void note_recovery(book& with, const claim& by) {
+  if (auto* holding = with.holding(by.worker)) end_stall(*holding);
+}
+
 /// As `begun`, and the worker says so before it is done: what it has not begun waits there.
 task_record* announced(book& with, const task_name& name, const claim& by) {
   const auto* before = with.task(name);
   const bool first = before != nullptr && before->state == task_state::assigned;
   auto* task = begun(with, name, by);
-  if (task == nullptr || !first) return task;
-  if (auto* holding = with.holding(by.worker)) holding->begins = true;
+  if (task == nullptr && is_unstarted(with, name, by)) note_recovery(with, by);
+  auto* holding = task != nullptr && first ? with.holding(by.worker) : nullptr;
+  if (holding == nullptr) return task;
+  holding->begins = true;
+  // During the pause, a stalled worker gets tasks only for the slots that work anyway.
+  if (!is_in_stall_pause(*holding, task->attempts.back().assigned)) end_stall(*holding);
   return task;
 }
 
@@ -84,8 +103,19 @@ void fail_now(book& with, const task_name& name, task_record& task, reason why,
   after_failed_attempt(with, name, task, why, error_class);
 }
 
+/// Whether hung handlers leave the worker fewer slots than it has tasks.
+bool has_lost_slots(book& with, const std::string& worker) {
+  const auto registration = with.tree().node(with.paths().worker(worker));
+  const auto* holding = with.holding(worker);
+  if (!registration || holding == nullptr) return false;
+  const auto record = read_worker(registration->data.view());
+  return record && record->hung_slots > 0 && holding->tasks > record->slots;
+}
+
 /// The worker has not begun it, so it has not been tried.
 void give_back(book& with, const task_name& name, task_record& task) {
+  // That worker cannot get the task again at once, so no pause has to prevent a loop.
+  if (has_lost_slots(with, task.attempts.back().worker)) return requeue_unstarted(with, name, task);
   ++task.forgiven;
   const auto pause = pause_after_return(task, with.definition(name, task).retry);
   task.until = with.elapsed() + pause;
@@ -147,10 +177,12 @@ std::string problem_of(book& with, const task_name& name, const task_record& tas
 
 /// Handles the end of an attempt that has timed out or was deleted. Its outcome comes too late.
 hearing confirm_late_end(book& with, const task_name& name, task_record* task, const claim& by) {
-  if (task != nullptr)
+  if (task != nullptr) {
     finish_stop(with, name, *task, reason::cancel_acknowledged);
-  else
+  } else {
     confirm_stop(with, name, by);
+    if (!is_unstarted(with, name, by)) note_recovery(with, by);  // A hung handler has returned.
+  }
   handle_events(with);
   return hearing::stale;
 }
@@ -177,6 +209,7 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
     return hearing::known;
   }
   auto* task = begun(with, name, by);
+  if (task == nullptr) task = resume_lost_attempt(with, name, by);
   if (task == nullptr || (is_timing_out(*task) && !is_committed))
     return confirm_late_end(with, name, task, by);
   if (task->stale && task->state == task_state::cancelling) return give_up(with, name, by);
@@ -206,6 +239,8 @@ hearing fail(book& with, const task_name& name, const claim& by, std::string_vie
     return hearing::known;
   }
   auto* task = begun(with, name, by);
+  if (task == nullptr && error_class != restart_error_class)
+    task = resume_lost_attempt(with, name, by);
   if (task == nullptr || is_timing_out(*task)) return confirm_late_end(with, name, task, by);
   fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,
            error_class, message);
@@ -235,10 +270,12 @@ hearing hear_report(book& with, const task_name& name, const std::string& worker
                     const report_text& report, bool is_committed) {
   const claim by{worker, report.attempt, report.fence};
   auto* task = report.log.empty() && report.note.empty() ? nullptr : with.task(name);
-  if (task != nullptr && is_live(*task, by)) {
-    auto& attempt = task->attempts.back();
-    if (!report.log.empty()) attempt.log = without_zeros(shortened(report.log, most_words));
-    if (!report.note.empty()) attempt.note = without_zeros(shortened(report.note, max_note_bytes));
+  attempt_record* attempt = nullptr;
+  if (task != nullptr)
+    attempt = is_live(*task, by) ? &task->attempts.back() : find_lost_attempt(with, name, by);
+  if (attempt != nullptr) {
+    if (!report.log.empty()) attempt->log = without_zeros(shortened(report.log, most_words));
+    if (!report.note.empty()) attempt->note = without_zeros(shortened(report.note, max_note_bytes));
   }
   switch (report.state) {
   case report_text::what::running:

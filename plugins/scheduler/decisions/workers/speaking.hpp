@@ -20,7 +20,7 @@ enum class hearing : std::uint8_t {
 
 /// Each says nothing about a task unless `by` is its live claim. A worker that was lost and speaks
 /// within the grace has its task again, with the same fence. A completion is accepted once; saying
-/// it again is `known`.
+/// it again is `known`. An outcome also counts after the grace, until another attempt starts.
 hearing begin(book& with, const task_name& name, const claim& by);
 hearing heartbeat(book& with, const task_name& name, const claim& by, std::string_view progress);
 /// `items`: for the tasks that are one for each. More than those take, or too large ones, are a

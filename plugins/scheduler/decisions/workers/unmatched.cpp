@@ -24,11 +24,8 @@ public:
       const auto parent = with_.tree().node(with_.paths().folder("workers"));
       if (!parent || std::cmp_greater(parent->stat.num_children, max_workers)) return false;
       workers_ = workers_after(with_, {}, max_workers).workers;
-      for (auto& worker : *workers_) {
-        worker.slots = 1;
-        worker.used.clear();
-        worker.apart.clear();
-      }
+      for (auto& worker : *workers_)
+        worker = as_if_idle(std::move(worker));
     }
     const open_task task{.needs = &kind.needs, .job = kind.job};
     return std::ranges::none_of(*workers_, [&](const open_worker& worker) {

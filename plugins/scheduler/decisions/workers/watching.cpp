@@ -6,6 +6,8 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "core/runs/attempt.hpp"
+#include "core/runs/stalls.hpp"
+#include "core/runs/uptime.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -42,6 +44,7 @@ void lose(book& with, const task_name& name, task_record& task, reason why) {
 void give_up_on_worker(book& with, const task_name& name, task_record& task) {
   ++task.forgiven;
   if (task.losses >= with.definition(name, task).retry.most_losses) {
+    task.attempts.back().error = last_loss_error(task);
     move(with, name, task, task_state::dead, reason::attempts_exhausted);
     ++task.losses;
   } else {
@@ -85,7 +88,13 @@ void ring(book& with, const task_name& name, task_record& task, reason why) {
   }
 }
 
-void ring_task(book& with, const task_name& name, const std::string& entry) {
+/// Whether an outage may have kept the task's worker from reporting, and it may still return.
+bool awaits_worker(const book& with, const task_record& task, instant up_since) {
+  return is_held(task.state) && task.attempts.back().assigned < up_since &&
+         with.elapsed() < up_since + worker_return_time;
+}
+
+void ring_task(book& with, const task_name& name, const std::string& entry, instant up_since) {
   auto* task = with.task(name);
   const auto folder = with.paths().folder("timers");
   if (task == nullptr || task->timer != entry) return remove_entry(with.tree(), entry, folder);
@@ -94,10 +103,12 @@ void ring_task(book& with, const task_name& name, const std::string& entry) {
   if (is_outside(*task)) task->place = add_ready(with, name, *task);
   check_promise(with, name, *task);
   const auto what = next_alarm(*task, with.definition(name, *task).limits);
-  if (what && what->at <= with.elapsed()) {
-    ring(with, name, *task, what->why);
-  } else {
+  if (!what || what->at > with.elapsed()) {
     rearm(with, name, *task);
+  } else if (awaits_worker(with, *task, up_since)) {
+    arm(with, timer_of(name), up_since + worker_return_time, task->timer);
+  } else {
+    ring(with, name, *task, what->why);
   }
 }
 
@@ -111,10 +122,10 @@ void ring_run(book& with, const run_name& name, const std::string& entry) {
   arm_promise(with, name.job, name.run, *run);  // it may have come up early
 }
 
-void ring_entry(book& with, const std::string& entry) {
+void ring_entry(book& with, const std::string& entry, instant up_since) {
   const auto owner = owner_of(troupe::base_name(entry));
   if (owner.task) {
-    ring_task(with, *owner.task, entry);
+    ring_task(with, *owner.task, entry, up_since);
   } else if (owner.run) {
     ring_run(with, *owner.run, entry);
   } else if (owner.job && with.trigger(*owner.job) != nullptr &&
@@ -127,14 +138,14 @@ void ring_entry(book& with, const std::string& entry) {
 
 }  // namespace
 
-tick_reply tick(book& with, std::size_t most) {
+tick_reply tick(book& with, std::size_t most, instant up_since) {
   tick_reply reply;
   for (const auto& entry : due_timers(with, most)) {
     if (with.copied >= most_copied) break;  // the next one is due at once
     ++reply.handled;
     with.subject = entry;
     on_behalf_of(entry, [&] {
-      ring_entry(with, entry);
+      ring_entry(with, entry, up_since);
       handle_events(with);
       if (most > 1) return;
       // It is alone, so whatever else is too much for the decision is its doing as well.
@@ -214,10 +225,16 @@ std::optional<std::string> greet(book& with, const std::string& worker) {
   const auto session = facts->stat.ephemeral_owner.value;
   store_login(with, facts->stat.ephemeral_owner, holding);
   // Perhaps another program, which does not say when it begins.
-  if (std::exchange(holding.session, session) != session) holding.begins = false;
-  if (const auto said = read_worker(facts->data.view()); !said) {
+  if (std::exchange(holding.session, session) != session) {
+    holding.begins = false;
+    end_stall(holding);
+  }
+  const auto said = read_worker(facts->data.view());
+  if (!said) {
     return "the worker " + with.paths().worker(worker) + " gets no tasks: " + said.error().message;
   }
+  // That feature obliges a worker to report each start.
+  if (std::ranges::count(said->features, next_task_feature) > 0) holding.begins = true;
   return std::nullopt;
 }
 

@@ -19,7 +19,8 @@ struct tick_reply {
 /// Handles at most `most` timers that are due. If that many were handled, there may be more.
 /// One that cannot be handled fails the decision, with an error about its path.
 /// If `most` is 1, so does one whose records cannot be written.
-tick_reply tick(book& with, std::size_t most);
+/// Attempts from before `up_since` get `worker_return_time` first (uptime.hpp).
+tick_reply tick(book& with, std::size_t most, instant up_since = 0);
 
 struct sweep_reply {
   std::size_t handled = 0;

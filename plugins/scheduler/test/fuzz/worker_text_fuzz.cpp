@@ -5,8 +5,8 @@
 
 void scheduler_tests::fuzz_worker_text(std::string_view input) {
   using namespace scheduler;
-  // The written form has up to six more lines than its resources, and a record has at most 100.
-  if (const auto worker = read_worker(input); worker && worker->capacity.size() <= 94) {
+  // The written form has up to eight more lines than resources, and a record has at most 100.
+  if (const auto worker = read_worker(input); worker && worker->capacity.size() <= 92) {
     const auto again = read_worker(write_worker(*worker));
     TROUPE_CHECK(again && *again == *worker, "a worker record survives being written again");
   }

@@ -235,9 +235,12 @@ public:
 
   /// A report on an attempt that has ended can only confirm the stop of a deleted task.
   void report_late(worker_report kind, const task_name& name, const claim& by) {
+    // The fleet model covers the outcomes of lost attempts.
+    if (kind <= worker_report::fail && is_last_start_lost(name, by)) return;
     note("late report " + entry_of(name));
     const auto reply = send_report(kind, name, by, {});
     const auto is_about_stop = [&](const std::string& path) {
+      if (path == server.common.paths.inbox(by.worker)) return true;  // The worker's stall ends.
       return kind <= worker_report::give_up &&
              (path.starts_with(server.common.paths.folder("triggers")) ||
               path.starts_with(server.common.paths.folder("timers")));
@@ -346,6 +349,18 @@ private:
     return std::ranges::any_of(jobs, [&](const auto& job) {
       return job.definition.name == name.job &&
              std::ranges::count(job.definition.tasks, name.task, &task_definition::each_of) > 0;
+    });
+  }
+
+  bool is_last_start_lost(const task_name& name, const claim& by) {
+    const auto& runs = state.stored[name.job];
+    const auto run = runs.find(name.run);
+    if (run == runs.end() || !run->second.parts.contains(name.task)) return false;
+    const auto& task = stored(name);
+    if (task.losses == 0 || is_over(task.state) || by.fence <= lost_fence_) return false;
+    return std::ranges::all_of(task.attempts, [&](const attempt_record& attempt) {
+      if (attempt.fence == by.fence) return attempt.why == reason::grace_over;
+      return attempt.fence < by.fence || attempt.started == 0;
     });
   }
 

@@ -1,0 +1,55 @@
+/// The record of a worker's inbox.
+#include <capnp/any.h>
+#include <schemas/scheduler.capnp.h>
+
+#include "codec/amounts.hpp"
+#include "codec/capnp_bytes.hpp"
+#include "codec/record_codec.hpp"
+#include "codec/record_sizes.hpp"
+
+namespace scheduler {
+
+troupe::blob encode(const holding_record& record) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    auto root = init_record<wire::HoldingRecord>(pointer, record.stalled_at != 0, 3,
+                                                 record.users.empty() ? 3 : 4);
+    root.setSession(record.session);
+    root.setGone(record.gone);
+    root.setTasks(record.tasks);
+    root.setLoad(record.load);
+    put_amounts(record.used, root.initUsed(static_cast<unsigned>(record.used.size())));
+    put_texts(root.initApart(static_cast<unsigned>(record.apart.size())), record.apart);
+    root.setBegins(record.begins);
+    put_amounts(record.spread, root.initSpread(static_cast<unsigned>(record.spread.size())));
+    if (!record.users.empty())
+      put_texts(root.initUsers(static_cast<unsigned>(record.users.size())), record.users);
+    root.setUnrestricted(record.is_unrestricted);
+    if (record.stalled_at == 0) return;
+    root.setStalledAt(record.stalled_at);
+    root.setWorkingSlots(record.working_slots);
+  });
+}
+
+bool decode(std::string_view bytes, holding_record& to) {
+  const auto read = [&](wire::HoldingRecord::Reader root) -> std::optional<bool> {
+    to = {root.getSession(),
+          root.getGone(),
+          root.getTasks(),
+          root.getLoad(),
+          amounts_of(root.getUsed()),
+          {},
+          root.getBegins(),
+          amounts_of(root.getSpread())};
+    for (const auto group : root.getApart())
+      to.apart.push_back(string_of(group));
+    for (const auto user : root.getUsers())
+      to.users.push_back(string_of(user));
+    to.is_unrestricted = root.getUnrestricted();
+    to.stalled_at = root.getStalledAt();
+    to.working_slots = root.getWorkingSlots();
+    return true;
+  };
+  return decoded<wire::HoldingRecord>(bytes, read).has_value();
+}
+
+}  // namespace scheduler

@@ -1,0 +1,43 @@
+/// Checks the workers' rules in random histories of a fleet. `TROUPE_SEED` repeats one.
+
+#include <catch2/catch.hpp>
+
+#include "model/fleet_history.hpp"
+#include "world.hpp"
+
+namespace scheduler_model {
+namespace {
+
+void check_fleets(fleet_history::guarantee checked, std::uint64_t count) {
+  handler_effects all;
+  const auto seeds = scheduler_tests::simulated::seeds_wanted(1, count);
+  for (const auto seed : seeds) {
+    CAPTURE(seed);
+    fleet_history history{seed, checked};
+    CHECK_NOTHROW(history.run());
+    all.hangs += history.effects.hangs;
+    all.late_outcomes += history.effects.late_outcomes;
+    all.returned_tasks += history.effects.returned_tasks;
+  }
+  if (seeds.size() < count) return;
+  CHECK(all.hangs > 0);
+  CHECK(all.late_outcomes > 0);
+  CHECK(all.returned_tasks > 0);
+}
+
+TEST_CASE("hung handlers and outages strand no task, and discard no finished work",
+          "[model][fleet]") {
+  check_fleets(fleet_history::guarantee::no_task_is_stranded, 12);
+}
+
+TEST_CASE("a long backlog neither starves nor delays urgent tasks", "[model][fleet]") {
+  check_fleets(fleet_history::guarantee::priorities_and_waiting_take_turns, 12);
+}
+
+TEST_CASE("the workers' rules hold for 300 fleets", "[model][fleet][long]") {
+  check_fleets(fleet_history::guarantee::no_task_is_stranded, 300);
+  check_fleets(fleet_history::guarantee::priorities_and_waiting_take_turns, 300);
+}
+
+}  // namespace
+}  // namespace scheduler_model

@@ -1,0 +1,82 @@
+/// A desk whose decisions come from the leader's real loop.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "../desk.hpp"
+#include "leader/leader_loop.hpp"
+#include "stored_state.hpp"
+
+namespace scheduler_model {
+
+class looped_desk : public scheduler_tests::desk {
+public:
+  looped_desk() { elect(); }
+
+  [[nodiscard]] instant now() const { return tree.now().ms; }
+
+  /// A new leader has only the tree.
+  void elect() {
+    common = settings{common.paths, common.zones, {}};
+    loop_.emplace(common.paths, loop_options{.keep_runs = one_day, .rebalance = 10'000});
+    for (const auto& worker : node_names(common.paths.folder("workers")))
+      loop_->add({step_kind::greet, worker});
+    for (const auto& worker : node_names(common.paths.folder("inbox")))
+      loop_->add({step_kind::sweep, worker});
+    loop_->on_started(monotonic_now());
+  }
+
+  void commit(const std::function<void(book&)>& decision) {
+    decide(decision);
+    notify();
+  }
+
+  void end_session(std::uint64_t session) {
+    tree.close({session});
+    notify();
+  }
+
+  /// Adds the batch that a final report may run in its own decision.
+  void assign_next_task(book& with, const std::string& worker) {
+    if (const auto request = loop_->assignment_for(worker)) do_work(with, *request);
+  }
+
+  /// Runs the loop until it waits.
+  void run_loop() {
+    if (loop_->deadline() <= monotonic_now()) loop_->on_deadline(monotonic_now());
+    for (int decisions = 0; const auto batch = loop_->next_decision(); ++decisions) {
+      MODEL_EXPECT(decisions < 500, "the loop does not come to rest");
+      work_done done;
+      commit([&](book& with) { done = do_work(with, batch->request); });
+      loop_->on_committed(done, monotonic_now());
+    }
+  }
+
+  stored_jobs stored;
+  std::function<void()> on_change = [] {};  ///< Runs after each transaction that changes a znode.
+
+private:
+  [[nodiscard]] troupe::monotonic_time monotonic_now() const {
+    return {troupe::milliseconds{now()}};
+  }
+
+  void notify() {
+    using enum troupe::event_kind;
+    if (tree.changes().empty()) return;
+    const auto& contents = tree.contents();
+    for (const auto& [deleted, path] : tree.changes()) {
+      const auto node = contents.nodes.find(path);
+      const bool is_new =
+          node != contents.nodes.end() && node->second.stat.czxid.value == contents.last_zxid;
+      const auto written = is_new ? node_created : node_data_changed;
+      loop_->on_change({common.paths, path, deleted ? node_deleted : written});
+    }
+    read_changes(tree, common.paths, stored);
+    on_change();
+  }
+
+  std::optional<leader_loop> loop_;
+};
+
+}  // namespace scheduler_model
