@@ -65,9 +65,14 @@ void supervisor::on_exit() {
   session_ = nullptr;
 }
 
+bool supervisor::wants_session() const {
+  return options_.reconnects_while_stopping ? !is_finishing_ : !is_stopping_;
+}
+
 void supervisor::open_session() {
-  if (is_stopping_) return;
-  if (options_.servers.has_ended()) {
+  if (!wants_session()) return;
+  if (has_deployment_ended()) {
+    if (is_stopping_) return on_stop();
     const auto reason = options_.servers.failure_reason();
     if (!reason) return begin_stop({});
     return begin_stop(to_caf_error({troupe::client::fault::session_lost, "session_lost",
@@ -82,7 +87,7 @@ void supervisor::open_session() {
   request(session_, caf::infinite, session_info{})
       .then(
           [this, generation = generation_](const session_info_result&) {
-            if (generation != generation_ || is_stopping_) return;
+            if (generation != generation_ || !wants_session()) return;
             is_session_open_ = true;
             on_session();
           },

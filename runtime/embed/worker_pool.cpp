@@ -7,6 +7,7 @@
 #include <troupe/embed/worker_pool.hpp>
 
 #include "runtime/adapter/exception_text.hpp"
+#include "runtime/adapter/worker_replies.hpp"
 
 namespace troupe::embed {
 namespace {
@@ -56,11 +57,17 @@ void worker_pool::abort_job(job_id id) {
     stop_child(job->second.worker.address());
 }
 
+void worker_pool::when_interruptible(job_id id, std::function<void()> action) {
+  const auto job = jobs_.find(id);
+  if (job == jobs_.end()) return action();
+  adapter::after_current_handler(*this, job->second.worker, std::move(action));
+}
+
 std::string worker_pool::reason_of(const caf::error& error) const {
   if (error == caf::sec::unexpected_response) {
     return "the worker's handler must return queues::handled (in a queue pool), tasks::work_result "
-           "(in a task pool), an error or a response promise, but it has returned nothing or "
-           "another type";
+           "(in a task pool), an error or a response promise, but it has returned " +
+           adapter::reply_types(home_system(), error);
   }
   return short_error_text(error, max_error_bytes_);
 }

@@ -57,7 +57,7 @@ class HungCommands(FaultCase):
         self.open_gate()
         self.logged("is no longer hung")
         self.troupe("tasks", "run", self.label, "--key", "2", "--wait")
-        self.assertNotIn("hung", self.record("stuck"))
+        self.assertNotIn("\nhung", self.record("stuck"))
 
     def test_hung_children_take_a_slot(self) -> None:
         self.job({"name": "a", "command": f"({AFTER_EXIT}; {DEAF}) &", "wait_for_children": True},

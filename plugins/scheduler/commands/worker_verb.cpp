@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
@@ -196,13 +197,18 @@ std::vector<std::string> allowed_env_of(const worker_options& options) {
   return names;
 }
 
-/// Connects once, so that an unreachable server is reported as it is by every other command.
-std::string find_worker_mount(const client::settings& connection, const std::string& chosen) {
+/// Makes the first connection. An unreachable server is reported as it is by every other command,
+/// unless `--max-outage` asks the worker to wait longer.
+std::string find_worker_mount(const workers::worker_settings& settings, const std::string& chosen) {
+  using clock = std::chrono::steady_clock;
+  const auto& connection = settings.connection;
+  const auto started = clock::now();
   client::blocking_session session{connection};
   std::string reason;
-  if (!wait_for_connection(session, connection, reason)) {
+  while (!wait_for_connection(session, connection, reason)) {
     if (session.state() == client::session_state::lost)
       throw not_admitted(rejection_text(connection, reason));
+    if (settings.max_outage && clock::now() - started < *settings.max_outage) continue;
     throw not_connected("no session at " + config::one_of(connection.servers) + ": " + reason +
                         ". Check the servers with `troupe doctor`, or name another one with "
                         "--server HOST:PORT or TROUPE_SERVER");
@@ -233,12 +239,13 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   const auto log_directory = prepare_log_directory(options.log_directory);
   settings.connection = at.connection();
   settings.max_outage = outage_limit(options.max_outage_s);
+  settings.kill_after = static_cast<scheduler::duration>(options.kill_after_s * 1000);
   settings.takeover_key = workers::random_takeover_key();
   const hidden_variable token{client::token_variable}, token_file{client::token_file_variable};
   const hidden_variable login{"TROUPE_AUTH"};
   // A task whose assignment has no fire time must not inherit one.
   const hidden_variable fire_time{"TROUPE_FIRE_TIME"}, date{"TROUPE_DATE"};
-  settings.mount = find_worker_mount(settings.connection, options.mount);
+  settings.mount = find_worker_mount(settings, options.mount);
   background_log log{at.show, at.err};  // It outlives `signals`, so a signal can end its last wait.
   shutdown_signals signals{"running tasks finish first"};
   const client::quiet_lookups quiet;
@@ -255,7 +262,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     fault.fulfiller->fulfill();
   };
   workers::process_launcher launcher{{options.program, settings.name,
-                                      static_cast<int>(options.kill_after_s * 1000),
+                                      static_cast<int>(settings.kill_after),
                                       [&log](const std::string& line) { log.error(line); },
                                       on_fault, log_directory, secrets_directory, allowed_env},
                                      io.unixEventPort,
@@ -354,11 +361,13 @@ void add_worker_verb(command_host& host) {
   command
       .add_option("--log-dir", options->log_directory,
                   "Also write each attempt's output to DIR/JOB/RUN/TASK.ATTEMPT.log")
-      ->type_name("DIR");
+      ->type_name("DIR")
+      ->local_path();
   command
       .add_option("--secrets-dir", options->secrets_directory,
                   "Read each of a task's `secrets` from the file DIR/NAME")
-      ->type_name("DIR");
+      ->type_name("DIR")
+      ->local_path();
   command
       .add_option("--allow-env", options->allowed_env,
                   "A name of `env` or `secrets` that tasks may pass to PROGRAM")

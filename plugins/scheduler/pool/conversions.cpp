@@ -1,5 +1,6 @@
 #include "pool/conversions.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <caf/deep_to_string.hpp>
@@ -8,6 +9,7 @@
 
 #include "worker/core/command_output.hpp"
 #include "worker/core/secret_masker.hpp"
+#include "worker/secret_files.hpp"
 
 namespace troupe::tasks::detail {
 namespace {
@@ -70,6 +72,37 @@ report_text report_of(const result<work_result>& answer) {
   return report;
 }
 
+// Uses the text record: a 0.3.0 leader stores it whole, but drops `features` from `settings`.
+register_ registration_of(const pool_options& options, ::scheduler::worker_record record,
+                          const std::string& takeover_key) {
+  record.load = options.load;
+  record.labels = options.labels;
+  record.jobs = options.jobs;
+  record.features = attempts::worker_features(options.secrets_dir);
+  record.features.emplace_back(::scheduler::handler_feature);
+  record.features.emplace_back(::scheduler::next_task_feature);
+  for (const auto& [name, quantity] : options.resources)
+    record.capacity[name] = quantity;
+  auto text = ::scheduler::write_worker(record);
+  if (const auto parsed = ::scheduler::read_worker(text); parsed && *parsed == record) {
+    register_ request{.worker = options.worker, .record = std::move(text), .mount = options.mount};
+    request.takeover_key = takeover_key;
+    return request;
+  }
+  // The text would hide an invalid name, such as "a,b". In this form, the server reports it.
+  register_ settings{.worker = options.worker,
+                     .slots = record.slots,
+                     .load = options.load,
+                     .labels = options.labels,
+                     .resources = options.resources,
+                     .draining = record.draining,
+                     .jobs = options.jobs,
+                     .mount = options.mount};
+  settings.features = record.features;
+  settings.takeover_key = takeover_key;
+  return settings;
+}
+
 report_info to_request(const attempts::outgoing_report& outgoing) {
   const auto& text = outgoing.report;
   // A 0.4.0 leader ignores a note in the text form, but may refuse the field.
@@ -100,6 +133,13 @@ assignment_text to_entry(const assignment& received) {
           .secrets = received.secrets,
           .fire_time = received.fire_time,
           .date = received.date};
+}
+
+const task* find_task(const describe_job_result& described, const ::scheduler::task_name& name) {
+  if (!described.definition) return nullptr;
+  const auto& all = described.definition->tasks;
+  const auto own = std::ranges::find(all, name.task.substr(0, name.task.find('~')), &task::name);
+  return own == all.end() ? nullptr : &*own;
 }
 
 }  // namespace troupe::tasks::detail

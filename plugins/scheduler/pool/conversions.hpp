@@ -15,8 +15,14 @@ using ::scheduler::report_text;
 result<work_result> without_secrets(const result<work_result>& answer,
                                     const ::scheduler::variables& secrets);
 report_text report_of(const result<work_result>& answer);
+/// @param record has what `attempt_table::update_record` sets.
+register_ registration_of(const pool_options& options, ::scheduler::worker_record record,
+                          const std::string& takeover_key);
 report_info to_request(const attempts::outgoing_report& outgoing);
 assignment_text to_entry(const assignment& received);
+
+/// Returns the definition of the task `name`, or of its group. Null if the job has none.
+const task* find_task(const describe_job_result& described, const ::scheduler::task_name& name);
 
 /// `details` is a `describe_task_result` or a `task_details`.
 attempts::task_inputs inputs_of(const auto& details) {

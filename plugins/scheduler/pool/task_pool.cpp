@@ -1,9 +1,11 @@
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <stdexcept>
+#include <tuple>
 #include <utility>
 
 #include <caf/actor_system.hpp>
@@ -14,6 +16,8 @@
 #include <troupe/sdk/log.hpp>
 
 #include "pool/conversions.hpp"
+#include "pool/hung_log.hpp"
+#include "pool/load_reader.hpp"
 #include "worker/core/attempt_table.hpp"
 #include "worker/core/command_output.hpp"
 #include "worker/core/log_outbox.hpp"
@@ -36,29 +40,6 @@ constexpr const char* unused_command =
 constexpr const char* returned_command =
     "a handler has returned the task, because its command needs `troupe worker --shell`";
 
-/// Answers the last load with the current one. The function may block, so the actor is detached.
-caf::behavior load_reader(const std::string& worker,
-                          const std::function<std::int64_t()>& function) {
-  return {[worker, function, is_failing = std::make_shared<bool>()](std::int64_t last) {
-    std::string reason;
-    try {
-      const auto load = std::clamp<std::int64_t>(function(), 0, 1'000'000'000);
-      *is_failing = false;
-      return load;
-    } catch (const std::exception& error) {
-      reason = error.what();
-    } catch (...) {
-      reason = "an exception of an unknown type";
-    }
-    if (!std::exchange(*is_failing, true))
-      sdk::log::warning("scheduler_load_unknown",
-                        {{"worker", worker},
-                         {"reason", reason},
-                         {"do", "fix the pool's `load_function`; the last load stays until then"}});
-    return last;
-  }};
-}
-
 /// The logs of a pool's attempts, which the actors write from their own threads.
 class shared_outbox {
 public:
@@ -80,9 +61,10 @@ public:
             std::function<caf::actor()> spawn_worker)
       : worker_pool(config,
                     {std::move(servers), "task pool " + options.worker, options.session_timeout,
-                     options.stop_timeout},
+                     options.stop_timeout, /*reconnects_while_stopping=*/true},
                     std::move(spawn_worker)),
-        pool_(std::move(options)), table_(pool_.size) {
+        pool_(std::move(options)),
+        table_(pool_.size, {.kill_after = pool_.stop_timeout.count(), .needs_probe = true}) {
     keep_whole_errors();
   }
 
@@ -99,44 +81,17 @@ private:
     return std::chrono::duration_cast<milliseconds>(elapsed).count();
   }
 
-  /// Sends the text record: a 0.3.0 leader stores it whole, but drops `features` from `settings`.
   [[nodiscard]] register_ registration() const {
-    ::scheduler::worker_record record{.slots = pool_.size,
-                                      .load = pool_.load,
-                                      .capacity = {},
-                                      .labels = pool_.labels,
-                                      .draining = table_.is_draining(),
-                                      .jobs = pool_.jobs,
-                                      .features = attempts::worker_features(pool_.secrets_dir)};
-    record.features.emplace_back(::scheduler::handler_feature);
-    record.features.emplace_back(::scheduler::next_task_feature);
-    for (const auto& [name, quantity] : pool_.resources)
-      record.capacity[name] = quantity;
-    auto text = ::scheduler::write_worker(record);
-    if (const auto parsed = ::scheduler::read_worker(text); parsed && *parsed == record) {
-      register_ request{.worker = pool_.worker, .record = std::move(text), .mount = pool_.mount};
-      request.takeover_key = takeover_key_;
-      return request;
-    }
-    // The text would hide an invalid name, such as "a,b". In this form, the server reports it.
-    register_ settings{.worker = pool_.worker,
-                       .slots = pool_.size,
-                       .load = pool_.load,
-                       .labels = pool_.labels,
-                       .resources = pool_.resources,
-                       .draining = table_.is_draining(),
-                       .jobs = pool_.jobs,
-                       .mount = pool_.mount};
-    settings.features = record.features;
-    settings.takeover_key = takeover_key_;
-    return settings;
+    return registration_of(pool_, offer_, is_key_refused_ ? std::string{} : takeover_key_);
   }
 
   /// After a restart, the registration fails until the previous session of this name has expired.
   void on_session() override {
     if (pool_.load_function && !load_reader_) return start_reading_load();
+    table_.update_record(offer_);
     sent_load_ = pool_.load;
-    send_registration(registration());
+    is_key_refused_ = false;
+    send_registration();
   }
 
   /// Waits briefly for the first value, so that a busy pool does not register as idle.
@@ -178,14 +133,11 @@ private:
     });
   }
 
-  void send_registration(const register_& request) {
-    call(request, [this, request](const call_result<register_result>& registered) {
-      if (!registered && !request.takeover_key.empty() &&
-          attempts::refuses_takeover_key(registered.error().message)) {
-        auto without_key = request;
-        without_key.takeover_key.clear();
-        return send_registration(without_key);
-      }
+  void send_registration() {
+    call(registration(), [this](const call_result<register_result>& registered) {
+      if (!registered && attempts::refuses_takeover_key(registered.error().message) &&
+          !std::exchange(is_key_refused_, true))
+        return send_registration();
       if (!registered) return retry(registered.error(), [this] { on_session(); });
       is_registered_ = true;
       table_.registered();
@@ -231,10 +183,23 @@ private:
       start_attempt(id);
     for (const auto id : next.stop)
       abort_job(id);
+    for (const auto id : next.probe)
+      probe(id);
+    for (const auto id : next.hung)
+      log_hung(pool_.worker, table_.assignment(id));
+    for (const auto id : next.overlapping)
+      log_overlap(pool_.worker, table_.assignment(id));
     send_next(now);
     set_alarm(now);
-    if (is_stopping() && table_.running() == 0 && (!is_registered_ || table_.unreported() == 0))
-      finish();
+    const bool can_never_report = table_.running() == 0 && has_deployment_ended();
+    if (is_stopping() && (table_.is_drained(!is_registered_) || can_never_report)) finish();
+  }
+
+  void probe(attempts::attempt_id id) {
+    when_interruptible(id, [this, id] {
+      table_.interruptible(id);
+      after(milliseconds{0}, [this] { advance(); });  // `advance` may be the caller.
+    });
   }
 
   /// Timers cannot be cancelled, so a new one is set only for an earlier deadline.
@@ -292,10 +257,8 @@ private:
   void read_labels(attempts::attempt_id id, const ::scheduler::task_name& name,
                    const attempts::task_inputs& inputs) {
     const auto on_job = [=, this](const describe_job_result& described) {
-      const auto all = described.definition.value_or(tasks::job{}).tasks;
-      const auto own =
-          std::ranges::find(all, name.task.substr(0, name.task.find('~')), &tasks::task::name);
-      prepare_command(id, name, inputs, own != all.end() && !own->labels.empty());
+      const auto* const own = find_task(described, name);
+      prepare_command(id, name, inputs, own != nullptr && !own->labels.empty());
     };
     read_input(id, describe_run{name.job, name.run, pool_.mount},
                [=, this](const describe_run_result& described) {
@@ -320,6 +283,21 @@ private:
     table_.decline(id, returned_command);
   }
 
+  /// Returns the report for an actor's answer, and a remark for the attempt's log.
+  [[nodiscard]] std::pair<report_text, std::string>
+  outcome_of(attempts::attempt_id id, const result<work_result>& answer,
+             const ::scheduler::variables& values) const {
+    auto outcome = report_of(without_secrets(answer, values));
+    std::string remark;
+    if (answer)
+      remark = attempts::account_for_masking(
+          outcome, attempts::masked(answer->output, values).extent,
+          table_.inputs(id).result_masking, outcome.items != answer->items);
+    if (!table_.inputs(id).command.empty())
+      outcome.note.append(outcome.note.empty() ? "" : "; ").append(unused_command);
+    return {std::move(outcome), std::move(remark)};
+  }
+
   void start_attempt(attempts::attempt_id id) {
     const auto& entry = table_.assignment(id);
     const auto secrets = attempts::read_secrets(pool_.secrets_dir, entry.secrets);
@@ -337,39 +315,70 @@ private:
       logs->locked([&](auto& outbox) { outbox.printed(id, masker->add(text), now_ms()); });
     };
     const auto ended = [this, id, masker, values = *secrets](const result<work_result>& answer) {
-      auto outcome = report_of(without_secrets(answer, values));
+      report_text outcome;
       std::string remark;
-      if (answer)
-        remark = attempts::account_for_masking(
-            outcome, attempts::masked(answer->output, values).extent,
-            table_.inputs(id).result_masking, outcome.items != answer->items);
-      if (!table_.inputs(id).command.empty())
-        outcome.note.append(outcome.note.empty() ? "" : "; ").append(unused_command);
+      std::tie(outcome, remark) = outcome_of(id, answer, values);
+      if (answer && answer->error_class.empty() && outcome.error_class == "result-too-large" &&
+          !table_.was_stopped(id)) {
+        const work_result only_items{.items = answer->items};
+        oversized_[id] = {table_.assignment(id).task, outcome_of(id, only_items, values).first};
+      }
       logs_->locked([&](auto& outbox) {
         if (const auto rest = masker->finish() + remark; !rest.empty())
           outbox.printed(id, rest, now_ms());
         outbox.ended(id);
       });
+      if (table_.is_hung(id)) log_return(pool_.worker, table_.assignment(id));
       table_.ended(id, std::move(outcome));
       advance();
+    };
+    // The handler has done its work, and another attempt would only repeat it.
+    const auto on_wrong_type = [ended](std::string reason) {
+      ended(work_result{.output = std::move(reason), .error_class = "actor", .retry = false});
     };
     start_job<work_result>(id,
                            work{entry.task.job, entry.task.run, entry.task.task, entry.attempt,
                                 entry.fence, entry.payload, entry.item,
                                 table_.inputs(id).parameters, log, entry.env, *secrets,
                                 entry.fire_time, entry.date},
-                           ended);
+                           ended, on_wrong_type);
+  }
+
+  /// Returns true if it has sent the registration, which must precede further reports.
+  bool send_offer() {
+    if (table_.update_record(offer_)) is_offer_due_ = true;
+    // A drained pool only closes its session, which does not wait for a quorum.
+    if (!is_offer_due_ || table_.is_drained(false)) return false;
+    send_in_turn(registration(), [this](const register_result&) { is_offer_due_ = false; });
+    return true;
+  }
+
+  /// A result of any size is no error if its task has `result: none`, which only the job's
+  /// definition says. Returns true if it has begun to read one, which must precede the report.
+  bool check_oversized() {
+    if (oversized_.empty()) return false;
+    const auto id = oversized_.begin()->first;
+    const auto name = oversized_.begin()->second.task;
+    const auto on_job = [=, this](const call_result<describe_job_result>& described) {
+      const auto* const own = described ? find_task(*described, name) : nullptr;
+      if (own != nullptr && own->result == result_mode::none)
+        table_.amend(id, std::move(oversized_.at(id).without_result));
+      oversized_.erase(id);
+      is_sending_ = false;
+      advance();
+    };
+    is_sending_ = true;
+    call(describe_run{name.job, name.run, pool_.mount},
+         [=, this](const call_result<describe_run_result>& described) {
+           if (!described) return on_job(call_result<describe_job_result>{described.error()});
+           const auto revision = described->summary.value_or(run_facts{}).revision;
+           call(describe_job{name.job, revision, pool_.mount}, on_job);
+         });
+    return true;
   }
 
   void send_next(::scheduler::instant now) {
-    if (!is_registered_ || is_sending_) return;
-    // The registration goes first: otherwise the scheduler would assign a returned task here again.
-    // An idle pool only closes its session, which does not wait for a quorum.
-    const bool is_idle = table_.running() + table_.unreported() == 0;
-    if (table_.is_draining() && !is_drain_announced_ && !is_idle) {
-      return send_in_turn(registration(),
-                          [this](const register_result&) { is_drain_announced_ = true; });
-    }
+    if (!is_registered_ || is_sending_ || send_offer() || check_oversized()) return;
     if (is_load_due_ && !table_.is_draining()) return send_load();
     auto output = logs_->locked([&](auto& outbox) { return outbox.take(now); });
     if (output.empty()) return send_reports(now);
@@ -392,7 +401,7 @@ private:
            if (!appended) warn(appended.error());
            logs_->locked([&](auto& outbox) { outbox.sent(batch); });
            is_sending_ = false;
-           send_reports(now_ms());
+           if (!send_offer() && !check_oversized()) send_reports(now_ms());
            advance();
          });
   }
@@ -435,6 +444,11 @@ private:
     });
   }
 
+  struct oversized_answer {
+    ::scheduler::task_name task;
+    report_text without_result;
+  };
+
   pool_options pool_;  ///< `load` is the last one that was read.
   caf::actor load_reader_;
   std::optional<std::int64_t> sent_load_;  ///< Empty after a failed update.
@@ -442,12 +456,15 @@ private:
   bool awaits_load_ = false;  ///< The first session has not registered yet.
   const std::string takeover_key_ = attempts::random_takeover_key();
   attempts::attempt_table table_;
+  std::map<attempts::attempt_id, oversized_answer> oversized_;  ///< For `check_oversized`.
   std::vector<next_task> returned_;  ///< By a report, for the `advance` that follows it.
   const std::shared_ptr<shared_outbox> logs_ = std::make_shared<shared_outbox>();
   std::optional<::scheduler::instant> alarm_;  ///< The deadline of the earliest pending timer.
   bool is_registered_ = false;                 ///< In the current session.
   bool is_sending_ = false;  ///< A call other than a poll or a read, or its retry, is pending.
-  bool is_drain_announced_ = false;
+  ::scheduler::worker_record offer_;  ///< The table's part of the newest registration.
+  bool is_offer_due_ = false;         ///< The scheduler has not acknowledged `offer_`.
+  bool is_key_refused_ = false;       ///< The leader does not know takeover keys.
   std::string last_notice_;  ///< The job and the reason of the last warning about a command.
 };
 
@@ -458,7 +475,9 @@ caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options 
   if (options.size == 0)
     throw std::invalid_argument{"troupe: the pool of worker \"" + options.worker +
                                 "\" needs a positive size"};
-  return system.spawn<task_pool>(std::move(servers), std::move(options), std::move(spawn_worker));
+  // Handlers that block may take all threads of CAF's scheduler, so the pool has its own.
+  return system.spawn<task_pool, caf::detached>(std::move(servers), std::move(options),
+                                                std::move(spawn_worker));
 }
 
 }  // namespace troupe::tasks

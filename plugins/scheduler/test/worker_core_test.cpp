@@ -34,6 +34,12 @@ attempt_table::actions answer_all(attempt_table& table, instant now,
 
 report_text success() { return command_output{}.report(0, {}); }
 
+worker_record record_of(const attempt_table& table) {
+  worker_record record;
+  table.update_record(record);
+  return record;
+}
+
 }  // namespace
 
 TEST_CASE("worker: a command starts only when its start is accepted", "[worker]") {
@@ -148,11 +154,152 @@ TEST_CASE("worker: without a session a command runs for the grace period", "[wor
     table.registered();
     CHECK(table.take_reports(7000).empty());
   }
+  SECTION("a stopped command that still runs does not reclaim its task") {
+    CHECK(table.step(6000).stop == ids{1});
+    table.registered();
+    CHECK(table.take_reports(7000).empty());
+  }
   SECTION("a new registration reclaims it") {
     table.registered();
     CHECK(table.take_reports(6000).size() == 1);
     CHECK(table.step(6000).stop.empty());
   }
+}
+
+TEST_CASE("worker: a handler that cannot notice the end of the grace period keeps its outcome",
+          "[worker]") {
+  attempt_table table{1, {.needs_probe = true}};
+  table.assigned({assignment_for("a")});
+  answer_all(table, 0);
+  table.session_lost(0);
+  CHECK(table.step(5000).probe == ids{1});
+  const auto later = table.step(6000);
+  CHECK((later.probe.empty() && later.stop.empty()));
+  SECTION("it answers first, and no slot is offered until the scheduler has the outcome") {
+    table.ended(1, success());
+    table.interruptible(1);
+    CHECK(record_of(table).slots == 0);
+    table.registered();
+    CHECK(record_of(table).slots == 0);
+    CHECK(table.take_reports(900'000).at(0).report.state == report_state::succeeded);
+    answer_all(table, 900'000, GENERATE(report_response::accepted, report_response::stale));
+    CHECK(record_of(table).slots == 1);
+  }
+  SECTION("it can be interrupted first, so the attempt stays lost") {
+    table.interruptible(1);
+    CHECK(table.step(7000).stop == ids{1});
+    table.ended(1, success());
+    table.registered();
+    CHECK(table.take_reports(8000).empty());
+  }
+  SECTION("the scheduler has reassigned the task, and the retry waits for the late report") {
+    table.registered();
+    table.assigned({assignment_for("a", 2)});
+    CHECK(table.step(7000).stop.empty());
+    table.ended(1, success());
+    CHECK(table.step(8000).prepare.empty());
+    const auto late = table.take_reports(8000).at(0);
+    CHECK(late.report.state == report_state::succeeded);
+    table.responded(late, report_response::stale, 8000);
+    CHECK(table.step(8000).prepare == ids{2});
+  }
+  SECTION("the scheduler has withdrawn the task, and the handler can be interrupted") {
+    table.registered();
+    table.assigned({});
+    table.interruptible(1);
+    CHECK(table.step(7000).stop == ids{1});
+    table.ended(1, success());
+    CHECK(table.take_reports(7000).at(0).report.state == report_state::cancelled);
+  }
+  SECTION("the worker returns first, and the next outage needs a new probe") {
+    table.registered();
+    table.interruptible(1);
+    CHECK(table.step(7000).stop.empty());
+    table.session_lost(8000);
+    CHECK(table.step(13'000).probe == ids{1});
+  }
+}
+
+TEST_CASE("worker: a hung command takes its slot from the offer", "[worker]") {
+  attempt_table table{2};
+  table.assigned({assignment_for("a"), assignment_for("b")});
+  answer_all(table, 0);
+  auto cancelled = assignment_for("a");
+  cancelled.cancelled = true;
+  table.assigned({cancelled, assignment_for("b")});
+  REQUIRE(table.step(0).stop == ids{1});
+  CHECK(table.step(30'000).hung.empty());  // The scheduler still counts its slot.
+  auto record = record_of(table);
+  CHECK(record.slots == 2);
+
+  table.assigned({assignment_for("b"), assignment_for("c")});
+  CHECK(table.step(30'000).hung == ids{1});
+  CHECK(table.step(30'001).hung.empty());
+  CHECK(table.update_record(record));
+  CHECK((record.slots == 1 && record.hung_slots == 1));
+  CHECK(record.hung == std::vector<std::string>{"job.k-1.a"});
+  const auto reports = table.take_reports(30'001);
+  REQUIRE(reports.size() == 1);
+  CHECK(reports[0].name == "job.k-1.c");
+  CHECK(reports[0].report.state == report_state::cancelled);
+  CHECK_THAT(reports[0].report.note, Catch::Contains("hung"));
+
+  table.ended(1, success());
+  CHECK(table.update_record(record));
+  CHECK((record.slots == 2 && record.hung_slots == 0 && record.hung.empty()));
+}
+
+TEST_CASE("worker: a command that stops promptly changes no offer and returns no task",
+          "[worker]") {
+  attempt_table table{1};
+  table.assigned({assignment_for("a")});
+  answer_all(table, 0);
+  auto record = record_of(table);
+  table.assigned({assignment_for("b")});
+  REQUIRE(table.step(0).stop == ids{1});
+  CHECK(table.next_deadline(0) == 3000);
+  CHECK(table.step(2999).hung.empty());
+  CHECK_FALSE(table.update_record(record));
+  table.ended(1, success());
+  CHECK(answer_all(table, 2999).start == ids{2});
+  CHECK_FALSE(table.update_record(record));
+}
+
+TEST_CASE("worker: a retry waits for a hung attempt until that has survived its kill", "[worker]") {
+  const duration kill_after = GENERATE(10'000, 600'000);
+  const std::size_t slots = GENERATE(1U, 2U);
+  attempt_table table{slots, {.kill_after = kill_after}};
+  table.assigned({assignment_for("a")});
+  answer_all(table, 0);
+  table.assigned({assignment_for("a", 2)});
+  REQUIRE(table.step(0).stop == ids{1});
+  REQUIRE(table.step(3000).hung == ids{1});
+  const bool is_returned = !table.take_reports(3000).empty();
+  CHECK(is_returned == (slots == 1));
+  if (is_returned) return;
+  const instant end = kill_after == 10'000 ? 30'000 : 603'000;
+  CHECK(table.next_deadline(3000) == end);
+  CHECK(table.step(end - 1).prepare.empty());
+  const auto next = table.step(end);
+  CHECK((next.prepare == ids{2} && next.overlapping == ids{2}));
+}
+
+TEST_CASE("worker: hung children take a slot again, and the record names the oldest", "[worker]") {
+  attempt_table table{1};
+  std::vector<assignment_text> inbox;
+  for (attempt_id id = 1; id <= 10; ++id) {
+    inbox.push_back(assignment_for("t" + std::to_string(id)));
+    table.assigned(inbox);
+    REQUIRE(answer_all(table, 0).start == ids{id});
+    table.went_to_background(id);
+  }
+  CHECK(record_of(table).slots == 11);
+  table.assigned({});
+  REQUIRE(table.step(0).stop.size() == 10);
+  REQUIRE(table.step(3000).hung.size() == 10);
+  const auto record = record_of(table);
+  CHECK((record.slots == 0 && record.hung_slots == 1 && record.hung.size() == 8));
+  CHECK(record.hung.front() == "job.k-1.t1");
 }
 
 TEST_CASE("worker: an attempt that another process started does not run again", "[worker]") {

@@ -31,6 +31,7 @@ public:
     output.add_stdout(inputs.command);
     for (const auto& [name, result] : inputs.upstream)
       output.add_stdout(result);
+    if (ignores_stops) stop = kj::NEVER_DONE;
     return timer_.afterDelay(task_time)
         .exclusiveJoin(kj::mv(stop))
         .then([this, output, on_output, name = task.task.task] {
@@ -48,6 +49,7 @@ public:
   void ended(const assignment_text&, const report_text*) override {}
 
   kj::Duration task_time = 1 * kj::SECONDS;
+  bool ignores_stops = false;
   int registrations = 0, starts = 0;
 
 private:
@@ -178,13 +180,15 @@ TEST_CASE("worker: a long task runs once across an outage that outlasts the sess
           .eagerlyEvaluate(nullptr);
 
   simulated_machine machine{world.kj_timer()};
-  machine.task_time = 30 * kj::SECONDS;
+  // The shorter task ends during an outage that also outlasts the grace period.
+  const bool ends_in_outage = GENERATE(false, true);
+  machine.task_time = (ends_in_outage ? 15 : 30) * kj::SECONDS;
   worker driver{{connection, "/tasks", "w1", {}, {}, "key"}, around, machine, machine};
   const auto working = driver.run().ignoreResult().eagerlyEvaluate(nullptr);
   REQUIRE(ensemble.run_until([&] { return machine.starts == 1; }));
   for (std::uint32_t member = 1; member <= ensemble.size(); ++member)
     ensemble.crash(member);
-  ensemble.run_for(12s);
+  ensemble.run_for(ends_in_outage ? 120s : 12s);
   REQUIRE(ensemble.heal());
 
   task_record task;
@@ -195,6 +199,48 @@ TEST_CASE("worker: a long task runs once across an outage that outlasts the sess
   CHECK(task.state == task_state::succeeded);
   CHECK(machine.registrations >= 2);
   CHECK(machine.starts == 1);
+}
+
+TEST_CASE("worker: a command that cannot be killed traps no other task", "[simulation]") {
+  troupe::sdk::log::set_level(troupe::sdk::log::level::none);
+  auto ensemble = ensemble_with_scheduler(1);
+  REQUIRE(ensemble.start());
+  auto& world = ensemble.world();
+  const troupe::client::environment around{world.network().host("worker"), world.kj_timer(), 1};
+  const troupe::client::settings connection{{"member1:2190", "member2:2190", "member3:2190"}, 10s};
+  troupe::client::session user{around, connection};
+  auto job = chain_of("a");
+  job.cancel_grace = 1'000;
+  job.tasks[0].limits.start_to_close = 1'000;
+  const auto starting =
+      define_and_start(troupe::client::recipe<wire::Scheduler>(user, "/tasks"), job)
+          .eagerlyEvaluate(nullptr);
+  const auto offer = [&] {
+    return *read_worker(ensemble.client(1).get("/tasks/workers/w1").value_or(""));
+  };
+  const auto task = [&] {
+    task_record record;
+    REQUIRE(decode(ensemble.client(1).get("/tasks/runs/chain/k-1/a").value_or(""), record));
+    return record;
+  };
+
+  simulated_machine machine{world.kj_timer()};
+  machine.task_time = 120 * kj::SECONDS;
+  machine.ignores_stops = true;
+  worker driver{{connection, "/tasks", "w1", {}, {}, "key"}, around, machine, machine};
+  const auto working = driver.run().ignoreResult().eagerlyEvaluate(nullptr);
+  REQUIRE(ensemble.run_until([&] { return machine.starts == 1; }));
+  ensemble.run_for(30s);
+  CHECK(offer().slots == 0);
+  CHECK(offer().hung == std::vector<std::string>{"chain.k-1.a"});
+  CHECK(task().state == task_state::ready);
+
+  machine.task_time = 100 * kj::MILLISECONDS;
+  ensemble.run_for(100s);
+  CHECK(offer().slots == 1);
+  CHECK(offer().hung.empty());
+  CHECK(task().state == task_state::succeeded);
+  CHECK(machine.starts == 2);
 }
 
 }  // namespace scheduler::worker

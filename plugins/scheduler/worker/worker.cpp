@@ -48,7 +48,7 @@ std::string withdrawal_reason(bool is_offline, bool is_draining) {
 worker::worker(worker_settings settings, client::environment around, launcher& commands,
                worker_log& log)
     : settings_(std::move(settings)), around_(around), commands_(commands), log_(log),
-      table_(settings_.record.slots) {
+      table_(settings_.record.slots, {.kill_after = settings_.kill_after}) {
   settings_.record.features.emplace_back(next_task_feature);
 }
 
@@ -104,21 +104,12 @@ kj::Promise<void> worker::stay_registered() {
     session_ = std::make_shared<client::session>(around_, settings_.connection);
     calls_.emplace(*session_, settings_.mount, settings_.name);
   }
-  update_record();
+  table_.update_record(settings_.record);
   return connect()
       .then([this] { return register_worker(); })
       .then([this] { return serve(); })
       .catch_([this](kj::Exception&& error) { return recover(kj::mv(error)); })
       .then([this] { return stay_registered(); });
-}
-
-bool worker::update_record() {
-  auto& record = settings_.record;
-  const std::pair before{record.draining, record.slots};
-  record.draining = table_.is_draining();
-  // The scheduler counts every running attempt, so each one in the background adds a slot.
-  record.slots = static_cast<std::uint32_t>(slots_ + table_.in_background());
-  return before != std::pair{record.draining, record.slots};
 }
 
 kj::Promise<void> worker::register_worker() {
@@ -200,13 +191,15 @@ kj::Promise<void> worker::poll(const std::vector<std::string>& known) {
 
 kj::Promise<void> worker::send() {
   const auto again = [this] { return send(); };
-  // The record goes first: otherwise the scheduler would assign a returned task here again.
-  if (update_record()) return register_worker().then(kj::cp(again));
+  if (table_.update_record(settings_.record)) return register_worker().then(kj::cp(again));
   // Output and reports take turns, so that a flood of output cannot hold back heartbeats.
   auto output = outbox_.take(now());
   if (!output.empty())
     return send_output(std::move(output))
-        .then([this] { return send_reports(table_.take_reports(now())); })
+        .then([this]() -> kj::Promise<void> {
+          if (table_.update_record(settings_.record)) return register_worker();
+          return send_reports(table_.take_reports(now()));
+        })
         .then(kj::cp(again));
   if (auto reports = table_.take_reports(now()); !reports.empty())
     return send_reports(std::move(reports)).then(kj::cp(again));
@@ -253,6 +246,13 @@ void worker::advance() {
     start(id);
   for (const auto id : next.stop)
     stop(id);
+  for (const auto id : next.hung)
+    report("warning: task " + describe(id) +
+           " is hung: its processes still run after their stop, and take a slot; if they outlast "
+           "--kill-after, look for a blocked disk or a process of another "
+           "user");
+  for (const auto id : next.overlapping)
+    report("warning: task " + describe(id) + " starts beside its earlier attempt, which is hung");
   if (wake_sender_.get() != nullptr) wake_sender_->fulfill();
 
   alarm_.cancel("replaced");
@@ -298,6 +298,9 @@ void worker::start(attempt_id id) {
                      [this, id](std::string_view bytes) { add_output(id, bytes); }, free_slot)
                  .then([this, id](report_text&& outcome) {
                    log_.ended(table_.assignment(id), table_.was_stopped(id) ? nullptr : &outcome);
+                   if (table_.is_hung(id))
+                     report("task " + describe(id) +
+                            " is no longer hung, so its slot is free again");
                    stops_.erase(id);
                    outbox_.ended(id);
                    table_.ended(id, std::move(outcome));
@@ -315,9 +318,13 @@ void worker::stop(attempt_id id) {
     reason = "the server has rejected the worker's credentials";
   else if (expiry_)
     reason = "the outage has exceeded --max-outage";
-  report("stopping " + entry_of(task.task) + " attempt " + std::to_string(task.attempt) + ": " +
-         reason);
+  report("stopping " + describe(id) + ": " + reason);
   stops_.at(id)->fulfill();
+}
+
+std::string worker::describe(attempt_id id) const {
+  const auto& task = table_.assignment(id);
+  return entry_of(task.task) + " attempt " + std::to_string(task.attempt);
 }
 
 void worker::add_output(attempt_id id, std::string_view bytes) {

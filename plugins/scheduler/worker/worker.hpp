@@ -31,13 +31,14 @@ struct worker_settings {
   std::string takeover_key = {};  ///< Without it, a new session waits for the lost one to expire.
   /// So many attempts may wait for their children without a slot. Further ones keep theirs.
   std::size_t max_background = 0;
+  duration kill_after = 0;  ///< The time from the stop of a command to its kill.
 };
 
 /// Receives the events that an operator wants to see.
 class worker_log {
 public:
   virtual void registered() = 0;
-  /// `message` comes from the worker's `outage_tracker`, and is not empty.
+  /// `message` is about an outage, or a command that must stop. It is not empty.
   virtual void connection_changed(const std::string& message) = 0;
   /// `paths` is what `find_open_znodes` returned after the first registration; never empty.
   virtual void mount_is_open(const std::vector<std::string>& paths) = 0;
@@ -73,8 +74,6 @@ public:
 private:
   /// Registers and serves, again after every failure.
   kj::Promise<void> stay_registered();
-  /// Brings the record up to date with the table. Returns whether that has changed it.
-  bool update_record();
   kj::Promise<void> register_worker();
   kj::Promise<void> serve();
   /// Waits for the session. If the outage's deadline comes first, it aborts and never resolves.
@@ -93,6 +92,8 @@ private:
   void prepare(attempt_id id);
   void start(attempt_id id);
   void stop(attempt_id id);
+  /// Names an attempt in a message.
+  [[nodiscard]] std::string describe(attempt_id id) const;
   void add_output(attempt_id id, std::string_view bytes);
 
   void taskFailed(kj::Exception&& error) override;
@@ -103,7 +104,6 @@ private:
   troupe::client::environment around_;
   launcher& commands_;
   worker_log& log_;
-  const std::size_t slots_ = settings_.record.slots;
   attempt_table table_;
   log_outbox outbox_;
   std::string last_output_failure_;  ///< Empty after the scheduler has accepted output.

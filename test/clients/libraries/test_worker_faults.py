@@ -19,7 +19,7 @@ from support.case import main, together
 from support.ports import free_port
 from support.python_package import CuttingProxy
 
-EXTRA_LANGUAGES: tuple[str, ...] = ()  # Their drivers have only the commands that this file uses.
+EXTRA_LANGUAGES = ("cpp",)  # Their drivers have only the commands that this file uses.
 SHORT_SESSION_S = 4
 MAX_RESULT_BYTES = 64 << 10
 NO_SLOT_NOTE = "hung handlers occupy its slots"
@@ -217,6 +217,21 @@ class HungHandlers(SingleServerCase):
         self.play(scenario)
 
 
+class PoolRetries(SingleServerCase):
+    """test_workers.py has this case for the other libraries."""
+
+    def test_a_hung_actor_only_delays_its_retry(self) -> None:
+        client = self.client("cpp")
+        client.job.define({"name": "stubborn", "timeout_ms": 2000, "backoff_ms": 1,
+                           "max_attempts": 2}, cancel_grace_ms=1)
+        client.open().result()
+        worker = client.work(slots=2)
+        client.job.start("once")
+        worker.next("ignoring")
+        self.assertEqual(worker.next("task")["attempt"], 2)
+        client.await_log("beside its earlier attempt")
+
+
 class LargeResults(SingleServerCase):
 
     def test_a_large_result_fails_its_task_once(self) -> None:
@@ -248,7 +263,7 @@ class Outages(SingleServerCase):
             job = client.job
             # asyncio always delivers a cancellation, and Java cannot retract one.
             finishing = [] if client.language == "aio" else ["deaf-succeeds", "deaf-fails"]
-            lasting = ["deaf-lasts"] if client.language in ("python", "go") else []
+            lasting = ["deaf-lasts"] if client.language in ("python", "go", "cpp") else []
             job.define(worker_grace_ms=6000)
             client.open(SHORT_SESSION_S, timeout_s=SHORT_SESSION_S).result()
             worker = client.work(slots=5)
@@ -259,7 +274,8 @@ class Outages(SingleServerCase):
             worker.next("cancelled")
             starter = self.client(client.language, job)
             connection = starter.open(timeout_s=1, wait_for_server=True)
-            starter.await_log("reconnecting")
+            if client.language != "cpp":  # Its pool waits, and not its client.
+                starter.await_log("reconnecting")
             for key in finishing:
                 worker.finish("outcome", fail=key == "deaf-fails", message=key)
             yield
@@ -313,7 +329,26 @@ class Outages(SingleServerCase):
             self.assertRegex(client.log_tail(), "(?i)raise session_?timeout")
             self.assertNotRegex(client.log_tail(), "reached no member|no member confirmed")
 
-        self.play(scenario)
+        self.play(scenario, skip=["cpp"])  # No handler can block its session's thread.
+
+    def test_a_pool_starts_and_stops_during_outages(self) -> None:
+        client = self.client("cpp")
+        client.job.define()
+        self.server.kill9()
+        client.open(SHORT_SESSION_S).result()
+        worker = client.work()
+        first_timeout = time.monotonic() + SHORT_SESSION_S + 1
+        wait_until(lambda: time.monotonic() >= first_timeout, "the end of a session timeout")
+        self.restart()
+        client.begin(worker, "paid")
+
+        self.server.kill9()
+        worker.send("stop").result()
+        worker.finish("outcome")
+        client.await_log("session_lost")
+        self.restart()
+        worker.result()
+        self.assertEqual(client.job.task("paid")["result"], "outcome")
 
     def test_only_a_missing_server_is_awaited(self) -> None:
         def scenario(client: Client) -> None:

@@ -1,5 +1,6 @@
 #include <atomic>
 #include <fstream>
+#include <future>
 #include <stdexcept>
 
 #include <caf/actor_ostream.hpp>
@@ -209,6 +210,60 @@ TEST_CASE("task pool: an oversized result fails its task and no other", "[embed]
   caf::anon_send(world.started->pop().worker, tasks::work_result{std::string(8 << 20, 'x')});
   CHECK_THAT(world.await_state("large", "dead").error, Catch::Contains("too large"));
   CHECK(world.started->pop().job.task == "small");
+}
+
+TEST_CASE("task pool: a discarded result may have any size", "[embed]") {
+  tasks::task large{.name = "large"};
+  large.result = tasks::result_mode::none;
+  task_pool_world world{std::vector{large}};
+  caf::anon_send(world.started->pop().worker, tasks::work_result{std::string(8 << 20, 'x')});
+  CHECK(world.await_state("large", "succeeded").attempt == 1);
+}
+
+TEST_CASE("task pool: an answer of another type fails its task once", "[embed]") {
+  tasks::task charge{.name = "charge", .max_attempts = 3, .backoff = milliseconds{1}};
+  charge.labels = {"wrong"};
+  task_pool_world world{std::vector{charge}};
+  const auto worker = []() -> caf::behavior {
+    return {[](const tasks::work&) { return std::string{"charged"}; }};
+  };
+  world.keep(
+      tasks::spawn_pool(world.app.system, world.servers, {.worker = "bob", .labels = charge.labels},
+                        [&system = world.app.system, worker] { return system.spawn(worker); }));
+  const auto details = world.await_state("charge", "dead");
+  CHECK(details.attempt == 1);
+  CHECK_THAT(details.error, Catch::EndsWith("it has returned std::string"));
+}
+
+TEST_CASE("task pool: it withdraws its slots although handlers block all of CAF's threads",
+          "[embed]") {
+  constexpr std::uint32_t size = 4;  // The threads of `application`.
+  std::vector<tasks::task> all(size);
+  for (std::uint32_t i = 0; i < size; ++i) {
+    all[i].name = "t" + std::to_string(i);
+    all[i].labels = {"blocking"};
+  }
+  task_pool_world world{all};
+  std::promise<void> gate;  // Its destruction releases the handlers of a failed test too.
+  const auto worker = [opened = gate.get_future().share()]() -> caf::behavior {
+    return {[opened](const tasks::work&) {
+      opened.wait();
+      return tasks::work_result{};
+    }};
+  };
+  world.keep(tasks::spawn_pool(
+      world.app.system, world.servers, {.worker = "bob", .size = size, .labels = {"blocking"}},
+      [&system = world.app.system, worker] { return system.spawn(worker); }));
+  const auto await_slots = [&](std::uint32_t slots) {
+    world.call_until(tasks::list_workers{},
+                     [&](const auto& page) { return page.workers.back().slots == slots; });
+  };
+  for (const auto& task : all)
+    world.await_state(task.name, "running");
+  world.call(tasks::control{tasks::action::delete_job, "report"});
+  await_slots(0);
+  gate.set_value();
+  await_slots(size);
 }
 
 TEST_CASE("task pool: a cancellation stops the actor", "[embed]") {

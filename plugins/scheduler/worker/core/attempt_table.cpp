@@ -12,6 +12,10 @@ namespace {
 
 /// The pause before a report is repeated that the scheduler could not process.
 constexpr duration repeat_after = 1'000;
+/// A command that stops within this time costs no registration and no warning.
+constexpr duration hung_after = 3'000;
+/// How long a retry waits for a hung attempt of its task, unless that has yet to be killed.
+constexpr duration max_retry_wait = 30'000;
 /// The limits of one batch of reports. A larger report travels alone.
 constexpr std::size_t max_batch_reports = 64, max_batch_bytes = 256 << 10;
 
@@ -28,17 +32,19 @@ report_text report_in_state(report_text::what state) {
 std::size_t bytes_in(const report_text& report) {
   auto bytes = report.body.size();
   for (const auto& item : report.items)
-    bytes += item.size();
+    bytes += item.size() + sizeof(std::uint64_t);
   return bytes;
 }
 
 }  // namespace
 
 void attempt_table::registered() {
-  lost_at_.reset();
-  // A report reclaims a task that the scheduler considers lost.
-  for (auto& [id, one] : attempts_)
-    if (one.state == phase::running) one.report_at = 0;
+  const bool was_lost = std::exchange(lost_at_, std::nullopt).has_value();
+  for (auto& [id, one] : attempts_) {
+    // A report reclaims a task that the scheduler considers lost, unless the outage has stopped it.
+    if (one.state == phase::running && one.stop != stop_reason::grace_over) one.report_at = 0;
+    if (was_lost) one.is_late = holds_outcome(one);
+  }
 }
 
 void attempt_table::session_lost(instant now) {
@@ -136,7 +142,7 @@ void attempt_table::decline(attempt_id id, std::string note) {
 
 void attempt_table::finish(attempt& one, report_text outcome) {
   one.state = phase::reporting;
-  one.is_in_background = false;
+  one.is_in_background = one.is_hung = false;
   one.inputs = {};
   one.outcome = std::move(outcome);
   one.report_at = 0;
@@ -157,7 +163,12 @@ void attempt_table::withdraw(attempt& one) {
 void attempt_table::went_to_background(attempt_id id) {
   auto& one = attempts_.at(id);
   TROUPE_CHECK(one.state == phase::running, "a command exited that was not running");
-  one.is_in_background = true;
+  one.is_in_background = !one.is_hung;
+}
+
+void attempt_table::interruptible(attempt_id id) {
+  if (const auto found = attempts_.find(id); found != attempts_.end())
+    found->second.probe = probe_state::answered;
 }
 
 void attempt_table::ended(attempt_id id, report_text outcome) {
@@ -182,12 +193,19 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
   }
 }
 
+void attempt_table::amend(attempt_id id, report_text outcome) {
+  const auto found = attempts_.find(id);
+  if (found != attempts_.end() && holds_outcome(found->second))
+    found->second.outcome = std::move(outcome);
+}
+
 void attempt_table::responded(const outgoing_report& sent, report_response response, instant now) {
   const auto found = attempts_.find(sent.id);
   if (found == attempts_.end()) return;
   auto& one = found->second;
   const bool was_final = sent.report.state != report_text::what::running;
   if (!was_final && one.state > phase::running) return;
+  one.is_late = false;
   if (response == report_response::not_understood && one.in_inbox != listing::gone) {
     one.report_at = now + repeat_after;
     return;
@@ -213,22 +231,87 @@ void attempt_table::abort() {
     cancel(one);
 }
 
-bool attempt_table::can_start(const attempt& one) const {
-  std::size_t used = 0;
-  for (const auto& [id, other] : attempts_) {
-    if (other.state == phase::waiting || other.state > phase::running) continue;
-    if (other.assignment.task == one.assignment.task) return false;
-    if (!other.is_in_background && ++used == slots_) return false;
-  }
-  return true;
+bool attempt_table::is_active(const attempt& one) {
+  return one.state > phase::waiting && one.state <= phase::running;
 }
 
-void attempt_table::check_deadlines(attempt& one, instant now) const {
-  if (one.stop != stop_reason::none) return;
-  if (one.timeout_at && now >= *one.timeout_at)
+bool attempt_table::holds_outcome(const attempt& one) {
+  return one.state == phase::reporting && one.outcome.state != report_text::what::cancelled;
+}
+
+std::size_t attempt_table::free_slots() const {
+  const auto used = std::ranges::count_if(attempts_, [](const auto& entry) {
+    return is_active(entry.second) && !entry.second.is_in_background;
+  });
+  return slots_ - std::min(slots_, static_cast<std::size_t>(used));
+}
+
+void attempt_table::start_if_possible(attempt_id id, instant now, actions& next) {
+  auto& one = attempts_.at(id);
+  bool overlaps = false;
+  for (const auto& [other_id, other] : attempts_) {
+    if (other.assignment.task != one.assignment.task) continue;
+    if (holds_outcome(other)) return;  // The scheduler may still accept it instead of the retry.
+    if (!is_active(other)) continue;
+    if (!one.overlap_at) {
+      const auto killed_at = other.stopped_at.value_or(now) + rules_.kill_after;
+      one.overlap_at = std::max(now + max_retry_wait, killed_at + hung_after);
+    }
+    if (!other.is_hung || now < *one.overlap_at) return;
+    overlaps = true;
+  }
+  if (free_slots() == 0) return;
+  one.state = phase::preparing;
+  one.prepared_at = now;
+  next.prepare.push_back(id);
+  if (overlaps) next.overlapping.push_back(id);
+}
+
+bool attempt_table::await_interruption(attempt_id id, actions& next) {
+  auto& probe = attempts_.at(id).probe;
+  if (!rules_.needs_probe || probe == probe_state::answered) return true;
+  if (std::exchange(probe, probe_state::sent) == probe_state::none) next.probe.push_back(id);
+  return false;
+}
+
+void attempt_table::supervise(attempt_id id, instant now, actions& next) {
+  auto& one = attempts_.at(id);
+  if (one.stop == stop_reason::none && one.timeout_at && now >= *one.timeout_at)
     one.stop = stop_reason::timed_out;
-  else if (lost_at_ && now >= *lost_at_ + one.inputs.grace)
+  if (one.stop == stop_reason::none && lost_at_ && now >= *lost_at_ + one.inputs.grace &&
+      await_interruption(id, next)) {
     one.stop = stop_reason::grace_over;  // Another worker may get the task from now on.
+    one.report_at.reset();
+  }
+  if (one.stop == stop_reason::none) {
+    if (one.probe == probe_state::answered) one.probe = probe_state::none;
+    return;
+  }
+  if (!one.stopped_at) one.stopped_at = now;
+  if (!one.stop_sent && (one.stop != stop_reason::withdrawn || await_interruption(id, next))) {
+    one.stop_sent = true;
+    next.stop.push_back(id);
+  }
+  if (!one.is_hung && one.in_inbox == listing::gone && now >= *one.stopped_at + hung_after) {
+    one.is_hung = true;
+    one.is_in_background = false;
+    next.hung.push_back(id);
+  }
+}
+
+/// The scheduler has assigned these tasks to slots that hung commands take.
+void attempt_table::return_surplus() {
+  if (hung() == 0) return;
+  auto free = free_slots();
+  for (auto& [id, one] : attempts_) {
+    if (one.state != phase::waiting) continue;
+    if (free > 0) {
+      --free;  // A retry that waits for its earlier attempt.
+      continue;
+    }
+    cancel(one);
+    one.outcome.note = "the worker has returned the task, because hung handlers occupy its slots";
+  }
 }
 
 attempt_table::actions attempt_table::step(instant now) {
@@ -236,24 +319,45 @@ attempt_table::actions attempt_table::step(instant now) {
   for (auto& [id, one] : attempts_) {
     if (one.state == phase::waiting && draining_) {
       cancel(one);
-    } else if (one.state == phase::waiting && !lost_at_ && can_start(one)) {
-      one.state = phase::preparing;
-      one.prepared_at = now;
-      next.prepare.push_back(id);
+    } else if (one.state == phase::waiting && !lost_at_) {
+      start_if_possible(id, now, next);
     } else if (one.state == phase::accepted) {
       one.state = phase::running;
       if (const auto limit = one.assignment.limits.start_to_close; limit > 0)
         one.timeout_at = now + limit;
       next.start.push_back(id);
     } else if (one.state == phase::running) {
-      check_deadlines(one, now);
-      if (one.stop != stop_reason::none && !std::exchange(one.stop_sent, true))
-        next.stop.push_back(id);
+      supervise(id, now, next);
     }
   }
-  TROUPE_CHECK(running() <= slots_ + in_background(),
+  if (!lost_at_) return_surplus();
+  // A command from the background becomes hung even if no slot is free.
+  TROUPE_CHECK(running() <= slots_ + in_background() + hung(),
                "more commands run than the worker has slots");
   return next;
+}
+
+bool attempt_table::update_record(worker_record& record) const {
+  std::vector<std::string> names;
+  for (const auto& [id, one] : attempts_)
+    if (one.is_hung && names.size() < max_hung_names)
+      names.push_back(entry_of(one.assignment.task));
+  const auto hung_slots = static_cast<std::uint32_t>(std::min(hung(), slots_));
+  // The scheduler counts every listed attempt, so each one in the background adds a slot.
+  auto slots = static_cast<std::uint32_t>(slots_ + in_background()) - hung_slots;
+  // A free slot could get the task again before its late outcome has arrived, under a new fence.
+  const auto is_late = [this](const auto& entry) {
+    return lost_at_ ? holds_outcome(entry.second) : entry.second.is_late;
+  };
+  if (std::ranges::any_of(attempts_, is_late)) slots = 0;
+  if (record.slots == slots && record.hung_slots == hung_slots && record.hung == names &&
+      record.draining == draining_)
+    return false;
+  record.slots = slots;
+  record.hung_slots = hung_slots;
+  record.hung = std::move(names);
+  record.draining = draining_;
+  return true;
 }
 
 std::vector<outgoing_report> attempt_table::take_reports(instant now) const {
@@ -278,7 +382,9 @@ std::optional<instant> attempt_table::next_deadline(instant now) const {
   };
   for (const auto& [id, one] : attempts_) {
     consider(one.report_at);
+    if (one.state == phase::waiting) consider(one.overlap_at);
     if (one.state != phase::running) continue;
+    if (one.stopped_at) consider(*one.stopped_at + hung_after);
     consider(one.timeout_at);
     if (lost_at_) consider(*lost_at_ + one.inputs.grace);
   }
@@ -306,6 +412,11 @@ std::size_t attempt_table::in_background() const {
       attempts_, [](const auto& entry) { return entry.second.is_in_background; }));
 }
 
+std::size_t attempt_table::hung() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(attempts_, [](const auto& entry) { return entry.second.is_hung; }));
+}
+
 std::size_t attempt_table::unreported() const {
   return static_cast<std::size_t>(
       std::count_if(attempts_.begin(), attempts_.end(), [](const auto& entry) {
@@ -316,10 +427,8 @@ std::size_t attempt_table::unreported() const {
 bool attempt_table::is_drained(bool is_offline) const {
   if (!draining_ || running() > 0) return false;
   if (!is_offline) return unreported() == 0;
-  return aborted_ || std::ranges::none_of(attempts_, [](const auto& entry) {
-           return entry.second.state == phase::reporting &&
-                  entry.second.outcome.state != report_text::what::cancelled;
-         });
+  return aborted_ || std::ranges::none_of(
+                         attempts_, [](const auto& entry) { return holds_outcome(entry.second); });
 }
 
 }  // namespace scheduler::worker

@@ -25,13 +25,25 @@ struct outgoing_report {
   report_text report;
 };
 
+/// How a driver stops its commands.
+struct stop_rules {
+  duration kill_after = 0;  ///< The time from a stop to the kill.
+  /// A command notices a stop only at certain moments. Unless it is cancelled or has timed out, it
+  /// is stopped only at such a moment, so that an outcome which comes first is still reported.
+  bool needs_probe = false;
+};
+
 /// A pure state machine. Its driver passes in events and the time (monotonic milliseconds), and
 /// then calls `step` and `take_reports`.
 ///
-/// Invariants: at most `slots` commands run; two attempts of one task never run together; a command
-/// starts only after the scheduler has accepted the report that it is running; an attempt that has
-/// started once, in this process or another, never starts again; an attempt gets its final report
-/// after its command has ended, even if its assignment has disappeared.
+/// A command is *hung* if it has ignored its stop for three seconds, and its assignment has
+/// disappeared. It takes a slot that the scheduler no longer counts, so the record offers one less.
+///
+/// Invariants: a command starts only in a free slot, and after the scheduler has accepted the
+/// report that it is running; a retry runs beside its earlier attempt only if that is hung and has
+/// survived its kill; an attempt that has started once, in this process or another, never starts
+/// again; an attempt gets its final report after its command has ended, even if its assignment has
+/// disappeared.
 class attempt_table {
 public:
   struct actions {
@@ -41,9 +53,13 @@ public:
     /// The driver runs the command, and answers with `ended`.
     std::vector<attempt_id> start;
     std::vector<attempt_id> stop;
+    /// The driver answers with `interruptible` when the command could notice a stop.
+    std::vector<attempt_id> probe;
+    /// For the log: commands that have become hung, and retries that no longer wait for those.
+    std::vector<attempt_id> hung, overlapping;
   };
 
-  explicit attempt_table(std::size_t slots) : slots_(slots) {}
+  explicit attempt_table(std::size_t slots, stop_rules rules = {}) : slots_(slots), rules_(rules) {}
 
   /// The worker has registered, for the first time or again.
   void registered();
@@ -62,8 +78,12 @@ public:
   void decline(attempt_id id, std::string note);
   /// The command has exited. Its attempt keeps running for its descendants, but frees its slot.
   void went_to_background(attempt_id id);
+  /// Answers `actions::probe`. The attempt may have ended meanwhile.
+  void interruptible(attempt_id id);
   /// The command and all its descendants have ended.
   void ended(attempt_id id, report_text outcome);
+  /// Replaces the outcome of an ended attempt, before the driver has sent its final report.
+  void amend(attempt_id id, report_text outcome);
   void responded(const outgoing_report& sent, report_response response, instant now);
 
   /// Lets running commands finish, and returns all other tasks to the scheduler.
@@ -72,6 +92,10 @@ public:
   void abort();
 
   [[nodiscard]] actions step(instant now);
+  /// Sets the slots, the hung tasks and `draining` in `record`, and returns whether that changes
+  /// it. The driver registers a change before it sends further reports, because the scheduler would
+  /// otherwise assign a returned task here again.
+  bool update_record(worker_record& record) const;
   /// Returns the next batch of reports. Each is repeated until `responded` is called for it, so
   /// the driver must have only one batch in flight.
   [[nodiscard]] std::vector<outgoing_report> take_reports(instant now) const;
@@ -82,6 +106,7 @@ public:
   [[nodiscard]] const task_inputs& inputs(attempt_id id) const { return attempts_.at(id).inputs; }
   /// Whether `step` has asked to stop this command.
   [[nodiscard]] bool was_stopped(attempt_id id) const { return attempts_.at(id).stop_sent; }
+  [[nodiscard]] bool is_hung(attempt_id id) const { return attempts_.at(id).is_hung; }
   /// Whether the scheduler, which counts from before the command's start, may have timed it out.
   [[nodiscard]] bool is_overdue(attempt_id id, instant now) const;
   [[nodiscard]] bool is_draining() const { return draining_; }
@@ -110,12 +135,14 @@ private:
     recent,  ///< A report has returned it, possibly after that poll has read the inbox.
     gone,
   };
+  enum class probe_state : std::uint8_t { none, sent, answered };
 
   struct attempt {
     assignment_text assignment;
     phase state = phase::waiting;
     stop_reason stop = stop_reason::none;
-    bool stop_sent = false;  ///< `step` has returned it in `actions::stop`.
+    std::optional<instant> stopped_at = {};  ///< When `step` first saw its `stop`.
+    bool stop_sent = false;                  ///< `step` has returned it in `actions::stop`.
     /// When the next report is due: a heartbeat while running, otherwise a repetition.
     std::optional<instant> report_at = {};
     std::optional<instant> timeout_at = {};
@@ -124,15 +151,29 @@ private:
     bool is_in_background = false;  ///< Only while running.
     listing in_inbox = listing::listed;
     instant prepared_at = 0;
+    probe_state probe = probe_state::none;
+    bool is_hung = false;  ///< Only while running, and never in the background.
+    bool is_late = false;  ///< Its outcome has waited through an outage, and has no response yet.
+    /// When a waiting retry stops waiting for a hung attempt of its task.
+    std::optional<instant> overlap_at = {};
   };
 
   static void finish(attempt& one, report_text outcome);
   static void cancel(attempt& one);
   static void withdraw(attempt& one);
-  [[nodiscard]] bool can_start(const attempt& one) const;
-  void check_deadlines(attempt& one, instant now) const;
+  [[nodiscard]] static bool is_active(const attempt& one);
+  /// Whether the scheduler lacks an outcome without which the task would run again.
+  [[nodiscard]] static bool holds_outcome(const attempt& one);
+  [[nodiscard]] std::size_t free_slots() const;
+  [[nodiscard]] std::size_t hung() const;
+  void start_if_possible(attempt_id id, instant now, actions& next);
+  /// Returns true if the command could notice a stop now, and otherwise asks for a probe.
+  bool await_interruption(attempt_id id, actions& next);
+  void supervise(attempt_id id, instant now, actions& next);
+  void return_surplus();
 
   const std::size_t slots_;
+  const stop_rules rules_;
   std::map<attempt_id, attempt> attempts_;
   attempt_id next_id_ = 1;
   std::optional<instant> lost_at_;  ///< Set from the loss of a session to the next registration.

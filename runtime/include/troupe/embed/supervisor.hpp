@@ -26,6 +26,8 @@ public:
     std::string label;  ///< Names the pattern in the log, as in "singleton /troupe/locks/billing".
     std::optional<milliseconds> session_timeout;
     milliseconds stop_timeout;  ///< The time between a request to stop and the kill of a child.
+    /// A lost session is also replaced during a stop, until `finish`.
+    bool reconnects_while_stopping = false;
   };
 
   supervisor(caf::actor_config& config, settings options);
@@ -39,6 +41,7 @@ protected:
   /// The session has ended. Its pending calls and retries never reach their handlers.
   virtual void on_session_end() = 0;
   /// The supervisor is to stop. The subclass calls `finish` when its children may be stopped.
+  /// With `reconnects_while_stopping`, this is called again if the deployment ends meanwhile.
   virtual void on_stop() = 0;
   virtual void on_child_end(const caf::actor_addr& child, const caf::error& reason) = 0;
   /// An actor has ended that the subclass monitors, and that is no child.
@@ -49,6 +52,8 @@ protected:
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   /// After `finish`, the subclass must adopt no further child.
   [[nodiscard]] bool is_finishing() const { return is_finishing_; }
+  /// Whether the embedded deployment has ended, so that no further session can open.
+  [[nodiscard]] bool has_deployment_ended() const { return options_.servers.has_ended(); }
 
   /// Sends a request in the current session, if there is one. `handler` takes its `call_result`.
   template <any_request Request, class Handler>
@@ -88,6 +93,7 @@ protected:
   void fail(const call_error& error);
 
 private:
+  [[nodiscard]] bool wants_session() const;
   void open_session();
   /// Returns true if `error` reports the loss of the session, and handles that loss.
   bool ends_session(const call_error& error);

@@ -10,6 +10,8 @@
 #include <string>
 #include <utility>
 
+#include <caf/sec.hpp>
+
 #include <troupe/base/result.hpp>
 #include <troupe/embed/supervisor.hpp>
 
@@ -30,8 +32,10 @@ public:
 protected:
   /// Sends `message` to a worker as a request. `handler` is called once with a `result<Answer>`:
   /// the worker's answer, its error, or the reason for its end. A finishing pool drops the job.
+  /// @param on_wrong_type if set, replaces `handler` for an answer that is no `Answer`.
   template <class Answer, class Message, class Handler>
-  void start_job(job_id id, Message message, Handler handler) {
+  void start_job(job_id id, Message message, Handler handler,
+                 const std::function<void(std::string reason)>& on_wrong_type = {}) {
     const auto worker = assign_worker(
         id, [handler](std::string reason) { handler(result<Answer>{failure{std::move(reason)}}); });
     if (!worker) return;
@@ -40,13 +44,19 @@ protected:
             [this, id, handler](const Answer& answer) {
               if (release_worker(id)) handler(result<Answer>{answer});
             },
-            [this, id, handler](const caf::error& error) {
-              if (release_worker(id)) handler(result<Answer>{failure{reason_of(error)}});
+            [this, id, handler, on_wrong_type](const caf::error& error) {
+              if (!release_worker(id)) return;
+              if (on_wrong_type && error == caf::sec::unexpected_response)
+                return on_wrong_type(reason_of(error));
+              handler(result<Answer>{failure{reason_of(error)}});
             });
   }
 
   /// Stops the job's worker. The job fails when that worker has ended, whatever it answers.
   void abort_job(job_id id);
+  /// Calls `action` when the job's worker could receive an exit message, which it cannot while one
+  /// of its handlers runs. If that handler answers, the job ends first.
+  void when_interruptible(job_id id, std::function<void()> action);
 
   /// By default, the text of a worker's error is cut at 500 bytes, and CAF prints that of an
   /// exception. This leaves both to the subclass, which may have to mask secrets first.

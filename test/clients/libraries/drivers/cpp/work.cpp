@@ -72,7 +72,8 @@ struct work_command::state {
   /// Blocks until the handler's `finish`.
   tasks::work_result result_of(handler& one) const {
     auto result = one.finished.get();
-    if (!effects.empty()) std::ofstream{effects, std::ios::app} << one.data + "\n";
+    if (!effects.empty() && result.error_class.empty())
+      std::ofstream{effects, std::ios::app} << one.data + "\n";
     if (one.work.task == "list") result.items = {result.output};
     return result;
   }

@@ -59,6 +59,7 @@ struct work {
 };
 
 /// The actor's answer. A `caf::error`, or the actor's end, is a failure of the class "actor".
+/// So is an answer of another type, which is never retried.
 struct work_result {
   std::string output = {};              ///< The result, or the message of a failure.
   std::vector<std::string> items = {};  ///< For a task that fans out over this one.
@@ -71,8 +72,8 @@ struct work_result {
 ///
 /// The pool reports the start, the heartbeats and the end of each attempt. An actor gets an exit
 /// message if its attempt is cancelled, times out or is reassigned, or if the pool has had no
-/// session for the job's `worker_grace`. An exit message to the pool returns the tasks that have
-/// not started, and lets the actors finish the others.
+/// session for the job's `worker_grace`. It takes its slot until it has ended. An exit message to
+/// the pool returns the tasks that have not started, and lets the actors finish the others.
 ///
 /// @param spawn_worker is called whenever a task needs an actor and none is idle.
 /// @throws std::invalid_argument if `size` is zero.
