@@ -139,11 +139,9 @@ void idle_sweeper::continue_pass(txn& in, step_work& work) {
   while (!listed.empty() && !work.is_enough(in)) {
     const auto object = std::move(listed.front());
     listed.pop_front();
-    clock_.newest_undated_ = {};
+    clock_.has_refused_ = false;
     auto data = inspect(in, object, work);
-    if (clock_.newest_undated_ != zxid{}) {
-      pass_->newest_undated = std::max(pass_->newest_undated, clock_.newest_undated_);
-      if (data) pass_->newest_undated = std::max(pass_->newest_undated, data->last_used);
+    if (clock_.has_refused_) {
       ++pass_->undated;
       pass_->lacks_room =
           pass_->lacks_room || policy_.is_timed ||
@@ -194,10 +192,8 @@ void idle_sweeper::store_ages(txn& in, const pass& ended) {
   const expired_names::reading now{static_cast<std::int64_t>(in.id().value), in.elapsed().ms};
   if (needs_reading && !names.readings().empty()) {
     // A restored history can hold readings from the future, which `add_reading` drops.
-    const auto last = names.readings().back();
-    needs_reading =
-        last.at_ms > now.at_ms || (std::cmp_less_equal(last.next, ended.newest_undated.value) &&
-                                   now.at_ms - last.at_ms >= reading_interval.count());
+    const milliseconds age{now.at_ms - names.readings().back().at_ms};
+    needs_reading = age.count() < 0 || age >= reading_interval;
   }
   if (needs_reading) names.add_reading(now, policy_.period.count());
   if (raises || needs_reading) in.put(record(in), names.encode());

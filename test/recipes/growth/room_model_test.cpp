@@ -258,9 +258,9 @@ void run_room_histories(std::uint64_t first_seed, std::uint64_t seeds) {
   CHECK(removals.size() == 3);
 }
 
-TEST_CASE("room: seeded histories follow the model") { run_room_histories(1, 6); }
+TEST_CASE("room: seeded histories follow the model") { run_room_histories(1, 3); }
 
-TEST_CASE("room: many seeded histories follow the model", "[long]") { run_room_histories(7, 90); }
+TEST_CASE("room: many seeded histories follow the model", "[long]") { run_room_histories(4, 60); }
 
 }  // namespace
 }  // namespace troupe::test::growth

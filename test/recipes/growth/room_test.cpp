@@ -184,10 +184,10 @@ TEST_CASE("room: idle objects go when other znodes fill nine tenths of the tree"
   default_site at{{{"tree", "max_bytes=1MiB reap_interval=1s"}}};
   at.use_every_kind("a-old");
   at.let_a_day_pass();
-  at.admin.create("/first", std::string(860 << 10, 'x'));
+  at.admin.create("/first", std::string(780 << 10, 'x'));
   at.await_sessions();
   CHECK(at.objects_named("a-old") == every_kind);
-  at.admin.create("/second", std::string(80 << 10, 'x'));
+  at.admin.create("/second", std::string(160 << 10, 'x'));
   at.site.ensemble().run_for(2s);
   CHECK(at.objects_named("a-old") == no_kind);
 }
@@ -275,7 +275,7 @@ TEST_CASE("room: consumed messages go at nine tenths and those of the quarter at
   CHECK(at.kept_messages() == 50);
   at.publish_and_consume(100);
   at.site.ensemble().run_for(6s);
-  CHECK(at.kept_messages() == 53);
+  CHECK(at.kept_messages() == 54);
   CHECK(at.has_finding("tree quota_idle_data_removed"));
   CHECK_FALSE(at.has_finding("tree quota_nearly_full"));
   CHECK(at.write_kib("/a/large", 180) == error_code::ok);
@@ -345,12 +345,12 @@ TEST_CASE("room: restarts delay a removal by at most one idle period") {
 TEST_CASE("room: a quota that reused queues have exceeded refuses new work and has a finding") {
   default_site at{{}, 64 << 10};
   std::vector<std::string> names;
-  for (int i = 0; i < 10; ++i)
+  for (int i = 0; i < 20; ++i)
     at.use_queue(names.emplace_back(at.first.new_name()));
   at.let_a_day_pass();
   const std::string put = R"(queues put {"queue": "${name}", "data": "x"})";
   at.run(put, names);
-  REQUIRE(at.fill_quota("/a/large", 115) == error_code::ok);
+  REQUIRE(at.fill_quota("/a/large", 112) == error_code::ok);
   at.await_sessions();
   CHECK(at.has_finding("tree quota_exceeded"));
   CHECK(at.first.run(put, names.front()).error == error_code::quota_exceeded);

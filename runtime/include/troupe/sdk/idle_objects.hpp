@@ -36,7 +36,7 @@ public:
   /// Whether the transaction is known to be older than the period.
   [[nodiscard]] bool is_old(zxid transaction) const noexcept {
     if (period_.count() == 0 || transaction < horizon_) return true;
-    newest_undated_ = std::max(newest_undated_, transaction);
+    has_refused_ = true;
     return false;
   }
 
@@ -44,8 +44,8 @@ private:
   friend class idle_sweeper;
 
   const milliseconds period_;
-  zxid horizon_;                 ///< All transactions before it are older than the period.
-  mutable zxid newest_undated_;  ///< The newest transaction for which `is_old` has been false.
+  zxid horizon_;                      ///< All transactions before it are older than the period.
+  mutable bool has_refused_ = false;  ///< `is_old` has been false. The sweeper resets it.
   std::deque<std::pair<wall_time, zxid>> readings_;  ///< The next zxid at each recent pass.
 };
 

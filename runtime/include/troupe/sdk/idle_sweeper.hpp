@@ -32,8 +32,7 @@ private:
     std::deque<znode> listed = {};
     bool has_listed_all = false;
     zxid newest_use = {};       ///< Among the old objects.
-    zxid newest_undated = {};   ///< The last use of an object that is not known to be old.
-    std::uint64_t undated = 0;  ///< The number of such objects.
+    std::uint64_t undated = 0;  ///< The objects that are not known to be old.
     bool lacks_room = false;    ///< One of them is under a limit that is above nine tenths.
   };
   struct step_work;
