@@ -3,9 +3,12 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <string>
 #include <vector>
 
 #include <troupe/base/prng.hpp>
+
+#include "runtime/testing/safety/registers.hpp"
 
 using namespace troupe::test;
 using linear = linearizability::answer_t;
@@ -98,25 +101,49 @@ TEST_CASE("linearizability: the answer names what has no place") {
   CHECK(found.culprit == 2);
 }
 
-TEST_CASE("linearizability: it gives up when there is too much to try") {
-  std::vector<op> all;
-  for (std::uint32_t i = 0; i < 40; ++i)
-    all.push_back(i % 2 == 0 ? create(i + 1, i + 1, 1000 + i) : remove(i + 1, 1000 + i));
-  all.push_back(read(77, 2000, 2001));
-  CHECK(check_register(all, 100).answer == linear::undecided);
+TEST_CASE("linearizability: a stale read after many overlapping writes is a violation") {
+  const auto writers = GENERATE(14, 200);
+  const auto is_each_value_read = GENERATE(false, true);
+  register_log log;
+  log.done(log.begin(0, "/shared-0", kind::create, "old"));
+  const auto start = log.tick();
+  std::vector<std::size_t> writes;
+  for (int i = 0; i < writers; ++i)
+    writes.push_back(log.begin(i, "/shared-0", kind::set, "new " + std::to_string(i)));
+  for (int i = 0; i < writers && is_each_value_read; ++i)
+    log.read(i, "/shared-0", start, true, "new " + std::to_string(i));
+  for (const auto write : writes)
+    log.done(write);
+  REQUIRE(log.check().empty());
+
+  SECTION("of the old value") { log.read(7, "/shared-0", log.tick(), true, "old"); }
+  SECTION("of no value") { log.read(7, "/shared-0", log.tick(), false, {}); }
+  const auto violations = log.check();
+  REQUIRE(violations.size() == 1);
+  CHECK_THAT(violations.front(), Catch::Contains("not linearizable: no place for client 7's read"));
+}
+
+TEST_CASE("linearizability: an undecided search is a violation") {
+  register_log log;
+  for (int i = 0; i < 20; ++i)
+    log.done(log.begin(0, "/shared-0", i == 0 ? kind::create : kind::set, std::to_string(i)));
+  CHECK(log.check().empty());
+  const auto violations = log.check(10);
+  REQUIRE(violations.size() == 1);
+  CHECK_THAT(violations.front(), Catch::Contains("undecided after 10 steps"));
 }
 
 namespace {
 
 /// A history that was made by a real register: each operation takes effect at a moment between call
 /// and return; some answers get lost.
-std::vector<op> made_history(troupe::prng& random, std::size_t length) {
+std::vector<op> made_history(troupe::prng& random, std::size_t length, std::size_t spacing = 20) {
   struct moment {
     std::uint64_t called, happened, returned;
   };
   std::vector<moment> moments;
   for (std::size_t i = 0; i < length; ++i) {
-    const auto called = random.below(length * 20) * 3;
+    const auto called = random.below(length * spacing) * 3;
     const auto happened = called + 1 + random.below(60) * 3;
     moments.push_back({called, happened, happened + 1 + random.below(60) * 3});
   }
@@ -140,7 +167,50 @@ std::vector<op> made_history(troupe::prng& random, std::size_t length) {
   return all;
 }
 
+/// The definition of linearizability, which tries every order.
+bool has_valid_order(const std::vector<op>& left, op::value_t value) {
+  if (std::ranges::all_of(left, [](const op& one) { return one.fate == fate::unknown; }))
+    return true;
+  for (std::size_t i = 0; i < left.size(); ++i) {
+    const auto& next = left[i];
+    if (std::ranges::any_of(left, [&](const op& other) { return other.returned < next.called; }))
+      continue;
+    const bool is_full = value != op::empty;
+    const bool is_refused = next.kind != kind::read && is_full == (next.kind == kind::create);
+    if (is_refused != (next.fate == fate::refused)) continue;
+    if (next.kind == kind::read && next.value != value &&
+        !(is_full && next.value == op::some_value))
+      continue;
+    auto rest = left;
+    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(i));
+    const auto written = next.kind == kind::remove ? op::empty : next.value;
+    if (has_valid_order(rest, next.kind == kind::read || is_refused ? value : written)) return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+TEST_CASE("linearizability: the search agrees with trying every order") {
+  std::size_t valid = 0, invalid = 0;
+  for (std::uint64_t seed = 1; seed <= 5'000; ++seed) {
+    CAPTURE(seed);
+    troupe::prng random{seed};
+    auto all = made_history(random, 9, 5 + random.below(30));
+    for (auto& one : all) {
+      if (one.kind == kind::read && random.chance(1, 6)) one.value = op::some_value;
+      if (!random.chance(1, 8)) continue;
+      one.kind = kind::read;
+      one.value = static_cast<op::value_t>(random.below(all.size()));
+      if (one.fate == fate::refused) one.fate = fate::done;
+    }
+    const bool is_valid = has_valid_order(all, op::empty);
+    REQUIRE(check(all) == (is_valid ? linear::yes : linear::no));
+    ++(is_valid ? valid : invalid);
+  }
+  CHECK(valid > 1'000);
+  CHECK(invalid > 1'000);
+}
 
 TEST_CASE(
     "linearizability: what a real register did is linearizable, and one changed read is not") {

@@ -51,7 +51,8 @@ struct linearizability {
 /// of any two of which one had returned before the other was called. The search is that of Wing and
 /// Gong with Lowe's memory of what has been tried: a register's value and the set of operations
 /// done. An operation that changes nothing is placed as soon as it fits, which loses no solution.
-/// The register is empty at first. Pure.
+/// Writes that no read tells apart are tried in only one order, so that many overlapping writes do
+/// not exhaust the steps. The register is empty at first. Pure.
 linearizability check_register(std::span<const register_op> all, std::uint64_t most_steps);
 
 }  // namespace troupe::test::inline safety

@@ -3,8 +3,6 @@
 namespace troupe::test::inline safety {
 namespace {
 
-/// Ordinary histories need a few steps per operation.
-constexpr std::uint64_t most_steps = 200'000;
 constexpr std::size_t shown_bytes = 12;
 
 }  // namespace
@@ -63,16 +61,20 @@ std::string register_log::describe(const register_op& one) const {
          std::to_string(one.called) + " and " + std::to_string(one.returned);
 }
 
-std::vector<std::string> register_log::check() const {
+std::vector<std::string> register_log::check(std::uint64_t max_steps) const {
   std::vector<std::vector<register_op>> by_path(paths_.size());
   for (const auto& one : operations_) {
     if (!one.dropped) by_path[one.path].push_back(one.what);
   }
   std::vector<std::string> wrong;
   for (std::size_t i = 0; i < by_path.size(); ++i) {
-    const auto found = check_register(by_path[i], most_steps);
+    const auto found = check_register(by_path[i], max_steps);
     if (found.answer == linearizability::answer_t::no) {
       wrong.push_back(paths_[i] + " is not linearizable: no place for " +
+                      describe(by_path[i][found.culprit]));
+    } else if (found.answer == linearizability::answer_t::undecided) {
+      wrong.push_back(paths_[i] + " may not be linearizable: the search is undecided after " +
+                      std::to_string(max_steps) + " steps, with no place so far for " +
                       describe(by_path[i][found.culprit]));
     }
   }

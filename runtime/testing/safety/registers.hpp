@@ -40,8 +40,9 @@ public:
   void read(int client, const std::string& path, std::uint64_t called, bool there,
             const std::optional<std::string>& data);
 
-  /// Everything that is wrong, as sentences.
-  [[nodiscard]] std::vector<std::string> check() const;
+  /// Everything that is wrong, as sentences. That includes a register whose search is undecided
+  /// after `max_steps`; ordinary histories need a few steps per operation.
+  [[nodiscard]] std::vector<std::string> check(std::uint64_t max_steps = 1'000'000) const;
 
   [[nodiscard]] std::size_t operations() const noexcept { return operations_.size(); }
   [[nodiscard]] std::size_t reads() const noexcept { return reads_; }
