@@ -337,15 +337,14 @@ class Outages(SingleServerCase):
         self.server.kill9()
         client.open(SHORT_SESSION_S).result()
         worker = client.work()
-        first_timeout = time.monotonic() + SHORT_SESSION_S + 1
-        wait_until(lambda: time.monotonic() >= first_timeout, "the end of a session timeout")
+        client.await_log("no session was opened")
         self.restart()
         client.begin(worker, "paid")
 
         self.server.kill9()
         worker.send("stop").result()
         worker.finish("outcome")
-        client.await_log("session_lost")
+        client.await_log("no server confirmed the session")
         self.restart()
         worker.result()
         self.assertEqual(client.job.task("paid")["result"], "outcome")

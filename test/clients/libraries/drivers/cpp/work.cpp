@@ -168,8 +168,10 @@ void work_command::control(const json& fields) {
   const auto one = *found;
   if (op == "log") return one->work.log(data);
   tasks::work_result result{.error_class = fields.value("fail", false) ? "failure" : ""};
-  for (auto left = fields.value("repeat", 1U); left > 0; --left)
-    result.output += data;
+  const auto size = data.size() * fields.value("repeat", 1U);
+  for (result.output = data; result.output.size() < size;)
+    result.output += result.output;
+  result.output.resize(size);
   state_->waiting.erase(found);
   one->finishing.set_value(std::move(result));
   caf::anon_send(one->actor, true);
