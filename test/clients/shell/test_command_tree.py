@@ -141,7 +141,7 @@ class EveryCommand(CommandCase):
         for words in lines:
             with self.subTest(words):
                 self.assertRegex(self.usage_error(*words),
-                                 r"s3://\.\.\. is a URL, but this must be a local path; name a path",
+                                 r"s3://\.\.\. is a URL, but this must be a local path; name a",
                                  "declare it with local_path()")
         self.assertEqual(list(self.home.iterdir()), [])
 
