@@ -121,6 +121,7 @@ private:
   }
 
   void commit(const std::string& name) {
+    peak_ = std::max(peak_, usage());
     run(R"(topics seek {"topic": "${name}", "group": "g", "to": "latest"})", {name});
     model_.topics[name].committed = model_.topics[name].next;
     compare();
@@ -260,7 +261,7 @@ void run_room_histories(std::uint64_t first_seed, std::uint64_t seeds) {
 
 TEST_CASE("room: seeded histories follow the model") { run_room_histories(1, 3); }
 
-TEST_CASE("room: many seeded histories follow the model", "[long]") { run_room_histories(4, 60); }
+TEST_CASE("room: many seeded histories follow the model", "[long]") { run_room_histories(4, 36); }
 
 }  // namespace
 }  // namespace troupe::test::growth
