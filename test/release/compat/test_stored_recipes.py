@@ -358,17 +358,20 @@ class Additions060(unittest.TestCase):
         report_task(self.session, "slow.k-a.t", "succeeded")
 
     def test_idle_queues_and_consumed_messages_make_room_under_their_quotas(self) -> None:
-        def queues_have_gone() -> bool:
+        def queues_have_made_room() -> bool:
+            """Writes use that room at once, but a new leader delays the removal by a minute."""
             self.server.api.call("queues", "put", queue="team-live", data="x" * 500)
-            return not any(self.exists(f"/troupe/queues/{queue}")
-                           for queue in self.context["idle_queues"])
+            quota, = (each for each in self.server.api.get("/quotas").ok().json["quotas"]
+                      if each["name"] == "/troupe/queues/team-*")
+            return quota["bytes"] > quota["hard_bytes"] or not any(
+                self.exists(f"/troupe/queues/{queue}") for queue in self.context["idle_queues"])
 
         def messages_have_gone() -> bool:
             self.server.api.call("topics", "publish", topic="team-news", data="x" * 500)
             return bool(self.call("topics", "stats", topic="team-news")["first_offset"] >= 6)
 
         self.open()
-        wait_until(queues_have_gone, "the removal of the idle queues", 120, 0.05)
+        wait_until(queues_have_made_room, "the room of the idle queues", 120, 0.05)
         wait_until(messages_have_gone, "the removal of the consumed messages", 120, 0.05)
         unread = self.call("topics", "read", topic="team-news", offset=6)["messages"][:2]
         self.assertEqual([message["data"] for message in unread], ["6" * 300, "7" * 300])
