@@ -131,7 +131,7 @@ private:
       if (!std::exchange(run.changed, false)) continue;
       const auto& task = run.parts.at("t");
       const auto before = std::exchange(states_[name], task.state);
-      if (task.state == task_state::assigned && !is_held(before)) started.push_back(&task);
+      if (task.state == task_state::assigned && before != task.state) started.push_back(&task);
       // A late outcome may take the overtaken task out of the queue.
       if (is_over(task.state) && before == task_state::ready) may_overtake_ = 1;
     }
