@@ -245,7 +245,8 @@ void group_store::end_settle_period() {
 }
 
 void group_store::renew_tokens() {
-  if (!exists_) return;
+  // A write would restart an empty group's idle time. Readers of its lost views get an empty view.
+  if (!exists_ || (members_.empty() && partitions_.empty() && settle_ms() == 0)) return;
   for (auto& partition : partitions_)
     if (partition.owner != no_member) partition.token = txn_.id().value;
   store_view(members_, {});

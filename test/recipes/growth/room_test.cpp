@@ -314,6 +314,19 @@ TEST_CASE("room: a full mount accepts a new name ten minutes after its objects b
   CHECK(at.objects_named("a-3") != no_kind);
 }
 
+TEST_CASE("room: a restore does not count as a use of an empty group") {
+  const std::string step = R"(groups join {"group": "${name}", "member": "m"})";
+  default_site at{{{"groups", "max_groups=5"}}};
+  REQUIRE(default_site::fill(at.first, step) == 5);
+  at.first.client().close();
+  at.site.ensemble().run_for(15min);
+  at.site.ensemble().restore(at.site.ensemble().backup());
+  at.site.heal();
+  at.site.ensemble().run_for(8s);
+  at.first.client().open();
+  CHECK(at.first.run(step, "a-new").error == error_code::ok);
+}
+
 TEST_CASE("room: a full quota says that its empty queues are too young") {
   default_site at{{{"queues", "dedup_window=1h"}}, 64 << 10};
   at.use_queue("a-young");
