@@ -94,7 +94,8 @@ class Outages(FaultCase):
         self.server.stop()
         self.launch("--timeout", "1s", "--max-outage", "10m")
         for options in ((), ("--max-outage", "2s")):
-            self.troupe("worker", "--shell", "--timeout", "1s", *options, code=4)
+            ended = self.troupe("worker", "--shell", "--timeout", "1s", *options, code=4)
+            self.assertEqual("pass --max-outage" in ended.stderr, not options)
         self.server.start()
         self.logged("registered")
 

@@ -211,7 +211,8 @@ std::string find_worker_mount(const workers::worker_settings& settings, const st
     if (settings.max_outage && clock::now() - started < *settings.max_outage) continue;
     throw not_connected("no session at " + config::one_of(connection.servers) + ": " + reason +
                         ". Check the servers with `troupe doctor`, or name another one with "
-                        "--server HOST:PORT or TROUPE_SERVER");
+                        "--server HOST:PORT or TROUPE_SERVER" +
+                        (settings.max_outage ? "" : ". To wait for it, pass --max-outage TIME"));
   }
   const auto mounts = session.call([](client::session& one) { return one.mounts(); });
   session.close();

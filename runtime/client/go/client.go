@@ -105,11 +105,16 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 func (c *Client) open(ctx context.Context) (permanent error) {
 	if err := c.retry(ctx, "the client", func() error {
 		_, err := c.shared.get(ctx)
-		if err != nil && (!c.options.WaitForServer || strings.Contains(err.Error(), wrongAddress)) {
-			permanent = err
-			return nil
+		if err == nil || c.options.WaitForServer && !strings.Contains(err.Error(), wrongAddress) {
+			return err
 		}
-		return err
+		permanent = err
+		var missing *Error
+		if errors.As(err, &missing) && missing.Code == ErrUnavailable.Code &&
+			missing != ErrUnavailable && !strings.Contains(missing.Detail, wrongAddress) {
+			missing.Detail += "; to wait for a server, set Options.WaitForServer"
+		}
+		return nil
 	}); err != nil {
 		return err
 	}

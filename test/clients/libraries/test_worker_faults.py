@@ -353,7 +353,9 @@ class Outages(SingleServerCase):
         def scenario(client: Client) -> None:
             refused = client.open(port=self.server.port, wait_for_server=True).next("error")
             self.assertIn("wrong address", refused["message"])
-            self.assertEqual(client.open(port=free_port(), timeout_s=1).error(), "unavailable")
+            missing = client.open(port=free_port(), timeout_s=1).next("error")
+            self.assertEqual(missing["code"], "unavailable")
+            self.assertRegex(missing["message"], "(?i)to wait for a server, .*wait_?for_?server")
 
         self.play(scenario, skip=["cpp"])
 

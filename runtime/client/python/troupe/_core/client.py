@@ -61,7 +61,10 @@ class Client:
                 await self._sessions.shared()
                 return runner.succeeded()
             except INTERRUPTIONS as error:
-                if not waits or isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
+                if isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
+                    raise
+                if not waits:
+                    error.args = (f"{error}; to wait for a server, pass wait_for_server=True",)
                     raise
                 await runner.pause(runner.interrupted(error))
 

@@ -42,7 +42,13 @@ public final class Client implements Caller, AutoCloseable {
     shared = sessions.new Renewed();
     runs = new RunMonitor(transport.closed);
     new Outage("the client").retry(shared::get, error -> {
-      if (!options.waitsForServer || error.getMessage().contains(WrongAddress.PREFIX)) throw error;
+      if (error.getMessage().contains(WrongAddress.PREFIX)) throw error;
+      if (options.waitsForServer) return;
+      if (error.getClass() != TroupeException.Unavailable.class) throw error;
+      var advised = new TroupeException.Unavailable(error.getMessage().replaceFirst("^\\w+: ", "")
+          + "; to wait for a server, call Options.waitForServer()");
+      advised.initCause(error);
+      throw advised;
     });
   }
 
