@@ -19,8 +19,8 @@ sections:
       action: If the new time is wrong, correct the clocks.
     idle_data_removed:
       meaning: >-
-        The leader has [removed](../operate/growth.md) `objects`, or their consumed messages, to make room within `limit`. At most one
-        line for each limit in ten seconds, with 100 paths.
+        The leader has [removed](../operate/growth.md) `objects` to make room within `limit`: empty objects, or the consumed messages of topics.
+        At most one line for each limit in ten seconds, with 100 paths.
     mount_full:
       meaning: The leader refused new work at a mount's `max_mount_bytes`, or at the share for messages.
       action: Consume or delete data; `troupe top` shows the bytes of each mount.

@@ -297,7 +297,7 @@ bool topic_store::make_room(troupe::room_access::fill level, bool may_be_refused
   TROUPE_CHECK(first_ <= end, "only consumed messages go early");
   if (first_ == before) return false;
   offer();
-  room->note_removal(root_.path(), limit, txn_.elapsed());
+  room->note_removal("consumed messages of " + root_.path(), limit, txn_.elapsed());
   return true;
 }
 
