@@ -175,10 +175,10 @@ components:
     # The server starts in this epoch or a later one. If that skips epochs, the start restores the
     # data directory from itself, as `troupe backup restore` does. (number, from 1 to 2000000000)
     min_epoch: 1
-    # Holds the feature level during an upgrade: with 5, release 0.5.0 can still open the data and
+    # Holds the feature level during an upgrade: with 6, release 0.6.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 3 to 6)
-    # max_level: 5
+    # as soon as all members are upgraded. (number, from 3 to 7)
+    # max_level: 6
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -323,10 +323,10 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Holds the feature level during an upgrade: with 5, release 0.5.0 can still open the data and
+#    # Holds the feature level during an upgrade: with 6, release 0.6.0 can still open the data and
 #    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 3 to 6)
-#    # max_level: 5
+#    # as soon as all members are upgraded. (number, from 3 to 7)
+#    # max_level: 6
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -771,7 +771,7 @@ components:
     max_subscribers: 1000
     # Removes the empty parent znode of a purged key this long after its last use, which ends the
     # watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it
-    # stays until a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # stays until room is short. (duration, from 0s to 8760h; members must agree)
     # keep_idle: 1h
 
   # Service instances, health checks and load balancing.
@@ -833,7 +833,7 @@ components:
     eject_time: 30s
     # Removes a service without instances this long after its last use, which ends the watches and
     # waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it stays until
-    # a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # room is short. (duration, from 0s to 8760h; members must agree)
     # keep_idle: 1h
 
   # Group membership with views and fenced partitions.
@@ -879,8 +879,7 @@ components:
     max_views: 100
     # Removes a group without members, watchers and settings this long after its last use, which
     # ends the watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this
-    # option, it stays until a limit is half full. (duration, from 0s to 8760h; members must
-    # agree)
+    # option, it stays until room is short. (duration, from 0s to 8760h; members must agree)
     # keep_idle: 1h
 
   # Locks, semaphores and elections that native and ZooKeeper clients share.
@@ -931,8 +930,7 @@ components:
     # token_key_file: /etc/troupe/lock.key
     # Removes a free semaphore that `acquire_permits` has created this long after its last use,
     # which ends the watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without
-    # this option, it stays until a limit is half full. (duration, from 0s to 8760h; members must
-    # agree)
+    # this option, it stays until room is short. (duration, from 0s to 8760h; members must agree)
     # keep_idle: 1h
 
   # Work queues with priorities, delays, groups and dead letters.
@@ -991,7 +989,7 @@ components:
     dedup_window: 5m
     # Removes an empty queue that `put` has created this long after its last use, which ends the
     # watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it
-    # stays until a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # stays until room is short. (duration, from 0s to 8760h; members must agree)
     # keep_idle: 1h
 
   # Starts jobs, and assigns their tasks to workers.
@@ -1033,8 +1031,8 @@ components:
     # Maximum total size of all task logs. The team with the most output loses the oldest of its
     # largest job first. 0 stores no logs. (size, from 0B to 1GiB; members must agree)
     max_log_bytes: 32MiB
-    # An assigned task that has not started after this time may move to a less loaded worker. 0
-    # turns rebalancing off. (duration, from 0s to 24h)
+    # An assigned task that has not started after this time moves to another worker. 0 turns
+    # rebalancing off. (duration, from 0s to 24h)
     rebalance: 10s
     # A task that fits no worker may displace a task of lower priority, which starts again later.
     # (true or false; members must agree)
@@ -1092,7 +1090,7 @@ components:
     max_parties: 500
     # Removes a double barrier without members this long after its last use, which ends the
     # watches and waits of ZooKeeper clients on it. 0s keeps it for ever. Without this option, it
-    # stays until a limit is half full. (duration, from 0s to 8760h; members must agree)
+    # stays until room is short. (duration, from 0s to 8760h; members must agree)
     # keep_idle: 1h
 
   # Ordered logs of messages with consumer groups.
