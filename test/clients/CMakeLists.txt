@@ -98,8 +98,8 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
-                            UnrestrictedWorkers Assignments JobHandles WrongPorts GoModule
-                            TopicConsumers Balancers)
+                            UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
+                            WrongPorts GoModule TopicConsumers Balancers)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER integration
                       NEEDS cpp_driver ARGUMENTS HungHandlers LargeResults Outages MixedWorkers)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
