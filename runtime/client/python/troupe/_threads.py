@@ -226,7 +226,7 @@ class ThreadPort:
     async def run_blocking(self, function: Callable[[], Result]) -> Result:
         return function()
 
-    def event(self) -> Event:
+    def event(self) -> _Event:
         return _Event()
 
     async def wait(self, event: Event, timeout: float | None) -> bool:

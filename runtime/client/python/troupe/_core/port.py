@@ -82,9 +82,6 @@ class Connection(Protocol):
 class Event(Protocol):
     """A `threading.Event` or an `asyncio.Event`. It is true once set. `Port.wait` waits for it."""
 
-    #: Whether a wait or a test has ever found the event set.
-    was_seen: bool
-
     def set(self) -> None:
         """Wakes all waiters."""
 
@@ -93,6 +90,13 @@ class Event(Protocol):
 
     def is_set(self) -> bool:
         """Whether `set` was called."""
+
+
+class TrackedEvent(Event, Protocol):
+    """An event that a port has made."""
+
+    #: Whether a wait or a test has ever found the event set.
+    was_seen: bool
 
 
 class Mutex(Protocol):
@@ -126,7 +130,7 @@ class Port(Protocol):
     async def run_blocking(self, function: Callable[[], Result]) -> Result:
         """Calls a function that blocks briefly, without stalling an event loop."""
 
-    def event(self) -> Event:
+    def event(self) -> TrackedEvent:
         """Returns an event that is not set."""
 
     async def wait(self, event: Event, timeout: float | None) -> bool:

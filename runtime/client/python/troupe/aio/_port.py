@@ -105,7 +105,7 @@ class AsyncioPort:
     async def run_blocking(self, function: Callable[[], Result]) -> Result:
         return await asyncio.to_thread(function)
 
-    def event(self) -> Event:
+    def event(self) -> _Event:
         return _Event()
 
     async def wait(self, event: Event, timeout: float | None) -> bool:
