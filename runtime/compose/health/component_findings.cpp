@@ -24,14 +24,13 @@ void check_budgets(judgement& judged) {
            std::max<std::int64_t>(amount_in(judged.tree, reclaimable), 0);
   };
   check_bytes(judged, "tree_nearly_full", "the tree takes",
-              needed("size_bytes", "reclaimable_bytes"),
-              amount_in(judged.tree, "max_bytes"), "writes that make it grow are refused",
+              needed("size_bytes", "reclaimable_bytes"), amount_in(judged.tree, "max_bytes"),
+              "writes that make it grow are refused",
               "ask the owners of large subtrees to delete unused znodes, or " + more_room,
               largest.empty() ? "" : "the largest subtree is " + largest);
   check_bytes(judged, "bulk_nearly_full", "the messages of all mounts take",
               needed("bulk_bytes", "bulk_reclaimable_bytes"),
-              amount_in(judged.tree, "bulk_max_bytes"),
-              "new messages can be refused",
+              amount_in(judged.tree, "bulk_max_bytes"), "new messages can be refused",
               "check the consumers of the largest mounts in `troupe recipe list`, or " + more_room);
   for (const auto& component : judged.report.components) {
     const auto& mount = component.mount;

@@ -121,8 +121,8 @@ class Scheduler(CommandCase):
         self.troupe("call", "tasks", "define_job", json.dumps({"job": job}))
         self.assertIn("max_attempts: 5", self.troupe("tasks", "show", "etl").stdout)
         started = self.json("call", "tasks", "start_run", "job=etl", "key=1", "parameters=2")
-        self.assertEqual(started,
-                         {"run": "k-1", "started": True, "waiting": "", "reused_key": False})
+        self.assertEqual(started, {"run": "k-1", "started": True, "waiting": "",
+                                   "reused_key": False, "used_default": False})
         worker = Shell(self, self.native)
         self.assertIn("not a valid name",
                       worker.call("tasks", "register", worker="w", labels=["a\nb: c"]))

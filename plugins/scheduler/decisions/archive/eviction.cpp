@@ -329,9 +329,7 @@ bool can_afford_eviction(const book& with) {
          max_eviction_cost;
 }
 
-void forget_past(book& with, const std::string& job) {
-  with.common().retention->forget(job);
-}
+void forget_past(book& with, const std::string& job) { with.common().retention->forget(job); }
 
 void measure_past(book& with, const std::string& job) {
   const auto* record = with.aside().has_job(with.paths(), job) ? nullptr : with.job(job);
