@@ -58,6 +58,10 @@ void consumer_core::abandon_messages() {
 
 void consumer_core::drain() {
   is_draining_ = true;
+  release_prefetched();
+}
+
+void consumer_core::release_prefetched() {
   for (const auto id : std::exchange(prefetched_, {})) {
     deliveries_.at(id).phase = state::unstarted;
     queue_report(id);
@@ -94,6 +98,7 @@ void consumer_core::end_job(job_id id, state outcome) {
   TROUPE_CHECK(before == state::running || before == state::aborted, "a job has ended twice");
   --running_;
   runs_alone_ = false;
+  has_job_ended_ = true;
   if (before == state::aborted)
     deliveries_.erase(id);
   else
@@ -169,6 +174,8 @@ void consumer_core::lose(job_id id) {
 void consumer_core::accept(std::vector<message> messages, monotonic_time now) {
   take_ = take_state::none;
   was_queue_empty_ = messages.empty();
+  note_progress(now);
+  if (!messages.empty()) progress_at_ = now;
   for (auto& next : messages) {
     prefetched_.push_back(next_id_);
     deliveries_.emplace(next_id_++, delivery{.input = std::move(next), .confirmed_at = now});
@@ -233,9 +240,14 @@ void consumer_core::repeat(call_id id) {
 // ---------------------------------------------------------------- effects
 
 consumer_core::effects consumer_core::advance(monotonic_time now) {
+  note_progress(now);
   if (has_session_) {
     if (server_ == server_age::older && now >= older_until_) server_ = server_age::untested;
     start_jobs(now);
+    if (const auto stalled = stall_time(); stalled && now >= *stalled) {
+      is_slow_ = true;
+      release_prefetched();
+    }
     send_extensions(now);
     send_returns();
     if (acks_due_ && now >= *acks_due_) send_acks();
@@ -254,7 +266,20 @@ consumer_core::effects consumer_core::advance(monotonic_time now) {
 
 std::optional<monotonic_time> consumer_core::deadline() const {
   if (!has_session_ || deliveries_.empty()) return std::nullopt;
-  return std::min(extensions_due_, acks_due_.value_or(extensions_due_));
+  return std::min({extensions_due_, acks_due_.value_or(extensions_due_),
+                   stall_time().value_or(extensions_due_)});
+}
+
+void consumer_core::note_progress(monotonic_time now) {
+  if (!std::exchange(has_job_ended_, false)) return;
+  is_slow_ = is_slow_ && now - progress_at_ >= max_stall;
+  progress_at_ = now;
+}
+
+/// An older server would count each returned message as a failed delivery.
+std::optional<monotonic_time> consumer_core::stall_time() const {
+  if (prefetched_.empty() || running_ == 0 || server_ != server_age::current) return std::nullopt;
+  return progress_at_ + max_stall;
 }
 
 void consumer_core::start_jobs(monotonic_time now) {
@@ -264,6 +289,7 @@ void consumer_core::start_jobs(monotonic_time now) {
     auto& held = deliveries_.at(id);
     held.phase = state::running;
     ++running_;
+    progress_at_ = now;
     runs_alone_ = held.input.alone;
     auto data = std::exchange(held.input.data, {});
     effects_.starts.push_back({id, held.input});
@@ -288,7 +314,7 @@ void consumer_core::send_take() {
   if (is_draining_ || take_ != take_state::none || !prefetched_.empty() || runs_alone_) return;
   const auto acks =
       server_ == server_age::current ? std::min(unsent_acks_.size(), max_call_size) : 0;
-  const auto capacity = std::uint64_t{rules_.concurrency} + rules_.prefetch;
+  const auto capacity = std::uint64_t{rules_.concurrency} + (is_slow_ ? 0 : rules_.prefetch);
   const auto kept = deliveries_.size() - acks;
   if (kept >= capacity) return;
   auto room = std::min<std::uint64_t>(capacity - kept, max_call_size);

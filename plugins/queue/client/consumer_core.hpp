@@ -41,6 +41,8 @@ public:
 
   /// The longest time for which an ack waits for a take while prefetched messages run.
   static constexpr milliseconds max_ack_delay{50};
+  /// Prefetched messages go back if no job has started or ended for this long.
+  static constexpr milliseconds max_stall{30'000};
   /// After this time, the consumer checks whether an older server has been upgraded.
   static constexpr milliseconds upgrade_check_interval{60'000};
 
@@ -102,7 +104,7 @@ private:
     handled,
     failed,
     stopped,
-    unstarted,  ///< A drain has found it prefetched.
+    unstarted,  ///< A drain or a stall has found it prefetched.
   };
   struct delivery {
     message input;  ///< The data moves to the job.
@@ -134,6 +136,11 @@ private:
   void lose(job_id id);
   void accept(std::vector<message> messages, monotonic_time now);
 
+  void release_prefetched();
+  void note_progress(monotonic_time now);
+  /// When the prefetched messages go back, unless a job starts or ends before.
+  [[nodiscard]] std::optional<monotonic_time> stall_time() const;
+
   void start_jobs(monotonic_time now);
   [[nodiscard]] bool may_start(const delivery& next, monotonic_time now) const;
   void send_take();
@@ -153,6 +160,9 @@ private:
   std::uint64_t started_ = 0;
   bool runs_alone_ = false;  ///< The only job has a marked message.
   bool is_draining_ = false;
+  monotonic_time progress_at_;  ///< When messages last arrived, or a job last started or ended.
+  bool has_job_ended_ = false;  ///< Since the last `advance`.
+  bool is_slow_ = false;        ///< After a stall, nothing is prefetched until a job ends sooner.
 
   bool has_session_ = false;
   std::map<call_id, pending_call> calls_;

@@ -155,6 +155,19 @@ TEST_CASE("consumer: after a pause, a prefetched message starts only if it is st
   CHECK(one.answer("extend_many b", extend_many_result{}) == lines{"start b", "take 1 acks a"});
 }
 
+TEST_CASE("consumer: a hung job traps no prefetched message") {
+  driven_core one{{.prefetch = 2, .visibility = 10min}};
+  CHECK(one.begin("abc") == lines{"start a"});
+  CHECK(one.core.deadline() == one.now + consumer_core::max_stall);
+  CHECK(one.step(consumer_core::max_stall - 1ms).empty());
+  CHECK(one.step(1ms) == lines{"release b c"});
+  CHECK(one.answer("release b c", release_result{}).empty());
+  // Prefetching resumes after the first job that ends in time.
+  CHECK(one.finish("a") == lines{"take 1 acks a"});
+  CHECK(one.deliver("take 1 acks a", "b") == lines{"start b"});
+  CHECK(one.finish("b") == lines{"take 3 acks b"});
+}
+
 TEST_CASE("consumer: a drain releases what has not started, also from a late take") {
   driven_core one{{.prefetch = 3}};
   one.begin("ab");
