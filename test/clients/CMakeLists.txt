@@ -100,8 +100,9 @@ if(TARGET plugin_scheduler)
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
                             WrongPorts GoModule TopicConsumers Balancers)
-  troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER integration
-                      NEEDS cpp_driver ARGUMENTS HungHandlers LargeResults Outages MixedWorkers)
+  troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long
+                      NEEDS cpp_driver
+                      SPLIT integration HungHandlers LargeResults Outages MixedWorkers)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
   add_executable(cpp_driver libraries/drivers/cpp/main.cpp libraries/drivers/cpp/work.cpp)

@@ -165,8 +165,8 @@ void work_command::control(const json& fields) {
   const auto found = std::ranges::find_if(
       state_->waiting, [&](const auto& one) { return message.empty() || one->data == message; });
   if (found == state_->waiting.end()) return;
-  const auto one = *found;
-  if (op == "log") return one->work.log(data);
+  if (op == "log") return (*found)->work.log(data);
+  const auto one = std::move(*found);
   tasks::work_result result{.error_class = fields.value("fail", false) ? "failure" : ""};
   const auto size = data.size() * fields.value("repeat", 1U);
   for (result.output = data; result.output.size() < size;)
