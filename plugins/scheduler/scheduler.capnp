@@ -14,27 +14,34 @@ interface Scheduler {
   # Jobs, their runs, and the workers that run their tasks. Times are milliseconds since 1970, and 0
   # means "not yet". Durations are milliseconds, and 0 means "none".
 
-  defineJob @0 (call :Recipe.CallOptions, job :Job $Recipe.jsonRequired)
+  defineJob @0 (call :Recipe.CallOptions, job :Job $Recipe.jsonRequired,
+                byProgram :Bool $Recipe.addedIn(7))
             -> (revision :UInt32, keepsCommands :Bool, keepsResultModes :Bool $Recipe.jsonHidden,
                 keepsUniqueKeys :Bool $Recipe.jsonHidden $Recipe.addedIn(5))
       $Recipe.sessionless;
   # Creates a job, or replaces its definition for later runs. An identical one changes nothing.
   # A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false.
   # A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`.
+  # With `by_program`, the call replaces only a definition that such a call has stored, and an
+  # identical definition needs only the permission to read. That needs feature level 7.
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
                parameters :Data, now :Bool $Recipe.addedIn(5),
-               priority :Int32 = -1 $Recipe.addedIn(6), allowEmpty :Bool $Recipe.addedIn(7))
+               priority :Int32 = -1 $Recipe.addedIn(6), allowEmpty :Bool $Recipe.addedIn(7),
+               tenant :Text $Recipe.addedIn(7), delayMs :Int64 $Recipe.addedIn(7),
+               startAtMs :Int64 $Recipe.timestamp $Recipe.addedIn(7))
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
                reusedKey :Bool $Recipe.addedIn(5), usedDefault :Bool $Recipe.addedIn(7))
            $Recipe.sessionless;
-  # Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
-  # starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
-  # earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
+  # Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1 to 64
+  # of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name.
+  # The same key starts no second run until its run is deleted or has been over for `keep_runs`.
+  # `reused_key` reports that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
   # The job's `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps
-  # them empty; it needs feature level 7.
+  # them empty. The run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most
+  # one. In the job's backlog, the runs of each `tenant` take turns. These four need feature level 7.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -58,9 +65,13 @@ interface Scheduler {
   # Limits or pauses the tasks of a pool. The pool without a name contains all tasks.
 
   describeRun @5 (job :Text $Recipe.jsonRequired, run :Text)
-              -> (text :Text, summary :RunFacts, tasks :List(TaskFacts)) $Recipe.sessionless;
+              -> (text :Text, summary :RunFacts, tasks :List(TaskFacts),
+                  waiting :Text $Recipe.addedIn(7), progress :Data $Recipe.addedIn(7),
+                  parameters :Data $Recipe.addedIn(7)) $Recipe.sessionless;
   # Returns a run with its tasks and attempts, as text and as fields. For an empty `run`, or a fire
-  # time without a run, there is only the text, which explains the job's state.
+  # time without a run, there is only the text, which explains the job's state. `waiting` says why
+  # an active run executes no task. `progress` is the last one of its first executing task that has
+  # reported any. Only a caller that may read them gets `progress` and the run's `parameters`.
 
   register @6 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, record :Text,
                settings :WorkerSettings $Recipe.jsonInline, takeoverKey :Text $Recipe.addedIn(4))
@@ -85,12 +96,14 @@ interface Scheduler {
   listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates),
                fromMs :Int64 $Recipe.timestamp,
                untilMs :Int64 = 9223372036854775807 $Recipe.timestamp, limit :UInt32 = 100,
-               after :Text, skipHistory :Bool $Recipe.addedIn(6))
+               after :Text, skipHistory :Bool $Recipe.addedIn(6),
+               newestFirst :Bool $Recipe.addedIn(7), backlog :Bool $Recipe.addedIn(7))
       -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
   # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
   # newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
   # to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
-  # release 0.5.0 ignores it.
+  # release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists the runs
+  # in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
 
   runOnce @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, slot :Int64)
           -> (mine :Bool, newest :Int64) $Recipe.needsSession;
@@ -162,6 +175,41 @@ interface Scheduler {
   listWaiting @21 (after :Text) -> (kinds :List(WaitingKind), next :Text) $Recipe.sessionless;
   # Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may read.
   # Pass a non-empty `next` as `after` for more.
+
+  awaitRuns @22 (call :Recipe.CallOptions, waiter :Text $Recipe.jsonRequired, reset :Bool,
+                 add :List(AwaitedRun), remove :List(AwaitedRun))
+            -> (ended :List(EndedRun), unknownWaiter :Bool) $Recipe.sessionless;
+  # Waits until one of a client's runs has ended. The leader remembers the runs of each `waiter`, a
+  # random name, so a call sends only the changes: `reset` begins with an empty set, then `remove`
+  # and `add` apply, with up to 1,000 runs each. An ended run is returned until it is removed. A call
+  # without a timeout returns at once, only with those of `add` that have ended, and does not disturb
+  # a waiting call. After `unknown_waiter`, the call has had no effect: send all runs with `reset`.
+
+  rerunFailed @23 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, latest :Bool)
+              -> (runs :UInt32) $Recipe.sessionless;
+  # Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
+  # `max_active`. Returns their number. It needs feature level 7.
+}
+
+struct AwaitedRun {
+  job @0 :Text;
+  run @1 :Text;
+  waitingTask @2 :Text;         # The assignment, JOB.RUN.TASK, whose handler waits for the run.
+}
+
+struct EndedRun {
+  job @0 :Text;
+  run @1 :Text;                 # The name as the caller has given it.
+  summary @2 :RunFacts;         # Absent if the run is missing or unreadable; `describe_run` says why.
+  task @3 :Text;                # The only final task of a successful run, if `details` is set.
+  details @4 :TaskDetails;      # Its state and result. If this is absent, call `describe_task`.
+}
+
+struct BacklogFacts {
+  runs @0 :UInt32;              # All runs in the backlog.
+  scheduled @1 :UInt32;         # Those whose start time has not come.
+  oldestMs @2 :Int64 $Recipe.timestamp;  # Since when the oldest of the others has waited.
+  tenants @3 :List(Amount);     # The largest tenants, with their numbers of runs.
 }
 
 struct WaitingKind {            # The waiting tasks of one job that have the same demands.
@@ -204,6 +252,7 @@ struct JobFacts {
   lastSuccessMs @11 :Int64 $Recipe.timestamp;  # The end of the newest successful run.
   jobSet @12 :Text;             # The set of files that `troupe tasks apply` took the job from.
   heldFireTimes @13 :UInt32 $Recipe.addedIn(5);  # They may have run before a restore.
+  backlog @14 :BacklogFacts $Recipe.addedIn(7);  # Absent if no run is in the backlog.
 }
 
 struct WorkerFacts {
@@ -232,6 +281,10 @@ struct RunFacts {
   waiting @10 :Text $Recipe.addedIn(5);     # Why an active run has to wait its turn, if it does.
   startedBy @11 :Text $Recipe.addedIn(5);   # The user who requested the run, if any.
   repairedBy @12 :Text $Recipe.addedIn(5);  # The user who last repaired the run, if any.
+  key @13 :Text $Recipe.addedIn(7);         # The key that the run was started with, if any.
+  tenant @14 :Text $Recipe.addedIn(7);
+  priority @15 :Int32 = -1 $Recipe.addedIn(7);  # The priority that the run was started with.
+  inBacklog @16 :Bool $Recipe.addedIn(7);   # The run has no tasks yet. `due_ms` is its start time.
 }
 
 struct TaskFacts {
@@ -275,6 +328,8 @@ struct TaskDetails {
   # The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
   fannedOut @15 :Bool $Recipe.addedIn(7);
   # The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+  key @16 :Text $Recipe.addedIn(7);     # The key that the run was started with, if any.
+  tenant @17 :Text $Recipe.addedIn(7);
 }
 
 struct EvictionRecord {
@@ -369,6 +424,9 @@ struct Report {
   items @8 :List(Data);         # On success, the items for a task that fans out over this one.
   log @9 :Text;                 # Where the worker keeps its log.
   note @10 :Text $Recipe.addedIn(5);  # A remark on the attempt, for `troupe tasks explain`.
+  retryAfterMs @11 :Int64 = -1 $Recipe.addedIn(7);
+  # With the state `failed`, a value from 0 on repeats the task after this time, and uses no attempt.
+  # Below feature level 7, the report is an ordinary failure.
 }
 
 enum ReportState {
@@ -481,6 +539,7 @@ struct Job {
   jobSet @24 :Text;             # The set of files that `troupe tasks apply` took the job from.
   uniqueKeys @25 :Bool $Recipe.addedIn(5);  # A key starts no second run for `history_days`.
   strictSecrets @26 :Bool $Recipe.addedIn(5);  # Sets `strict_secrets` for all tasks.
+  backlog @27 :UInt32 $Recipe.addedIn(7);      # How many runs may wait beyond `max_active`.
 }
 
 struct FailureAction {

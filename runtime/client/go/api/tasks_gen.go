@@ -29,6 +29,16 @@ func (c Tasks) AppendLogs(ctx context.Context, p TasksAppendLogsParams) error {
 	return Do(ctx, c.Caller, c.route("append_logs", true), p)
 }
 
+// AwaitRuns: Waits until one of a client's runs has ended. The leader remembers the runs of each
+// `waiter`, a random name, so a call sends only the changes: `reset` begins with an empty set, then
+// `remove` and `add` apply, with up to 1,000 runs each. An ended run is returned until it is
+// removed. A call without a timeout returns at once, only with those of `add` that have ended, and
+// does not disturb a waiting call. After `unknown_waiter`, the call has had no effect: send all
+// runs with `reset`.
+func (c Tasks) AwaitRuns(ctx context.Context, p TasksAwaitRunsParams) (TasksAwaitRunsResult, error) {
+	return Send[TasksAwaitRunsResult](ctx, c.Caller, c.route("await_runs", false), p)
+}
+
 // Backfill: Starts a run for each fire time in a range, with a limit on the runs that are active at
 // once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
 // exceeds 1. `force` includes the fire times whose history was evicted or lost in a restore; they
@@ -62,7 +72,9 @@ func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlR
 // DefineJob: Creates a job, or replaces its definition for later runs. An identical one changes
 // nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as
 // false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
-// `unique_keys`.
+// `unique_keys`. With `by_program`, the call replaces only a definition that such a call has
+// stored, and an identical definition needs only the permission to read. That needs feature level
+// 7.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
 	return Send[TasksDefineJobResult](ctx, c.Caller, c.route("define_job", false), p)
 }
@@ -81,6 +93,9 @@ func (c Tasks) DescribeJob(ctx context.Context, p TasksDescribeJobParams) (Tasks
 
 // DescribeRun: Returns a run with its tasks and attempts, as text and as fields. For an empty
 // `run`, or a fire time without a run, there is only the text, which explains the job's state.
+// `waiting` says why an active run executes no task. `progress` is the last one of its first
+// executing task that has reported any. Only a caller that may read them gets `progress` and the
+// run's `parameters`.
 func (c Tasks) DescribeRun(ctx context.Context, p TasksDescribeRunParams) (TasksDescribeRunResult, error) {
 	return Send[TasksDescribeRunResult](ctx, c.Caller, c.route("describe_run", false), p)
 }
@@ -102,7 +117,8 @@ func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJo
 // ListRuns: Lists the runs whose fire time is in a range: first the recent ones, then the history
 // from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as
 // `after` to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a
-// leader of release 0.5.0 ignores it.
+// leader of release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists
+// the runs in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
 func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRunsResult, error) {
 	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
@@ -157,6 +173,12 @@ func (c Tasks) Rerun(ctx context.Context, p TasksRerunParams) (TasksRerunResult,
 	return Send[TasksRerunResult](ctx, c.Caller, c.route("rerun", false), p)
 }
 
+// RerunFailed: Repairs every failed run of a job that still has its tasks, as `rerun` does, within
+// the job's `max_active`. Returns their number. It needs feature level 7.
+func (c Tasks) RerunFailed(ctx context.Context, p TasksRerunFailedParams) (TasksRerunFailedResult, error) {
+	return Send[TasksRerunFailedResult](ctx, c.Caller, c.route("rerun_failed", false), p)
+}
+
 // RunOnce: Claims a numbered slot of a name. `mine` is true only for the first session that asks
 // for this slot or a later one.
 func (c Tasks) RunOnce(ctx context.Context, p TasksRunOnceParams) (TasksRunOnceResult, error) {
@@ -168,13 +190,15 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 	return Do(ctx, c.Caller, c.route("set_pool", false), p)
 }
 
-// StartRun: Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
-// same key starts no second run until its run is deleted or has been over for `keep_runs`. The key
-// is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the
-// key. Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why. A
-// `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. The job's
-// `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps them empty;
-// it needs feature level 7.
+// StartRun: Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7,
+// 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name.
+// The same key starts no second run until its run is deleted or has been over for `keep_runs`.
+// `reused_key` reports that an earlier run had the key. Unless `now` is set, the run waits its turn
+// under the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest first, replaces
+// the priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
+// reports that. `allow_empty` keeps them empty. The run starts no earlier than after `delay_ms`, or
+// at `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
+// These four need feature level 7.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -196,6 +220,103 @@ type TasksLogChunk struct {
 	Name string `json:"name,omitempty"`
 	// How many bytes the attempt printed before `data`.
 	Offset *uint64 `json:"offset,omitempty"`
+}
+
+type TasksAwaitRunsParams struct {
+	Add    []TasksAwaitedRun `json:"add,omitempty"`
+	Remove []TasksAwaitedRun `json:"remove,omitempty"`
+	Reset  *bool             `json:"reset,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64  `json:"wait_ms,omitempty"`
+	Waiter string `json:"waiter"`
+}
+
+type TasksAwaitedRun struct {
+	Job string `json:"job,omitempty"`
+	Run string `json:"run,omitempty"`
+	// The assignment, JOB.RUN.TASK, whose handler waits for the run.
+	WaitingTask string `json:"waiting_task,omitempty"`
+}
+
+type TasksAwaitRunsResult struct {
+	Ended         []TasksEndedRun `json:"ended"`
+	UnknownWaiter bool            `json:"unknown_waiter"`
+}
+
+type TasksEndedRun struct {
+	// Its state and result. If this is absent, call `describe_task`.
+	Details *TasksTaskDetails `json:"details"`
+	Job     string            `json:"job"`
+	// The name as the caller has given it.
+	Run string `json:"run"`
+	// Absent if the run is missing or unreadable; `describe_run` says why.
+	Summary *TasksRunFacts `json:"summary"`
+	// The only final task of a successful run, if `details` is set.
+	Task string `json:"task"`
+}
+
+type TasksTaskDetails struct {
+	// The attempt's number; 0 before the first attempt.
+	Attempt   int64    `json:"attempt"`
+	Command   string   `json:"command"`
+	DependsOn []string `json:"depends_on"`
+	// The error message of the last attempt.
+	Error string `json:"error"`
+	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+	FannedOut bool `json:"fanned_out"`
+	// The input item, if the task is part of a fan-out.
+	Item []byte `json:"item"`
+	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+	Items int64 `json:"items"`
+	// The key that the run was started with, if any.
+	Key string `json:"key"`
+	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+	Masking string `json:"masking"`
+	// The parameters of the run.
+	Parameters []byte `json:"parameters"`
+	Payload    []byte `json:"payload"`
+	Progress   []byte `json:"progress"`
+	// Why the task is in that state.
+	Reason string `json:"reason"`
+	Result []byte `json:"result"`
+	// The task's state, such as ready, running, succeeded or dead.
+	State  string `json:"state"`
+	Tenant string `json:"tenant"`
+	// How long a worker keeps the task after the loss of its session.
+	WorkerGraceMs int64 `json:"worker_grace_ms"`
+	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+	WorkerKind string `json:"worker_kind"`
+}
+
+type TasksRunFacts struct {
+	// Only the run's summary is left, so it cannot be repaired.
+	Archived bool `json:"archived"`
+	// The fire time.
+	DueMs   int64 `json:"due_ms"`
+	EndedMs int64 `json:"ended_ms"`
+	// The run has no tasks yet. `due_ms` is its start time.
+	InBacklog bool `json:"in_backlog"`
+	// The job's name. It is set only in a list of runs.
+	Job string `json:"job"`
+	// The key that the run was started with, if any.
+	Key string `json:"key"`
+	// The run has missed its SLA.
+	Overdue bool `json:"overdue"`
+	// The priority that the run was started with. Default: -1.
+	Priority int64 `json:"priority"`
+	// The user who last repaired the run, if any.
+	RepairedBy string `json:"repaired_by"`
+	// The revision of the job's definition that the run uses.
+	Revision int64  `json:"revision"`
+	Run      string `json:"run"`
+	// The user who requested the run, if any.
+	StartedBy string             `json:"started_by"`
+	StartedMs int64              `json:"started_ms"`
+	State     TasksRunFactsState `json:"state"`
+	Tasks     int64              `json:"tasks"`
+	Tenant    string             `json:"tenant"`
+	// Why an active run has to wait its turn, if it does.
+	Waiting string `json:"waiting"`
 }
 
 type TasksBackfillParams struct {
@@ -223,30 +344,6 @@ type TasksCheckBackfillResult struct {
 	More           bool            `json:"more"`
 }
 
-type TasksRunFacts struct {
-	// Only the run's summary is left, so it cannot be repaired.
-	Archived bool `json:"archived"`
-	// The fire time.
-	DueMs   int64 `json:"due_ms"`
-	EndedMs int64 `json:"ended_ms"`
-	// The job's name. It is set only in a list of runs.
-	Job string `json:"job"`
-	// The run has missed its SLA.
-	Overdue bool `json:"overdue"`
-	// The user who last repaired the run, if any.
-	RepairedBy string `json:"repaired_by"`
-	// The revision of the job's definition that the run uses.
-	Revision int64  `json:"revision"`
-	Run      string `json:"run"`
-	// The user who requested the run, if any.
-	StartedBy string             `json:"started_by"`
-	StartedMs int64              `json:"started_ms"`
-	State     TasksRunFactsState `json:"state"`
-	Tasks     int64              `json:"tasks"`
-	// Why an active run has to wait its turn, if it does.
-	Waiting string `json:"waiting"`
-}
-
 type TasksCheckJobParams struct {
 	Job     *TasksJob `json:"job"`
 	Pending []string  `json:"pending,omitempty"`
@@ -254,6 +351,8 @@ type TasksCheckJobParams struct {
 
 // TasksJob: One revision of a job's definition.
 type TasksJob struct {
+	// How many runs may wait beyond `max_active`.
+	Backlog *int64 `json:"backlog,omitempty"`
 	// How long a worker has to stop a cancelled task. Default: 30000.
 	CancelGraceMs *int64 `json:"cancel_grace_ms,omitempty"`
 	// Environment variables of all tasks.
@@ -422,7 +521,8 @@ type TasksControlResult struct {
 }
 
 type TasksDefineJobParams struct {
-	Job *TasksJob `json:"job"`
+	ByProgram *bool     `json:"by_program,omitempty"`
+	Job       *TasksJob `json:"job"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }
@@ -450,6 +550,8 @@ type TasksDescribeJobResult struct {
 
 type TasksJobFacts struct {
 	ActiveRuns int64 `json:"active_runs"`
+	// Absent if no run is in the backlog.
+	Backlog *TasksBacklogFacts `json:"backlog"`
 	// The newest finished run has failed.
 	Failing bool `json:"failing"`
 	// They may have run before a restore.
@@ -473,15 +575,29 @@ type TasksJobFacts struct {
 	Timezone string          `json:"timezone"`
 }
 
+type TasksBacklogFacts struct {
+	// Since when the oldest of the others has waited.
+	OldestMs int64 `json:"oldest_ms"`
+	// All runs in the backlog.
+	Runs int64 `json:"runs"`
+	// Those whose start time has not come.
+	Scheduled int64 `json:"scheduled"`
+	// The largest tenants, with their numbers of runs.
+	Tenants []TasksAmount `json:"tenants"`
+}
+
 type TasksDescribeRunParams struct {
 	Job string `json:"job"`
 	Run string `json:"run,omitempty"`
 }
 
 type TasksDescribeRunResult struct {
-	Summary *TasksRunFacts   `json:"summary"`
-	Tasks   []TasksTaskFacts `json:"tasks"`
-	Text    string           `json:"text"`
+	Parameters []byte           `json:"parameters"`
+	Progress   []byte           `json:"progress"`
+	Summary    *TasksRunFacts   `json:"summary"`
+	Tasks      []TasksTaskFacts `json:"tasks"`
+	Text       string           `json:"text"`
+	Waiting    string           `json:"waiting"`
 }
 
 type TasksTaskFacts struct {
@@ -531,6 +647,8 @@ type TasksDescribeTaskResult struct {
 	Item []byte `json:"item"`
 	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
 	Items int64 `json:"items"`
+	// The key that the run was started with, if any.
+	Key string `json:"key"`
 	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
 	Masking string `json:"masking"`
 	// The parameters of the run.
@@ -541,7 +659,8 @@ type TasksDescribeTaskResult struct {
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
 	// The task's state, such as ready, running, succeeded or dead.
-	State string `json:"state"`
+	State  string `json:"state"`
+	Tenant string `json:"tenant"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
 	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
@@ -561,11 +680,13 @@ type TasksListJobsResult struct {
 }
 
 type TasksListRunsParams struct {
-	After  string `json:"after,omitempty"`
-	FromMs *int64 `json:"from_ms,omitempty"`
-	Job    string `json:"job,omitempty"`
+	After   string `json:"after,omitempty"`
+	Backlog *bool  `json:"backlog,omitempty"`
+	FromMs  *int64 `json:"from_ms,omitempty"`
+	Job     string `json:"job,omitempty"`
 	// Default: 100.
 	Limit       *int64                   `json:"limit,omitempty"`
+	NewestFirst *bool                    `json:"newest_first,omitempty"`
 	SkipHistory *bool                    `json:"skip_history,omitempty"`
 	State       TasksListRunsParamsState `json:"state,omitempty"`
 	// Default: 9223372036854775807.
@@ -681,36 +802,6 @@ type TasksAssignment struct {
 	TimeoutMs int64 `json:"timeout_ms"`
 }
 
-type TasksTaskDetails struct {
-	// The attempt's number; 0 before the first attempt.
-	Attempt   int64    `json:"attempt"`
-	Command   string   `json:"command"`
-	DependsOn []string `json:"depends_on"`
-	// The error message of the last attempt.
-	Error string `json:"error"`
-	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
-	FannedOut bool `json:"fanned_out"`
-	// The input item, if the task is part of a fan-out.
-	Item []byte `json:"item"`
-	// The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
-	Items int64 `json:"items"`
-	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
-	Masking string `json:"masking"`
-	// The parameters of the run.
-	Parameters []byte `json:"parameters"`
-	Payload    []byte `json:"payload"`
-	Progress   []byte `json:"progress"`
-	// Why the task is in that state.
-	Reason string `json:"reason"`
-	Result []byte `json:"result"`
-	// The task's state, such as ready, running, succeeded or dead.
-	State string `json:"state"`
-	// How long a worker keeps the task after the loss of its session.
-	WorkerGraceMs int64 `json:"worker_grace_ms"`
-	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
-	WorkerKind string `json:"worker_kind"`
-}
-
 type TasksReadLogParams struct {
 	Attempt *int64  `json:"attempt,omitempty"`
 	Job     string  `json:"job"`
@@ -780,6 +871,9 @@ type TasksReport struct {
 	Output []byte `json:"output,omitempty"`
 	// False makes a failure permanent. Default: true.
 	Retry *bool `json:"retry,omitempty"`
+	// With the state `failed`, a value from 0 on repeats the task after this time, and uses no
+	// attempt. Below feature level 7, the report is an ordinary failure. Default: -1.
+	RetryAfterMs *int64 `json:"retry_after_ms,omitempty"`
 	// Default: running.
 	State TasksReportState `json:"state,omitempty"`
 	// The report in its text form. If set, the other fields are ignored.
@@ -815,6 +909,17 @@ type TasksRerunResult struct {
 	Waiting        string    `json:"waiting"`
 }
 
+type TasksRerunFailedParams struct {
+	Job    string `json:"job"`
+	Latest *bool  `json:"latest,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type TasksRerunFailedResult struct {
+	Runs int64 `json:"runs"`
+}
+
 type TasksRunOnceParams struct {
 	Name string `json:"name"`
 	Slot *int64 `json:"slot,omitempty"`
@@ -837,12 +942,15 @@ type TasksSetPoolParams struct {
 
 type TasksStartRunParams struct {
 	AllowEmpty *bool  `json:"allow_empty,omitempty"`
+	DelayMs    *int64 `json:"delay_ms,omitempty"`
 	Job        string `json:"job"`
 	Key        string `json:"key,omitempty"`
 	Now        *bool  `json:"now,omitempty"`
 	Parameters []byte `json:"parameters,omitempty"`
 	// Default: -1.
-	Priority *int64 `json:"priority,omitempty"`
+	Priority  *int64 `json:"priority,omitempty"`
+	StartAtMs *int64 `json:"start_at_ms,omitempty"`
+	Tenant    string `json:"tenant,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }

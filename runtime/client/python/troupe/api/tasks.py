@@ -29,6 +29,22 @@ class Tasks(_api.Calls[_api.CallerT]):
             "chunks": chunks, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
 
     @_api.method
+    def await_runs(self, *, add: Sequence[AwaitedRun] | None = None,
+                   remove: Sequence[AwaitedRun] | None = None, reset: bool | None = None,
+                   wait_ms: int | None = None, waiter: str) -> _api.Request[AwaitRunsResult]:
+        """Waits until one of a client's runs has ended. The leader remembers the runs of each
+        `waiter`, a random name, so a call sends only the changes: `reset` begins with an empty set,
+        then `remove` and `add` apply, with up to 1,000 runs each. An ended run is returned until it
+        is removed. A call without a timeout returns at once, only with those of `add` that have
+        ended, and does not disturb a waiting call. After `unknown_waiter`, the call has had no
+        effect: send all runs with `reset`.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "await_runs", AwaitRunsResult, {
+            "add": add, "remove": remove, "reset": reset, "wait_ms": wait_ms, "waiter": waiter})
+
+    @_api.method
     def backfill(self, *, force: bool | None = None, from_ms: int | None = None, job: str,
                  max_active: int | None = None, now: bool | None = None, until_ms: int,
                  wait_ms: int | None = None) -> _api.Request[None]:
@@ -77,15 +93,19 @@ class Tasks(_api.Calls[_api.CallerT]):
             "task": task, "wait_ms": wait_ms})
 
     @_api.method
-    def define_job(self, *, job: Job, wait_ms: int | None = None) -> _api.Request[DefineJobResult]:
+    def define_job(self, *, by_program: bool | None = None, job: Job,
+                   wait_ms: int | None = None) -> _api.Request[DefineJobResult]:
         """Creates a job, or replaces its definition for later runs. An identical one changes
         nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands`
         as false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
-        `unique_keys`.
+        `unique_keys`. With `by_program`, the call replaces only a definition that such a call has
+        stored, and an identical definition needs only the permission to read. That needs feature
+        level 7.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
-        return _api.recipe(self, "define_job", DefineJobResult, {"job": job, "wait_ms": wait_ms})
+        return _api.recipe(self, "define_job", DefineJobResult, {
+            "by_program": by_program, "job": job, "wait_ms": wait_ms})
 
     @_api.method
     def delete_pool(self, *, pool: str | None = None,
@@ -108,7 +128,10 @@ class Tasks(_api.Calls[_api.CallerT]):
     @_api.method
     def describe_run(self, *, job: str, run: str | None = None) -> _api.Request[DescribeRunResult]:
         """Returns a run with its tasks and attempts, as text and as fields. For an empty `run`, or
-        a fire time without a run, there is only the text, which explains the job's state.
+        a fire time without a run, there is only the text, which explains the job's state. `waiting`
+        says why an active run executes no task. `progress` is the last one of its first executing
+        task that has reported any. Only a caller that may read them gets `progress` and the run's
+        `parameters`.
         """
         return _api.recipe(self, "describe_run", DescribeRunResult, {"job": job, "run": run})
 
@@ -130,21 +153,25 @@ class Tasks(_api.Calls[_api.CallerT]):
             "after": after, "failing": failing, "search": search})
 
     @_api.method
-    def list_runs(self, *, after: str | None = None, from_ms: int | None = None,
-                  job: str | None = None, limit: int | None = None,
-                  skip_history: bool | None = None, state: ListRunsParamsState | None = None,
+    def list_runs(self, *, after: str | None = None, backlog: bool | None = None,
+                  from_ms: int | None = None, job: str | None = None, limit: int | None = None,
+                  newest_first: bool | None = None, skip_history: bool | None = None,
+                  state: ListRunsParamsState | None = None,
                   until_ms: int | None = None) -> _api.Request[ListRunsResult]:
         """Lists the runs whose fire time is in a range: first the recent ones, then the history
         from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it
         as `after` to continue. `skip_history` leaves out the archived runs, which cannot be
-        repaired; a leader of release 0.5.0 ignores it.
+        repaired; a leader of release 0.5.0 ignores it. `newest_first` orders one job's runs by
+        time. `backlog` lists the runs in one job's backlog instead, which are otherwise omitted.
+        Both need feature level 7.
 
         limit: Default: 100.
         until_ms: Default: 9223372036854775807.
         """
         return _api.recipe(self, "list_runs", ListRunsResult, {
-            "after": after, "from_ms": from_ms, "job": job, "limit": limit,
-            "skip_history": skip_history, "state": state, "until_ms": until_ms})
+            "after": after, "backlog": backlog, "from_ms": from_ms, "job": job, "limit": limit,
+            "newest_first": newest_first, "skip_history": skip_history, "state": state,
+            "until_ms": until_ms})
 
     @_api.method
     def list_waiting(self, *, after: str | None = None) -> _api.Request[ListWaitingResult]:
@@ -235,6 +262,17 @@ class Tasks(_api.Calls[_api.CallerT]):
             "job": job, "latest": latest, "now": now, "run": run, "task": task, "wait_ms": wait_ms})
 
     @_api.method
+    def rerun_failed(self, *, job: str, latest: bool | None = None,
+                     wait_ms: int | None = None) -> _api.Request[RerunFailedResult]:
+        """Repairs every failed run of a job that still has its tasks, as `rerun` does, within the
+        job's `max_active`. Returns their number. It needs feature level 7.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "rerun_failed", RerunFailedResult, {
+            "job": job, "latest": latest, "wait_ms": wait_ms})
+
+    @_api.method
     def run_once(self, *, name: str, slot: int | None = None,
                  wait_ms: int | None = None) -> _api.Request[RunOnceResult]:
         """Claims a numbered slot of a name. `mine` is true only for the first session that asks for
@@ -256,24 +294,28 @@ class Tasks(_api.Calls[_api.CallerT]):
             "limit": limit, "paused": paused, "pool": pool, "wait_ms": wait_ms})
 
     @_api.method
-    def start_run(self, *, allow_empty: bool | None = None, job: str, key: str | None = None,
-                  now: bool | None = None, parameters: bytes | None = None,
-                  priority: int | None = None,
+    def start_run(self, *, allow_empty: bool | None = None, delay_ms: int | None = None, job: str,
+                  key: str | None = None, now: bool | None = None, parameters: bytes | None = None,
+                  priority: int | None = None, start_at_ms: int | None = None,
+                  tenant: str | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
-        """Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The
-        same key starts no second run until its run is deleted or has been over for `keep_runs`. The
-        key is free earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run
-        had the key. Unless `now` is set, the run waits its turn under the job's `overlap`;
-        `waiting` says why. A `priority` from 0 to 9, highest first, replaces the priorities of the
-        run's tasks. The job's `parameters` replace empty ones, and `used_default` reports that.
-        `allow_empty` keeps them empty; it needs feature level 7.
+        """Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1
+        to 64 of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's
+        name. The same key starts no second run until its run is deleted or has been over for
+        `keep_runs`. `reused_key` reports that an earlier run had the key. Unless `now` is set, the
+        run waits its turn under the job's `overlap`; `waiting` says why. A `priority` from 0 to 9,
+        highest first, replaces the priorities of the run's tasks. The job's `parameters` replace
+        empty ones, and `used_default` reports that. `allow_empty` keeps them empty. The run starts
+        no earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's
+        backlog, the runs of each `tenant` take turns. These four need feature level 7.
 
         priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "start_run", StartRunResult, {
-            "allow_empty": allow_empty, "job": job, "key": key, "now": now,
-            "parameters": parameters, "priority": priority, "wait_ms": wait_ms})
+            "allow_empty": allow_empty, "delay_ms": delay_ms, "job": job, "key": key, "now": now,
+            "parameters": parameters, "priority": priority, "start_at_ms": start_at_ms,
+            "tenant": tenant, "wait_ms": wait_ms})
 
 
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
@@ -307,6 +349,110 @@ class LogChunk:
 
 
 @dataclass(frozen=True, kw_only=True)
+class AwaitedRun:
+    """
+    waiting_task: The assignment, JOB.RUN.TASK, whose handler waits for the run.
+    """
+    job: str | None = None
+    run: str | None = None
+    waiting_task: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class AwaitRunsResult:
+    ended: list[EndedRun]
+    unknown_waiter: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class EndedRun:
+    """
+    details: Its state and result. If this is absent, call `describe_task`.
+    run: The name as the caller has given it.
+    summary: Absent if the run is missing or unreadable; `describe_run` says why.
+    task: The only final task of a successful run, if `details` is set.
+    """
+    details: TaskDetails | None
+    job: str
+    run: str
+    summary: RunFacts | None
+    task: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class TaskDetails:
+    """
+    attempt: The attempt's number; 0 before the first attempt.
+    error: The error message of the last attempt.
+    fanned_out: The task has shards or `for_each`, so only its items have results. False before
+        release 0.7.0.
+    item: The input item, if the task is part of a fan-out.
+    items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+    key: The key that the run was started with, if any.
+    masking: How far the masking of secrets may change the result: any, words or none. Empty below
+        level 5.
+    parameters: The parameters of the run.
+    reason: Why the task is in that state.
+    state: The task's state, such as ready, running, succeeded or dead.
+    worker_grace_ms: How long a worker keeps the task after the loss of its session.
+    worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
+        0.6.0.
+    """
+    attempt: int
+    command: str
+    depends_on: list[str]
+    error: str
+    fanned_out: bool = False
+    item: bytes
+    items: int
+    key: str
+    masking: str
+    parameters: bytes
+    payload: bytes
+    progress: bytes
+    reason: str
+    result: bytes
+    state: str
+    tenant: str
+    worker_grace_ms: int
+    worker_kind: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunFacts:
+    """
+    archived: Only the run's summary is left, so it cannot be repaired.
+    due_ms: The fire time.
+    in_backlog: The run has no tasks yet. `due_ms` is its start time.
+    job: The job's name. It is set only in a list of runs.
+    key: The key that the run was started with, if any.
+    overdue: The run has missed its SLA.
+    priority: The priority that the run was started with. Default: -1.
+    repaired_by: The user who last repaired the run, if any.
+    revision: The revision of the job's definition that the run uses.
+    started_by: The user who requested the run, if any.
+    waiting: Why an active run has to wait its turn, if it does.
+    """
+    archived: bool = False
+    due_ms: int
+    ended_ms: int
+    in_backlog: bool
+    job: str
+    key: str
+    overdue: bool
+    priority: int
+    repaired_by: str = ""
+    revision: int
+    run: str
+    started_by: str = ""
+    started_ms: int
+    state: RunFactsState
+    tasks: int
+    tenant: str
+    waiting: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
 class CheckBackfillResult:
     existing: list[RunFacts]
     fire_times: int
@@ -316,36 +462,10 @@ class CheckBackfillResult:
 
 
 @dataclass(frozen=True, kw_only=True)
-class RunFacts:
-    """
-    archived: Only the run's summary is left, so it cannot be repaired.
-    due_ms: The fire time.
-    job: The job's name. It is set only in a list of runs.
-    overdue: The run has missed its SLA.
-    repaired_by: The user who last repaired the run, if any.
-    revision: The revision of the job's definition that the run uses.
-    started_by: The user who requested the run, if any.
-    waiting: Why an active run has to wait its turn, if it does.
-    """
-    archived: bool = False
-    due_ms: int
-    ended_ms: int
-    job: str
-    overdue: bool
-    repaired_by: str = ""
-    revision: int
-    run: str
-    started_by: str = ""
-    started_ms: int
-    state: RunFactsState
-    tasks: int
-    waiting: str = ""
-
-
-@dataclass(frozen=True, kw_only=True)
 class Job:
     """One revision of a job's definition.
 
+    backlog: How many runs may wait beyond `max_active`.
     cancel_grace_ms: How long a worker has to stop a cancelled task. Default: 30000.
     env: Environment variables of all tasks.
     follows: Jobs whose finished runs start a run of the same name.
@@ -370,6 +490,7 @@ class Job:
     unique_keys: A key starts no second run for `history_days`.
     worker_grace_ms: How long a lost worker keeps its tasks. Default: 10000.
     """
+    backlog: int | None = None
     cancel_grace_ms: int | None = None
     env: Sequence[Variable] | None = None
     follow_rule: JobFollowRule | None = None
@@ -530,6 +651,7 @@ class DescribeJobResult:
 @dataclass(frozen=True, kw_only=True)
 class JobFacts:
     """
+    backlog: Absent if no run is in the backlog.
     failing: The newest finished run has failed.
     held_fire_times: They may have run before a restore.
     job_set: The set of files that `troupe tasks apply` took the job from.
@@ -540,6 +662,7 @@ class JobFacts:
     runs: The job's runs, newest first.
     """
     active_runs: int
+    backlog: BacklogFacts | None
     failing: bool = False
     held_fire_times: int = 0
     job: str
@@ -556,10 +679,27 @@ class JobFacts:
 
 
 @dataclass(frozen=True, kw_only=True)
+class BacklogFacts:
+    """
+    oldest_ms: Since when the oldest of the others has waited.
+    runs: All runs in the backlog.
+    scheduled: Those whose start time has not come.
+    tenants: The largest tenants, with their numbers of runs.
+    """
+    oldest_ms: int
+    runs: int
+    scheduled: int
+    tenants: list[Amount]
+
+
+@dataclass(frozen=True, kw_only=True)
 class DescribeRunResult:
+    parameters: bytes
+    progress: bytes
     summary: RunFacts | None
     tasks: list[TaskFacts]
     text: str
+    waiting: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -605,6 +745,7 @@ class DescribeTaskResult:
         release 0.7.0.
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+    key: The key that the run was started with, if any.
     masking: How far the masking of secrets may change the result: any, words or none. Empty below
         level 5.
     parameters: The parameters of the run.
@@ -621,6 +762,7 @@ class DescribeTaskResult:
     fanned_out: bool = False
     item: bytes
     items: int
+    key: str
     masking: str = ""
     parameters: bytes
     payload: bytes
@@ -628,6 +770,7 @@ class DescribeTaskResult:
     reason: str
     result: bytes
     state: str
+    tenant: str
     worker_grace_ms: int
     worker_kind: str = ""
 
@@ -748,42 +891,6 @@ class Assignment:
 
 
 @dataclass(frozen=True, kw_only=True)
-class TaskDetails:
-    """
-    attempt: The attempt's number; 0 before the first attempt.
-    error: The error message of the last attempt.
-    fanned_out: The task has shards or `for_each`, so only its items have results. False before
-        release 0.7.0.
-    item: The input item, if the task is part of a fan-out.
-    items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
-    masking: How far the masking of secrets may change the result: any, words or none. Empty below
-        level 5.
-    parameters: The parameters of the run.
-    reason: Why the task is in that state.
-    state: The task's state, such as ready, running, succeeded or dead.
-    worker_grace_ms: How long a worker keeps the task after the loss of its session.
-    worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
-        0.6.0.
-    """
-    attempt: int
-    command: str
-    depends_on: list[str]
-    error: str
-    fanned_out: bool = False
-    item: bytes
-    items: int
-    masking: str
-    parameters: bytes
-    payload: bytes
-    progress: bytes
-    reason: str
-    result: bytes
-    state: str
-    worker_grace_ms: int
-    worker_kind: str
-
-
-@dataclass(frozen=True, kw_only=True)
 class ReadLogResult:
     """
     attempt: 0 if the task has had no attempt yet.
@@ -811,6 +918,8 @@ class Report:
     note: A remark on the attempt, for `troupe tasks explain`.
     output: The progress, the result or the error message.
     retry: False makes a failure permanent. Default: true.
+    retry_after_ms: With the state `failed`, a value from 0 on repeats the task after this time, and
+        uses no attempt. Below feature level 7, the report is an ordinary failure. Default: -1.
     state: Default: running.
     text: The report in its text form. If set, the other fields are ignored.
     """
@@ -823,6 +932,7 @@ class Report:
     note: str | None = None
     output: bytes | None = None
     retry: bool | None = None
+    retry_after_ms: int | None = None
     state: ReportState | None = None
     text: bytes | None = None
 
@@ -850,6 +960,11 @@ class RerunResult:
     revision: int
     tasks: int
     waiting: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class RerunFailedResult:
+    runs: int
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -31,6 +31,18 @@ public final class Tasks {
   }
 
   /**
+   * Waits until one of a client's runs has ended. The leader remembers the runs of each `waiter`, a
+   * random name, so a call sends only the changes: `reset` begins with an empty set, then `remove`
+   * and `add` apply, with up to 1,000 runs each. An ended run is returned until it is removed. A
+   * call without a timeout returns at once, only with those of `add` that have ended, and does not
+   * disturb a waiting call. After `unknown_waiter`, the call has had no effect: send all runs with
+   * `reset`.
+   */
+  public AwaitRunsResult awaitRuns(AwaitRunsParams params) {
+    return route("await_runs", false).send(caller, params, AwaitRunsResult.class);
+  }
+
+  /**
    * Starts a run for each fire time in a range, with a limit on the runs that are active at once.
    * Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds
    * 1. `force` includes the fire times whose history was evicted or lost in a restore; they may
@@ -71,7 +83,9 @@ public final class Tasks {
   /**
    * Creates a job, or replaces its definition for later runs. An identical one changes nothing. A
    * leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false. A
-   * leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`.
+   * leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`. With
+   * `by_program`, the call replaces only a definition that such a call has stored, and an identical
+   * definition needs only the permission to read. That needs feature level 7.
    */
   public DefineJobResult defineJob(DefineJobParams params) {
     return route("define_job", false).send(caller, params, DefineJobResult.class);
@@ -92,7 +106,9 @@ public final class Tasks {
 
   /**
    * Returns a run with its tasks and attempts, as text and as fields. For an empty `run`, or a fire
-   * time without a run, there is only the text, which explains the job's state.
+   * time without a run, there is only the text, which explains the job's state. `waiting` says why
+   * an active run executes no task. `progress` is the last one of its first executing task that has
+   * reported any. Only a caller that may read them gets `progress` and the run's `parameters`.
    */
   public DescribeRunResult describeRun(DescribeRunParams params) {
     return route("describe_run", false).send(caller, params, DescribeRunResult.class);
@@ -117,7 +133,8 @@ public final class Tasks {
    * Lists the runs whose fire time is in a range: first the recent ones, then the history from the
    * newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
    * to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
-   * release 0.5.0 ignores it.
+   * release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists the
+   * runs in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
    */
   public ListRunsResult listRuns(ListRunsParams params) {
     return route("list_runs", false).send(caller, params, ListRunsResult.class);
@@ -187,6 +204,14 @@ public final class Tasks {
   }
 
   /**
+   * Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
+   * `max_active`. Returns their number. It needs feature level 7.
+   */
+  public RerunFailedResult rerunFailed(RerunFailedParams params) {
+    return route("rerun_failed", false).send(caller, params, RerunFailedResult.class);
+  }
+
+  /**
    * Claims a numbered slot of a name. `mine` is true only for the first session that asks for this
    * slot or a later one.
    */
@@ -200,13 +225,15 @@ public final class Tasks {
   }
 
   /**
-   * Starts a run. `key` is required: 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. The same key
-   * starts no second run until its run is deleted or has been over for `keep_runs`. The key is free
-   * earlier if the job has over 4,000 runs. `reused_key` reports that an earlier run had the key.
-   * Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why. A
-   * `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. The job's
-   * `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps them
-   * empty; it needs feature level 7.
+   * Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1 to 64
+   * of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name. The
+   * same key starts no second run until its run is deleted or has been over for `keep_runs`.
+   * `reused_key` reports that an earlier run had the key. Unless `now` is set, the run waits its
+   * turn under the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest first,
+   * replaces the priorities of the run's tasks. The job's `parameters` replace empty ones, and
+   * `used_default` reports that. `allow_empty` keeps them empty. The run starts no earlier than
+   * after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs of each
+   * `tenant` take turns. These four need feature level 7.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -243,6 +270,109 @@ public final class Tasks {
     /** How many bytes the attempt printed before `data`. */
     public LogChunk offset(long value) { offset = value; return this; }
     public Long offset() { return offset; }
+  }
+
+  public static final class AwaitRunsParams {
+    private List<AwaitedRun> add;
+    private List<AwaitedRun> remove;
+    private Boolean reset;
+    private Long waitMs;
+    private String waiter;
+    public AwaitRunsParams add(List<AwaitedRun> value) { add = value; return this; }
+    public AwaitRunsParams remove(List<AwaitedRun> value) { remove = value; return this; }
+    public AwaitRunsParams reset(boolean value) { reset = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public AwaitRunsParams waitMs(long value) { waitMs = value; return this; }
+    /** Required. */
+    public AwaitRunsParams waiter(String value) { waiter = value; return this; }
+  }
+
+  public static final class AwaitedRun {
+    private String job;
+    private String run;
+    private String waitingTask;
+    public AwaitedRun job(String value) { job = value; return this; }
+    public String job() { return job; }
+    public AwaitedRun run(String value) { run = value; return this; }
+    public String run() { return run; }
+    /** The assignment, JOB.RUN.TASK, whose handler waits for the run. */
+    public AwaitedRun waitingTask(String value) { waitingTask = value; return this; }
+    public String waitingTask() { return waitingTask; }
+  }
+
+  public record AwaitRunsResult(List<EndedRun> ended, boolean unknownWaiter) {}
+
+  /**
+   * @param details Its state and result. If this is absent, call `describe_task`.
+   * @param run The name as the caller has given it.
+   * @param summary Absent if the run is missing or unreadable; `describe_run` says why.
+   * @param task The only final task of a successful run, if `details` is set.
+   */
+  public record EndedRun(TaskDetails details, String job, String run, RunFacts summary,
+      String task) {}
+
+  /**
+   * @param attempt The attempt's number; 0 before the first attempt.
+   * @param error The error message of the last attempt.
+   * @param fannedOut The task has shards or `for_each`, so only its items have results. False
+   *   before release 0.7.0.
+   * @param item The input item, if the task is part of a fan-out.
+   * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+   * @param key The key that the run was started with, if any.
+   * @param masking How far the masking of secrets may change the result: any, words or none. Empty
+   *   below level 5.
+   * @param parameters The parameters of the run.
+   * @param reason Why the task is in that state.
+   * @param state The task's state, such as ready, running, succeeded or dead.
+   * @param workerGraceMs How long a worker keeps the task after the loss of its session.
+   * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
+   *   release 0.6.0.
+   */
+  public record TaskDetails(long attempt, String command, List<String> dependsOn, String error,
+      boolean fannedOut, byte[] item, long items, String key, String masking, byte[] parameters,
+      byte[] payload, byte[] progress, String reason, byte[] result, String state, String tenant,
+      long workerGraceMs, String workerKind) {
+    /** Leaves the components of later releases empty. */
+    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
+        byte[] progress, String reason, byte[] result, String state, String tenant,
+        long workerGraceMs, String workerKind) {
+      this(attempt, command, dependsOn, error, false, item, items, key, masking, parameters,
+          payload, progress, reason, result, state, tenant, workerGraceMs, workerKind);
+    }
+  }
+
+  /**
+   * @param archived Only the run's summary is left, so it cannot be repaired.
+   * @param dueMs The fire time.
+   * @param inBacklog The run has no tasks yet. `due_ms` is its start time.
+   * @param job The job's name. It is set only in a list of runs.
+   * @param key The key that the run was started with, if any.
+   * @param overdue The run has missed its SLA.
+   * @param priority The priority that the run was started with. Default: -1.
+   * @param repairedBy The user who last repaired the run, if any.
+   * @param revision The revision of the job's definition that the run uses.
+   * @param startedBy The user who requested the run, if any.
+   * @param waiting Why an active run has to wait its turn, if it does.
+   */
+  public record RunFacts(boolean archived, long dueMs, long endedMs, boolean inBacklog, String job,
+      String key, boolean overdue, long priority, String repairedBy, long revision, String run,
+      String startedBy, long startedMs, RunFactsState state, long tasks, String tenant,
+      String waiting) {
+    /** Leaves the components of later releases empty. */
+    public RunFacts(long dueMs, long endedMs, boolean inBacklog, String job, String key,
+        boolean overdue, long priority, long revision, String run, long startedMs,
+        RunFactsState state, long tasks, String tenant) {
+      this(false, dueMs, endedMs, inBacklog, job, key, overdue, priority, "", revision, run, "",
+          startedMs, state, tasks, tenant, "");
+    }
+    /** Leaves the components of later releases empty. */
+    public RunFacts(boolean archived, long dueMs, long endedMs, boolean inBacklog, String job,
+        String key, boolean overdue, long priority, long revision, String run, long startedMs,
+        RunFactsState state, long tasks, String tenant) {
+      this(archived, dueMs, endedMs, inBacklog, job, key, overdue, priority, "", revision, run, "",
+          startedMs, state, tasks, tenant, "");
+    }
   }
 
   public static final class BackfillParams {
@@ -284,32 +414,6 @@ public final class Tasks {
     }
   }
 
-  /**
-   * @param archived Only the run's summary is left, so it cannot be repaired.
-   * @param dueMs The fire time.
-   * @param job The job's name. It is set only in a list of runs.
-   * @param overdue The run has missed its SLA.
-   * @param repairedBy The user who last repaired the run, if any.
-   * @param revision The revision of the job's definition that the run uses.
-   * @param startedBy The user who requested the run, if any.
-   * @param waiting Why an active run has to wait its turn, if it does.
-   */
-  public record RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
-      String repairedBy, long revision, String run, String startedBy, long startedMs,
-      RunFactsState state, long tasks, String waiting) {
-    /** Leaves the components of later releases empty. */
-    public RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
-        String run, long startedMs, RunFactsState state, long tasks) {
-      this(false, dueMs, endedMs, job, overdue, "", revision, run, "", startedMs, state, tasks, "");
-    }
-    /** Leaves the components of later releases empty. */
-    public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
-        long revision, String run, long startedMs, RunFactsState state, long tasks) {
-      this(archived, dueMs, endedMs, job, overdue, "", revision, run, "", startedMs, state, tasks,
-          "");
-    }
-  }
-
   public static final class CheckJobParams {
     private Job job;
     private List<String> pending;
@@ -320,6 +424,7 @@ public final class Tasks {
 
   /** One revision of a job's definition. */
   public static final class Job {
+    private Long backlog;
     private Long cancelGraceMs;
     private List<Variable> env;
     private JobFollowRule followRule;
@@ -347,6 +452,9 @@ public final class Tasks {
     private String timezone;
     private Boolean uniqueKeys;
     private Long workerGraceMs;
+    /** How many runs may wait beyond `max_active`. */
+    public Job backlog(long value) { backlog = value; return this; }
+    public Long backlog() { return backlog; }
     /** How long a worker has to stop a cancelled task. Default: 30000. */
     public Job cancelGraceMs(long value) { cancelGraceMs = value; return this; }
     public Long cancelGraceMs() { return cancelGraceMs; }
@@ -644,8 +752,10 @@ public final class Tasks {
   }
 
   public static final class DefineJobParams {
+    private Boolean byProgram;
     private Job job;
     private Long waitMs;
+    public DefineJobParams byProgram(boolean value) { byProgram = value; return this; }
     /** Required. */
     public DefineJobParams job(Job value) { job = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
@@ -673,6 +783,7 @@ public final class Tasks {
   public record DescribeJobResult(Job definition, JobFacts summary) {}
 
   /**
+   * @param backlog Absent if no run is in the backlog.
    * @param failing The newest finished run has failed.
    * @param heldFireTimes They may have run before a restore.
    * @param jobSet The set of files that `troupe tasks apply` took the job from.
@@ -682,23 +793,33 @@ public final class Tasks {
    * @param revision The revision of the current definition.
    * @param runs The job's runs, newest first.
    */
-  public record JobFacts(long activeRuns, boolean failing, long heldFireTimes, String job,
-      String jobSet, long lastSuccessMs, long nextMs, boolean paused, boolean quarantined,
-      long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
+  public record JobFacts(long activeRuns, BacklogFacts backlog, boolean failing, long heldFireTimes,
+      String job, String jobSet, long lastSuccessMs, long nextMs, boolean paused,
+      boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
+      String timezone) {
     /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
-        long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, false, 0L, job, "", 0L, nextMs, paused, quarantined, revision, runs,
+    public JobFacts(long activeRuns, BacklogFacts backlog, String job, long nextMs, boolean paused,
+        boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
+        String timezone) {
+      this(activeRuns, backlog, false, 0L, job, "", 0L, nextMs, paused, quarantined, revision, runs,
           schedule, tasks, timezone);
     }
     /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, boolean failing, String job, String jobSet, long lastSuccessMs,
-        long nextMs, boolean paused, boolean quarantined, long revision, List<RunFacts> runs,
-        String schedule, long tasks, String timezone) {
-      this(activeRuns, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused, quarantined,
-          revision, runs, schedule, tasks, timezone);
+    public JobFacts(long activeRuns, BacklogFacts backlog, boolean failing, String job,
+        String jobSet, long lastSuccessMs, long nextMs, boolean paused, boolean quarantined,
+        long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
+      this(activeRuns, backlog, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused,
+          quarantined, revision, runs, schedule, tasks, timezone);
     }
   }
+
+  /**
+   * @param oldestMs Since when the oldest of the others has waited.
+   * @param runs All runs in the backlog.
+   * @param scheduled Those whose start time has not come.
+   * @param tenants The largest tenants, with their numbers of runs.
+   */
+  public record BacklogFacts(long oldestMs, long runs, long scheduled, List<Amount> tenants) {}
 
   public static final class DescribeRunParams {
     private String job;
@@ -708,7 +829,8 @@ public final class Tasks {
     public DescribeRunParams run(String value) { run = value; return this; }
   }
 
-  public record DescribeRunResult(RunFacts summary, List<TaskFacts> tasks, String text) {}
+  public record DescribeRunResult(byte[] parameters, byte[] progress, RunFacts summary,
+      List<TaskFacts> tasks, String text, String waiting) {}
 
   /**
    * @param attempts The last ten attempts, oldest first.
@@ -747,6 +869,7 @@ public final class Tasks {
    *   before release 0.7.0.
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
+   * @param key The key that the run was started with, if any.
    * @param masking How far the masking of secrets may change the result: any, words or none. Empty
    *   below level 5.
    * @param parameters The parameters of the run.
@@ -757,29 +880,31 @@ public final class Tasks {
    *   release 0.6.0.
    */
   public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
-      String error, boolean fannedOut, byte[] item, long items, String masking, byte[] parameters,
-      byte[] payload, byte[] progress, String reason, byte[] result, String state,
-      long workerGraceMs, String workerKind) {
+      String error, boolean fannedOut, byte[] item, long items, String key, String masking,
+      byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
+      String state, String tenant, long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
-        byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, false, item, items, "", parameters, payload,
-          progress, reason, result, state, workerGraceMs, "");
+        byte[] item, long items, String key, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, String tenant, long workerGraceMs) {
+      this(attempt, command, dependsOn, error, false, item, items, key, "", parameters, payload,
+          progress, reason, result, state, tenant, workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, false, item, items, masking, parameters, payload,
-          progress, reason, result, state, workerGraceMs, "");
+        byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
+        byte[] progress, String reason, byte[] result, String state, String tenant,
+        long workerGraceMs) {
+      this(attempt, command, dependsOn, error, false, item, items, key, masking, parameters,
+          payload, progress, reason, result, state, tenant, workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, false, item, items, masking, parameters, payload,
-          progress, reason, result, state, workerGraceMs, workerKind);
+        byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
+        byte[] progress, String reason, byte[] result, String state, String tenant,
+        long workerGraceMs, String workerKind) {
+      this(attempt, command, dependsOn, error, false, item, items, key, masking, parameters,
+          payload, progress, reason, result, state, tenant, workerGraceMs, workerKind);
     }
   }
 
@@ -796,17 +921,21 @@ public final class Tasks {
 
   public static final class ListRunsParams {
     private String after;
+    private Boolean backlog;
     private Long fromMs;
     private String job;
     private Long limit;
+    private Boolean newestFirst;
     private Boolean skipHistory;
     private ListRunsParamsState state;
     private Long untilMs;
     public ListRunsParams after(String value) { after = value; return this; }
+    public ListRunsParams backlog(boolean value) { backlog = value; return this; }
     public ListRunsParams fromMs(long value) { fromMs = value; return this; }
     public ListRunsParams job(String value) { job = value; return this; }
     /** Default: 100. */
     public ListRunsParams limit(long value) { limit = value; return this; }
+    public ListRunsParams newestFirst(boolean value) { newestFirst = value; return this; }
     public ListRunsParams skipHistory(boolean value) { skipHistory = value; return this; }
     public ListRunsParams state(ListRunsParamsState value) { state = value; return this; }
     /** Default: 9223372036854775807. */
@@ -921,35 +1050,6 @@ public final class Tasks {
     }
   }
 
-  /**
-   * @param attempt The attempt's number; 0 before the first attempt.
-   * @param error The error message of the last attempt.
-   * @param fannedOut The task has shards or `for_each`, so only its items have results. False
-   *   before release 0.7.0.
-   * @param item The input item, if the task is part of a fan-out.
-   * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
-   * @param masking How far the masking of secrets may change the result: any, words or none. Empty
-   *   below level 5.
-   * @param parameters The parameters of the run.
-   * @param reason Why the task is in that state.
-   * @param state The task's state, such as ready, running, succeeded or dead.
-   * @param workerGraceMs How long a worker keeps the task after the loss of its session.
-   * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
-   *   release 0.6.0.
-   */
-  public record TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-      boolean fannedOut, byte[] item, long items, String masking, byte[] parameters, byte[] payload,
-      byte[] progress, String reason, byte[] result, String state, long workerGraceMs,
-      String workerKind) {
-    /** Leaves the components of later releases empty. */
-    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, false, item, items, masking, parameters, payload,
-          progress, reason, result, state, workerGraceMs, workerKind);
-    }
-  }
-
   public static final class ReadLogParams {
     private Long attempt;
     private String job;
@@ -1033,6 +1133,7 @@ public final class Tasks {
     private String note;
     private byte[] output;
     private Boolean retry;
+    private Long retryAfterMs;
     private ReportState state;
     private byte[] text;
     /** The assignment's attempt number. */
@@ -1062,6 +1163,12 @@ public final class Tasks {
     /** False makes a failure permanent. Default: true. */
     public Report retry(boolean value) { retry = value; return this; }
     public Boolean retry() { return retry; }
+    /**
+     * With the state `failed`, a value from 0 on repeats the task after this time, and uses no
+     * attempt. Below feature level 7, the report is an ordinary failure. Default: -1.
+     */
+    public Report retryAfterMs(long value) { retryAfterMs = value; return this; }
+    public Long retryAfterMs() { return retryAfterMs; }
     /** Default: running. */
     public Report state(ReportState value) { state = value; return this; }
     public ReportState state() { return state; }
@@ -1109,6 +1216,19 @@ public final class Tasks {
     }
   }
 
+  public static final class RerunFailedParams {
+    private String job;
+    private Boolean latest;
+    private Long waitMs;
+    /** Required. */
+    public RerunFailedParams job(String value) { job = value; return this; }
+    public RerunFailedParams latest(boolean value) { latest = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public RerunFailedParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record RerunFailedResult(long runs) {}
+
   public static final class RunOnceParams {
     private String name;
     private Long slot;
@@ -1136,13 +1256,17 @@ public final class Tasks {
 
   public static final class StartRunParams {
     private Boolean allowEmpty;
+    private Long delayMs;
     private String job;
     private String key;
     private Boolean now;
     private byte[] parameters;
     private Long priority;
+    private Long startAtMs;
+    private String tenant;
     private Long waitMs;
     public StartRunParams allowEmpty(boolean value) { allowEmpty = value; return this; }
+    public StartRunParams delayMs(long value) { delayMs = value; return this; }
     /** Required. */
     public StartRunParams job(String value) { job = value; return this; }
     public StartRunParams key(String value) { key = value; return this; }
@@ -1150,6 +1274,8 @@ public final class Tasks {
     public StartRunParams parameters(byte[] value) { parameters = value; return this; }
     /** Default: -1. */
     public StartRunParams priority(long value) { priority = value; return this; }
+    public StartRunParams startAtMs(long value) { startAtMs = value; return this; }
+    public StartRunParams tenant(String value) { tenant = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public StartRunParams waitMs(long value) { waitMs = value; return this; }
   }
