@@ -82,11 +82,48 @@ build_release() {
   make_release "$root/build/release" "$root/build/release/package"
 }
 
+# make_chart VERSION OUTPUT: a packaged chart is an archive of its folder, under the chart's name.
+make_chart() {
+  tar --create --gzip --file "$2/troupe-chart-$1.tgz" --sort=name --owner=0 --group=0 \
+    --numeric-owner --directory "$root/configs/kubernetes" --transform 's/^chart/troupe/' chart
+}
+
+# save_image TAG FILE: writes a file for `docker load` or `podman load`.
+save_image() {
+  local builder
+  builder=$(image_builder)
+  if [[ $builder == */buildah ]]; then
+    buildah push --quiet "$1" "docker-archive:$2:$1"
+  else
+    "$builder" save --output "$2" "$1"
+  fi
+  gzip "$2"
+}
+
+# build_distribution [GIT-TAG]: builds every file that a release publishes, in build/all/package.
+build_distribution() {
+  local output=$root/build/all/package version
+  version=$(sed -nE 's/^project\(troupe VERSION ([^ ]+).*/\1/p' "$root/CMakeLists.txt")
+  [[ ${1:-v$version} == "v$version" ]] ||
+    die "the tag $1 does not match the version $version in CMakeLists.txt; tag it as v$version"
+  build_release
+  make_image "$root/build/release/package"/troupe_*.deb >/dev/null
+  build_arm64_archive
+  rm -rf "$output"
+  mkdir -p "$output"
+  cp "$root"/build/release/package/*.{deb,whl} "$root"/build/{release,arm64}/package/*.tar.gz \
+    "$output"
+  save_image "localhost/troupe:$version" "$output/troupe-image-$version.tar"
+  make_chart "$version" "$output"
+  (cd "$output" && sha256sum -- *.deb *gz *.whl >SHA256SUMS)
+}
+
 command_package() {
-  case $* in
-    '') build_release ;;
-    arm64) build_arm64_archive ;;
-    *) die "usage: ./dev package [arm64]" ;;
+  case $#:${1:-} in
+    0:) build_release ;;
+    1:arm64) build_arm64_archive ;;
+    [12]:all) build_distribution "${@:2}" ;;
+    *) die "usage: ./dev package [arm64 | all [TAG]]" ;;
   esac
   printf '%s\n' "$root/build/${1:-release}/package"/*
 }
