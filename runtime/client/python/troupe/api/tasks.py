@@ -405,7 +405,7 @@ class TaskDetails:
     fanned_out: bool = False
     item: bytes
     items: int
-    key: str
+    key: str = ""
     masking: str
     parameters: bytes
     payload: bytes
@@ -413,7 +413,7 @@ class TaskDetails:
     reason: str
     result: bytes
     state: str
-    tenant: str
+    tenant: str = ""
     worker_grace_ms: int
     worker_kind: str
 
@@ -436,11 +436,11 @@ class RunFacts:
     archived: bool = False
     due_ms: int
     ended_ms: int
-    in_backlog: bool
+    in_backlog: bool = False
     job: str
-    key: str
+    key: str = ""
     overdue: bool
-    priority: int
+    priority: int = 0
     repaired_by: str = ""
     revision: int
     run: str
@@ -448,7 +448,7 @@ class RunFacts:
     started_ms: int
     state: RunFactsState
     tasks: int
-    tenant: str
+    tenant: str = ""
     waiting: str = ""
 
 
@@ -662,7 +662,7 @@ class JobFacts:
     runs: The job's runs, newest first.
     """
     active_runs: int
-    backlog: BacklogFacts | None
+    backlog: BacklogFacts | None = None
     failing: bool = False
     held_fire_times: int = 0
     job: str
@@ -694,12 +694,12 @@ class BacklogFacts:
 
 @dataclass(frozen=True, kw_only=True)
 class DescribeRunResult:
-    parameters: bytes
-    progress: bytes
+    parameters: bytes = b""
+    progress: bytes = b""
     summary: RunFacts | None
     tasks: list[TaskFacts]
     text: str
-    waiting: str
+    waiting: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -762,7 +762,7 @@ class DescribeTaskResult:
     fanned_out: bool = False
     item: bytes
     items: int
-    key: str
+    key: str = ""
     masking: str = ""
     parameters: bytes
     payload: bytes
@@ -770,7 +770,7 @@ class DescribeTaskResult:
     reason: str
     result: bytes
     state: str
-    tenant: str
+    tenant: str = ""
     worker_grace_ms: int
     worker_kind: str = ""
 

@@ -128,7 +128,7 @@ def _released_constructor(struct: Struct, omitted: set[str]) -> list[str]:
     parameters, arguments = [], []
     for field, name, _ in _members(struct):
         if field.name in omitted:
-            empty = {"bool": "false", "int": "0L", "uint": "0L",
+            empty = {"bool": "false", "int": "0L", "uint": "0L", "bytes": "new byte[0]",
                      "string": '""'}.get(str(field.type), "null")
             arguments.append("List.of()" if field.depth else empty)
         else:

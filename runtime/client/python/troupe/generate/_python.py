@@ -75,7 +75,8 @@ def _declaration(name: str, field: Field, is_sent: bool) -> str:
 def _empty_value(field: Field) -> str:
     if field.depth:
         return "_api.empty_list()"
-    return {"bool": "False", "int": "0", "uint": "0", "string": '""'}.get(str(field.type), "None")
+    return {"bool": "False", "int": "0", "uint": "0", "string": '""',
+            "bytes": 'b""'}.get(str(field.type), "None")
 
 
 def _method(method: Method, component: Component, scope: Scope) -> list[str]:

@@ -334,11 +334,10 @@ public final class Tasks {
       long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
-        byte[] progress, String reason, byte[] result, String state, String tenant,
-        long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, false, item, items, key, masking, parameters,
-          payload, progress, reason, result, state, tenant, workerGraceMs, workerKind);
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
+      this(attempt, command, dependsOn, error, false, item, items, "", masking, parameters, payload,
+          progress, reason, result, state, "", workerGraceMs, workerKind);
     }
   }
 
@@ -360,18 +359,23 @@ public final class Tasks {
       String startedBy, long startedMs, RunFactsState state, long tasks, String tenant,
       String waiting) {
     /** Leaves the components of later releases empty. */
-    public RunFacts(long dueMs, long endedMs, boolean inBacklog, String job, String key,
-        boolean overdue, long priority, long revision, String run, long startedMs,
-        RunFactsState state, long tasks, String tenant) {
-      this(false, dueMs, endedMs, inBacklog, job, key, overdue, priority, "", revision, run, "",
-          startedMs, state, tasks, tenant, "");
+    public RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
+        String run, long startedMs, RunFactsState state, long tasks) {
+      this(false, dueMs, endedMs, false, job, "", overdue, 0L, "", revision, run, "", startedMs,
+          state, tasks, "", "");
     }
     /** Leaves the components of later releases empty. */
-    public RunFacts(boolean archived, long dueMs, long endedMs, boolean inBacklog, String job,
-        String key, boolean overdue, long priority, long revision, String run, long startedMs,
-        RunFactsState state, long tasks, String tenant) {
-      this(archived, dueMs, endedMs, inBacklog, job, key, overdue, priority, "", revision, run, "",
-          startedMs, state, tasks, tenant, "");
+    public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
+        long revision, String run, long startedMs, RunFactsState state, long tasks) {
+      this(archived, dueMs, endedMs, false, job, "", overdue, 0L, "", revision, run, "", startedMs,
+          state, tasks, "", "");
+    }
+    /** Leaves the components of later releases empty. */
+    public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
+        String repairedBy, long revision, String run, String startedBy, long startedMs,
+        RunFactsState state, long tasks, String waiting) {
+      this(archived, dueMs, endedMs, false, job, "", overdue, 0L, repairedBy, revision, run,
+          startedBy, startedMs, state, tasks, "", waiting);
     }
   }
 
@@ -798,17 +802,23 @@ public final class Tasks {
       boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
       String timezone) {
     /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, BacklogFacts backlog, String job, long nextMs, boolean paused,
-        boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
-        String timezone) {
-      this(activeRuns, backlog, false, 0L, job, "", 0L, nextMs, paused, quarantined, revision, runs,
+    public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
+        long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
+      this(activeRuns, null, false, 0L, job, "", 0L, nextMs, paused, quarantined, revision, runs,
           schedule, tasks, timezone);
     }
     /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, BacklogFacts backlog, boolean failing, String job,
-        String jobSet, long lastSuccessMs, long nextMs, boolean paused, boolean quarantined,
-        long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, backlog, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused,
+    public JobFacts(long activeRuns, boolean failing, String job, String jobSet, long lastSuccessMs,
+        long nextMs, boolean paused, boolean quarantined, long revision, List<RunFacts> runs,
+        String schedule, long tasks, String timezone) {
+      this(activeRuns, null, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused, quarantined,
+          revision, runs, schedule, tasks, timezone);
+    }
+    /** Leaves the components of later releases empty. */
+    public JobFacts(long activeRuns, boolean failing, long heldFireTimes, String job, String jobSet,
+        long lastSuccessMs, long nextMs, boolean paused, boolean quarantined, long revision,
+        List<RunFacts> runs, String schedule, long tasks, String timezone) {
+      this(activeRuns, null, failing, heldFireTimes, job, jobSet, lastSuccessMs, nextMs, paused,
           quarantined, revision, runs, schedule, tasks, timezone);
     }
   }
@@ -830,7 +840,12 @@ public final class Tasks {
   }
 
   public record DescribeRunResult(byte[] parameters, byte[] progress, RunFacts summary,
-      List<TaskFacts> tasks, String text, String waiting) {}
+      List<TaskFacts> tasks, String text, String waiting) {
+    /** Leaves the components of later releases empty. */
+    public DescribeRunResult(RunFacts summary, List<TaskFacts> tasks, String text) {
+      this(new byte[0], new byte[0], summary, tasks, text, "");
+    }
+  }
 
   /**
    * @param attempts The last ten attempts, oldest first.
@@ -885,26 +900,24 @@ public final class Tasks {
       String state, String tenant, long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String key, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, String tenant, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, false, item, items, key, "", parameters, payload,
-          progress, reason, result, state, tenant, workerGraceMs, "");
+        byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
+        byte[] result, String state, long workerGraceMs) {
+      this(attempt, command, dependsOn, error, false, item, items, "", "", parameters, payload,
+          progress, reason, result, state, "", workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
-        byte[] progress, String reason, byte[] result, String state, String tenant,
-        long workerGraceMs) {
-      this(attempt, command, dependsOn, error, false, item, items, key, masking, parameters,
-          payload, progress, reason, result, state, tenant, workerGraceMs, "");
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs) {
+      this(attempt, command, dependsOn, error, false, item, items, "", masking, parameters, payload,
+          progress, reason, result, state, "", workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
-        byte[] progress, String reason, byte[] result, String state, String tenant,
-        long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, false, item, items, key, masking, parameters,
-          payload, progress, reason, result, state, tenant, workerGraceMs, workerKind);
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
+      this(attempt, command, dependsOn, error, false, item, items, "", masking, parameters, payload,
+          progress, reason, result, state, "", workerGraceMs, workerKind);
     }
   }
 
