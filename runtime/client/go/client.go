@@ -61,7 +61,8 @@ type Client struct {
 	sessions   sync.Map // Its keys are the sessions that Close must end.
 	idle       idleSessions
 	components components
-	runs       *runMonitor
+	monitors   sync.Map      // A *runMonitor for each Job.Component.
+	runReads   chan struct{} // Limits the concurrent reads of all handles of runs.
 }
 
 // Connect opens a session. ctx limits only the connecting.
@@ -93,7 +94,7 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	t.http.MaxIdleConnsPerHost, t.http.IdleConnTimeout = 16, 20*time.Second // The server allows 30 s.
 	t.http.DialContext = dial
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.runs = newRunMonitor(c)
+	c.runReads = make(chan struct{}, maxRunReads)
 	c.shared = c.newRenewedSession(false)
 	if err := c.open(ctx); err != nil {
 		c.Close()

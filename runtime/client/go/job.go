@@ -2,51 +2,22 @@ package troupe
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
-	"fmt"
 	"regexp"
-	"sort"
-	"strings"
+	"time"
+	"unicode/utf8"
 
 	"troupe.example/troupe/api"
 )
 
-const (
-	// Up to this size, reading a run's tasks is cheaper than describe_job, which reads the job's runs.
-	smallRunTasks = 8
-	cutAdvice     = "store large output elsewhere, and return its location"
-)
+const needsLevel7 = " needs release 0.7.0 on all members and feature level 7"
 
-// cutLine ends a result that `troupe worker` has cut.
-var cutLine = regexp.MustCompile(`\n\[troupe: this result is cut: ([^\n]+)\]\n\z`)
-
-// RunState is the state in which a run has ended.
-type RunState = api.TasksRunFactsState
-
-// The results of Run.Wait.
-const (
-	RunSucceeded = api.TasksRunFactsStateSucceeded
-	RunFailed    = api.TasksRunFactsStateFailed
-	RunCancelled = api.TasksRunFactsStateCancelled
-)
-
-// The errors of Run.Result, as targets for errors.Is.
 var (
-	ErrRunFailed    = &Error{Code: "run_failed"} // errors.As finds its *TaskFailure.
-	ErrRunCancelled = &Error{Code: "run_cancelled"}
-	// ErrNoResult means that the task was skipped or is fanned out, that the run has several final
-	// tasks, or that it has moved to the history. For Run.JSON, the result may also be cut or invalid.
-	ErrNoResult = &Error{Code: "no_result"}
+	errUnimplemented = &Error{Code: "unimplemented"}
+	plainKey         = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,64}$`)
 )
-
-// TaskFailure is the cause of ErrRunFailed.
-type TaskFailure struct {
-	Task    string
-	Message string // The error of the task's last attempt.
-}
-
-func (f *TaskFailure) Error() string { return f.Message }
 
 // Job is a job of the scheduler. Change its fields before its first use. api.Tasks has the other
 // methods.
@@ -57,52 +28,72 @@ type Job struct {
 	client *Client
 }
 
-// StartOptions are the optional settings of a run.
+// StartOptions are the settings of Job.Start. RunOptions has all settings of a run.
 type StartOptions struct {
-	Key      string // If it has a run already, Start returns that run unchanged. By default random.
-	Priority *int   // From 0 to 9, highest first. It replaces the priorities of the run's tasks.
-	// AllowEmpty keeps the job's parameters from replacing empty or nil ones. It needs feature level 7.
-	AllowEmpty bool
+	Key      string
+	Priority *int
+}
+
+// RunOptions are the optional settings of a run.
+type RunOptions struct {
+	// Key is any text of up to 256 bytes; by default random. If it has a run already, StartWith
+	// returns that run unchanged.
+	Key      string
+	Priority *int // From 0 to 9, highest first. It replaces the priorities of the run's tasks.
+
+	// The following settings need feature level 7.
+	Tenant     string        // In the job's backlog, the tenants take turns.
+	Delay      time.Duration // The run starts no earlier than after this time.
+	At         time.Time     // The run starts no earlier than at this time. Set only Delay or At.
+	AllowEmpty bool          // The job's parameters do not replace empty or nil ones.
+
+	_ struct{} // A literal must name its fields, so that a release can add some.
 }
 
 // Job returns the handle of a job. It sends no request.
 func (c *Client) Job(name string) *Job { return &Job{Name: name, client: c} }
 
 // Run returns the handle of the run that was started with key. It sends no request.
-func (j *Job) Run(key string) *Run { return &Run{job: *j, key: key} }
+func (j *Job) Run(key string) *Run {
+	name := "k-" + key
+	if !plainKey.MatchString(key) {
+		hash := sha256.Sum256([]byte(key))
+		name = "h-" + hex.EncodeToString(hash[:16])
+	}
+	return &Run{job: *j, key: key, name: name}
+}
 
 func (j *Job) tasks() api.Tasks { return api.Tasks{Caller: j.client, Component: j.Component} }
 
-// Start starts a run. With nil parameters, the run has those of the job. So it has with empty ones,
-// which cause a warning; see AllowEmpty. With ErrOutcomeUnknown, Start also returns the handle, whose
-// key makes another Start safe.
+// Start is StartWith for a run that needs at most a key and a priority.
 func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions) (*Run, error) {
+	return j.StartWith(ctx, parameters, RunOptions{Key: options.Key, Priority: options.Priority})
+}
+
+// StartWith starts a run. With nil parameters, the run has those of the job. So it has with empty
+// ones, which cause a warning; see AllowEmpty. With ErrOutcomeUnknown, StartWith also returns the
+// handle, whose key makes another start safe.
+func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptions) (*Run, error) {
+	if err := options.check(); err != nil {
+		return nil, err
+	}
 	run := j.Run(orDefault(options.Key, randomID()))
-	request := api.TasksStartRunParams{Job: j.Name, Key: run.key, Parameters: parameters}
-	if priority := options.Priority; priority != nil {
-		if *priority < 0 || *priority > 9 {
-			return nil, newError(ErrBadRequest,
-				"the priority %d is invalid; pass 0 (lowest) to 9 (highest)", *priority)
-		}
-		request.Priority = api.Ptr(int64(*priority))
+	request, need := options.request(run, parameters)
+	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
+	reply, err := tasks.StartRun(ctx, request)
+	if isResultGone(err) { // The run has started.
+		reply, err = api.TasksStartRunResult{}, nil
 	}
-	if options.AllowEmpty && len(parameters) == 0 {
-		request.AllowEmpty = api.Ptr(true)
-	}
-	reply, err := j.tasks().StartRun(ctx, request)
 	switch {
-	case isAny(err, ErrOutcomeUnknown, ErrSessionExpired):
-		// The key makes this safe, also in a new session.
-		if reply, err = j.tasks().StartRun(ctx, request); err != nil {
-			return run, newError(ErrOutcomeUnknown, "%v may have started; start it again with the key %s (%w)",
-				run, run.key, withoutCode(ctx, err))
-		}
-	case request.AllowEmpty != nil && isUnsupported(err):
-		return nil, newError(&Error{Code: "unimplemented"}, "%v was not started, because AllowEmpty needs "+
-			"release 0.7.0 on all members and feature level 7; upgrade them, or omit it (%w)", run, err)
-	case options.Priority != nil && isUnsupported(err):
-		return nil, newError(&Error{Code: "unimplemented"}, "%v was not started, because a priority needs "+
-			"release 0.6.0 on all members; upgrade them, or omit it (%w)", run, err)
+	case errors.Is(err, ErrOutcomeUnknown):
+		return run, newError(ErrOutcomeUnknown, "%v may have started; start it again with the key %s (%w)",
+			run, run.key, withoutCode(ctx, err))
+	case errors.Is(err, ErrUnavailable):
+		return nil, newError(ErrUnavailable, "%v was not started: the request was not sent, or no member "+
+			"accepted it (%w)", run, err)
+	case need != "" && isUnsupported(err):
+		return nil, newError(errUnimplemented, "%v was not started, because %s; upgrade them, or omit it (%w)",
+			run, need, err)
 	case err != nil:
 		return nil, err
 	}
@@ -113,320 +104,54 @@ func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions
 	return run, nil
 }
 
+func (o RunOptions) check() error {
+	switch {
+	case o.Priority != nil && (*o.Priority < 0 || *o.Priority > 9):
+		return newError(ErrBadRequest, "the priority %d is invalid; pass 0 (lowest) to 9 (highest)", *o.Priority)
+	case o.Delay < 0:
+		return newError(ErrBadRequest, "the delay %v is negative; for a time that may have passed, set At", o.Delay)
+	case o.Delay != 0 && !o.At.IsZero():
+		return newError(ErrBadRequest, "a run has a delay or a start time; set only one of Delay and At")
+	case !utf8.ValidString(o.Key): // JSON would give different keys the same text.
+		return newError(ErrBadRequest, "%q is not a valid key, because it is not UTF-8", o.Key)
+	}
+	return nil
+}
+
+// request also returns the highest demand that the request makes on the servers, if it makes any.
+func (o RunOptions) request(run *Run, parameters []byte) (request api.TasksStartRunParams, need string) {
+	request = api.TasksStartRunParams{Job: run.job.Name, Key: run.key, Parameters: parameters}
+	if o.Priority != nil {
+		request.Priority, need = api.Ptr(int64(*o.Priority)), "a priority needs release 0.6.0 on all members"
+	}
+	if o.AllowEmpty && len(parameters) == 0 {
+		request.AllowEmpty, need = api.Ptr(true), "AllowEmpty"+needsLevel7
+	}
+	if o.Tenant != "" {
+		request.Tenant, need = o.Tenant, "a tenant"+needsLevel7
+	}
+	if o.Delay != 0 {
+		request.DelayMs, need = api.Ptr(millisecondsUp(o.Delay)), "a delay"+needsLevel7
+	}
+	if o.At.Unix() > 0 { // An earlier time has passed.
+		request.StartAtMs = api.Ptr(o.At.Add(time.Millisecond - 1).UnixMilli())
+		need = "a start time" + needsLevel7
+	}
+	return request, need
+}
+
+// millisecondsUp rounds up, so that nothing happens early, and no short time becomes "none".
+func millisecondsUp(duration time.Duration) int64 {
+	if duration%time.Millisecond > 0 {
+		return duration.Milliseconds() + 1
+	}
+	return duration.Milliseconds()
+}
+
 // withoutCode keeps err from matching ErrUnavailable, which promises that nothing has changed.
 func withoutCode(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return errors.New(err.Error())
-}
-
-// Run is the handle of a run. Goroutines may share it.
-type Run struct {
-	job Job
-	key string
-}
-
-// Key returns the key from which Job.Run makes the handle again.
-func (r *Run) Key() string { return r.key }
-
-// Name returns the run's name for workers and for api.Tasks.
-func (r *Run) Name() string { return "k-" + r.key }
-
-func (r *Run) String() string { return "run " + r.Name() + " of job " + r.job.Name }
-
-// Wait waits for the run's end, also through outages. The end of ctx leaves the run going, and gives
-// an error that matches ctx.Err(). ErrNoNode means that the run does not exist.
-func (r *Run) Wait(ctx context.Context) (RunState, error) {
-	ended, err := r.job.client.runs.wait(ctx, r)
-	if err != nil {
-		return "", err
-	}
-	return ended.Summary.State, nil
-}
-
-// Result waits as Wait does, and returns the result of task, or for "" of the only final task. It
-// returns ErrRunFailed or ErrRunCancelled, unless the named task has succeeded. See also ErrNoResult.
-// A cut result causes a warning; see IsCut.
-func (r *Run) Result(ctx context.Context, task string) ([]byte, error) {
-	found, err := r.singleTask(ctx, task)
-	if err != nil {
-		return nil, err
-	}
-	return r.checkedResult(found), nil
-}
-
-// JSON is like Result, but decodes the result into value, as json.Unmarshal does. It returns
-// ErrNoResult if the result is cut or cannot be decoded.
-func (r *Run) JSON(ctx context.Context, task string, value any) error {
-	found, err := r.singleTask(ctx, task)
-	if err != nil {
-		return err
-	}
-	if line := cutLine.FindSubmatch(found.Result); line != nil {
-		return newError(ErrNoResult, "the result of task %s of %v is cut: %s; %s", found.name, r, line[1], cutAdvice)
-	}
-	if err := json.Unmarshal(found.Result, value); err != nil {
-		return newError(ErrNoResult, "the result of task %s of %v is not JSON for a %T (%w); Result returns its bytes",
-			found.name, r, value, err)
-	}
-	return nil
-}
-
-// IsCut reports whether `troupe worker` has cut this result of a command at the size limit.
-func (*Run) IsCut(result []byte) bool { return cutLine.Match(result) }
-
-// Results is like Result, but returns one result for each item of a fanned-out task, in order. An item
-// that was skipped or marked as succeeded has an empty result.
-func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
-	found, err := r.finishedTask(ctx, task)
-	if err != nil {
-		return nil, err
-	}
-	if !found.isFannedOut() {
-		return [][]byte{r.checkedResult(found)}, nil
-	}
-	results := make([][]byte, found.Items)
-	for i := range results {
-		item, err := r.item(ctx, fmt.Sprint(found.name, "~", i))
-		if err != nil {
-			return nil, err
-		}
-		results[i] = r.checkedResult(item)
-	}
-	return results, nil
-}
-
-// Cancel cancels the run, unless it has ended. Wait returns once its tasks have stopped.
-func (r *Run) Cancel(ctx context.Context) error {
-	_, err := r.job.tasks().Control(ctx, api.TasksControlParams{
-		Action: api.TasksControlParamsActionCancelRun, Job: r.job.Name, Run: r.Name()})
-	if errors.Is(err, ErrNoNode) { // The run is missing, or in the history.
-		_, err = r.describe(ctx)
-	}
-	return err
-}
-
-// describe returns a result that has a Summary, or an error.
-func (r *Run) describe(ctx context.Context) (api.TasksDescribeRunResult, error) {
-	found, err := r.job.tasks().DescribeRun(ctx, api.TasksDescribeRunParams{Job: r.job.Name, Run: r.Name()})
-	if err == nil && found.Summary == nil { // The text says why the run was dropped.
-		err = newError(ErrNoNode, "%s", strings.TrimSpace(found.Text))
-	}
-	if errors.Is(err, ErrNoNode) {
-		hint := ""
-		if strings.HasPrefix(r.key, "k-") {
-			hint = "; if " + r.key + " is the run's name, pass its key without `k-`"
-		}
-		err = newError(ErrNoNode, "%v was deleted, has expired, was lost in a restore or was never started (%w)%s",
-			r, err, hint)
-	}
-	return found, err
-}
-
-func (r *Run) waitEnded(ctx context.Context) error {
-	kind := errTimedOut
-	if errors.Is(ctx.Err(), context.Canceled) {
-		kind = &Error{Code: "cancelled"}
-	}
-	return newError(kind, "the wait for %v has ended (%w), which does not stop the run; wait again, or cancel it",
-		r, ctx.Err())
-}
-
-// read repeats action through an outage.
-func (r *Run) read(ctx context.Context, action func() error) error {
-	err := r.job.client.retry(ctx, "the wait for "+r.String(), action)
-	if err != nil && ctx.Err() != nil {
-		return r.waitEnded(ctx)
-	}
-	return err
-}
-
-type namedTask struct {
-	name string
-	api.TasksDescribeTaskResult
-}
-
-// isFannedOut also works with a server before 0.7.0, which does not send FannedOut.
-func (t namedTask) isFannedOut() bool {
-	return t.FannedOut || t.Items > 0 || t.Reason == "upstream_done"
-}
-
-// checkedResult warns if the result is cut.
-func (r *Run) checkedResult(task namedTask) []byte {
-	if line := cutLine.FindSubmatch(task.Result); line != nil {
-		r.job.client.options.Logf("troupe: the result of task %s of %v is cut: %s; %s", task.name, r, line[1], cutAdvice)
-	}
-	return task.Result
-}
-
-func (r *Run) task(ctx context.Context, name string) (namedTask, error) {
-	found := namedTask{name: name}
-	err := r.read(ctx, func() (err error) {
-		found.TasksDescribeTaskResult, err = r.job.tasks().DescribeTask(ctx,
-			api.TasksDescribeTaskParams{Job: r.job.Name, Run: r.Name(), Task: name})
-		return err
-	})
-	return found, err
-}
-
-// item reads a task of a fan-out, which can fail after the fan-out was marked as succeeded or skipped.
-func (r *Run) item(ctx context.Context, name string) (namedTask, error) {
-	found, err := r.task(ctx, name)
-	if err != nil || found.State == "succeeded" || found.State == "skipped" {
-		return found, err
-	}
-	ended, err := r.job.client.runs.wait(ctx, r)
-	if err != nil {
-		return found, err
-	}
-	return found, r.missingResult(ctx, ended, found)
-}
-
-func (r *Run) singleTask(ctx context.Context, name string) (namedTask, error) {
-	found, err := r.finishedTask(ctx, name)
-	if err == nil && found.isFannedOut() {
-		err = newError(ErrNoResult, "task %s of %v is fanned out; call Results, or name an item such as %s~0",
-			found.name, r, found.name)
-	}
-	return found, err
-}
-
-// finishedTask waits for the run's end, and returns the task or the reason why it has no result.
-func (r *Run) finishedTask(ctx context.Context, name string) (namedTask, error) {
-	found, err := r.selectTask(ctx, name)
-	if errors.Is(err, ErrNoNode) { // The run may just have been archived or deleted.
-		return r.selectTask(ctx, name)
-	}
-	return found, err
-}
-
-func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ error) {
-	ended, err := r.job.client.runs.wait(ctx, r)
-	if err != nil {
-		return found, err
-	}
-	succeeded := ended.Summary.State == RunSucceeded
-	switch {
-	case !succeeded && (name == "" || ended.Summary.Archived):
-		return found, r.failure(ctx, ended, name)
-	case ended.Summary.Archived:
-		return found, newError(ErrNoResult, "%v has succeeded, but has moved to the history, which keeps no "+
-			"results; read them sooner, or raise the option keep_runs", r)
-	case name == "":
-		if name, err = r.finalTask(ctx, ended); err != nil {
-			return found, err
-		}
-	}
-	if found, err = r.task(ctx, name); err != nil || found.State == "succeeded" {
-		return found, err
-	}
-	if found.State == "skipped" && found.Items > 0 {
-		// One skipped item makes a fan-out skipped. If it never began, its rule has skipped all items.
-		if first, err := r.task(ctx, name+"~0"); err != nil || first.Reason != "upstream_rule" {
-			return found, err
-		}
-	}
-	return found, r.missingResult(ctx, ended, found)
-}
-
-func (r *Run) missingResult(ctx context.Context, ended api.TasksDescribeRunResult, task namedTask) error {
-	if ended.Summary.State != RunSucceeded {
-		return r.failure(ctx, ended, task.name)
-	}
-	return newError(ErrNoResult, "task %s of %v is %s, so it has no result", task.name, r, task.State)
-}
-
-// failure explains a run that has not succeeded. Among its dead tasks, it prefers wanted.
-func (r *Run) failure(ctx context.Context, ended api.TasksDescribeRunResult, wanted string) error {
-	if ended.Summary.State == RunCancelled {
-		return newError(ErrRunCancelled, "%v was cancelled", r)
-	}
-	var dead api.TasksTaskFacts
-	for _, task := range ended.Tasks {
-		if task.State == "dead" && task.Reason != "upstream_rule" && (dead.Task == "" || task.Task == wanted) {
-			dead = task
-		}
-	}
-	if dead.Task == "" { // The list of a large run is incomplete.
-		return newError(ErrRunFailed, "%v has failed; see `troupe tasks logs %s %s`", r, r.job.Name, r.Name())
-	}
-	details, err := r.task(ctx, dead.Task)
-	if err != nil && len(dead.Attempts) > 0 { // The history has only the start of the message.
-		details.Error = dead.Attempts[len(dead.Attempts)-1].Error
-	}
-	return newError(ErrRunFailed, "task %s of %v has failed: %w", dead.Task, r,
-		&TaskFailure{dead.Task, orDefault(details.Error, failureReason(dead))})
-}
-
-// failureReason explains a dead task that has no error message.
-func failureReason(dead api.TasksTaskFacts) string {
-	if len(dead.Attempts) == 0 {
-		return dead.Reason
-	}
-	last, verb := dead.Attempts[len(dead.Attempts)-1], "ended"
-	if last.Reason == "attempts_exhausted" { // Only the loss of its worker ends an attempt in this way.
-		return "the worker " + last.Worker + " was lost during the last attempt, and max_losses allows no more; " +
-			"check whether the task crashes or blocks the worker's process"
-	}
-	if strings.HasSuffix(last.Reason, "_timeout") {
-		verb = "timed out"
-	}
-	return fmt.Sprintf("%s; the last attempt %s (%s)", dead.Reason, verb, last.Reason)
-}
-
-func (r *Run) finalTask(ctx context.Context, ended api.TasksDescribeRunResult) (string, error) {
-	if len(ended.Tasks) == 1 && ended.Summary.Tasks == 1 {
-		return ended.Tasks[0].Task, nil
-	}
-	graph, err := r.graph(ctx, ended)
-	if err != nil {
-		return "", err
-	}
-	isUpstream := map[string]bool{}
-	for _, task := range graph {
-		for _, name := range task.DependsOn {
-			isUpstream[name] = true
-		}
-	}
-	var final []string
-	for _, task := range graph {
-		if !isUpstream[task.Name] {
-			final = append(final, task.Name)
-		}
-	}
-	sort.Strings(final)
-	switch len(final) {
-	case 0:
-		return "", newError(ErrNoNode, "%v is being deleted", r)
-	case 1:
-		return final[0], nil
-	}
-	return "", newError(ErrNoResult, "%v has %d final tasks; name one, such as %s or %s",
-		r, len(final), final[0], final[1])
-}
-
-// graph returns the names and dependencies of the run's tasks, without the items of fan-outs.
-func (r *Run) graph(ctx context.Context, ended api.TasksDescribeRunResult) (graph []api.TasksTask, _ error) {
-	if ended.Summary.Tasks > smallRunTasks {
-		err := r.read(ctx, func() error {
-			job, err := r.job.tasks().DescribeJob(ctx,
-				api.TasksDescribeJobParams{Job: r.job.Name, Revision: &ended.Summary.Revision})
-			if job.Definition != nil {
-				graph = job.Definition.Tasks
-			}
-			return err
-		})
-		return graph, err
-	}
-	for _, task := range ended.Tasks {
-		if !strings.Contains(task.Task, "~") {
-			details, err := r.task(ctx, task.Task)
-			if err != nil {
-				return nil, err
-			}
-			graph = append(graph, api.TasksTask{Name: task.Task, DependsOn: details.DependsOn})
-		}
-	}
-	return graph, nil
 }

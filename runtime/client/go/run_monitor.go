@@ -2,205 +2,145 @@ package troupe
 
 import (
 	"context"
-	"strings"
+	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe.example/troupe/api"
 )
 
-const (
-	// Each request that finds a run still active delays the next round by its cost.
-	describeCost = 20 * time.Millisecond
-	taskCost     = time.Millisecond
-	pageCost     = 500 * time.Millisecond
+// After a server has refused await_runs, the monitor polls for this long before it tries again.
+const pollingPeriod = 30 * time.Second
 
-	maxDescribed  = 25 // For more waiters of one job, a list of its active runs is cheaper.
-	maxRunBackoff = time.Second
-)
+// errUnknownWaiter means that the leader has changed, or has forgotten an idle client.
+var errUnknownWaiter = errors.New("the leader does not know the awaited runs")
 
-type runWaiter struct {
-	run     *Run
-	checked bool          // Only the monitor's goroutine uses it.
-	done    chan struct{} // Closed once ended or err is set.
-	ended   api.TasksDescribeRunResult
-	err     error
-}
-
-// runMonitor waits for the ends of runs, with one request at a time for all waiters of a client. It
-// checks a new waiter's run at once, and then all runs in rounds.
+// runMonitor waits on one scheduler for the runs of all handles of a client. One call waits for an
+// end, and a second one adds runs meanwhile. Its goroutine ends with the client.
 type runMonitor struct {
 	client  *Client
-	mutex   sync.Mutex
-	waiters map[*runWaiter]bool // Nil while poll does not run.
-	newest  time.Time           // The last arrival of a waiter.
+	tasks   api.Tasks
+	name    string
+	runs    *awaitedRuns
+	started sync.Once
 	arrival chan struct{}
+	outage  atomic.Pointer[error] // Nil while a member answers.
 }
 
-func newRunMonitor(client *Client) *runMonitor {
-	return &runMonitor{client: client, arrival: make(chan struct{}, 1)}
-}
-
-func (m *runMonitor) wait(ctx context.Context, run *Run) (api.TasksDescribeRunResult, error) {
-	waiter := &runWaiter{run: run, done: make(chan struct{})}
-	m.mutex.Lock()
-	if m.waiters == nil {
-		m.waiters = map[*runWaiter]bool{}
-		go m.poll()
+func (c *Client) monitor(component string) *runMonitor {
+	found, ok := c.monitors.Load(component)
+	if !ok {
+		found, _ = c.monitors.LoadOrStore(component, &runMonitor{client: c, name: randomID(),
+			tasks: api.Tasks{Caller: repeatable{c}, Component: component}, runs: newAwaitedRuns(),
+			arrival: make(chan struct{}, 1)})
 	}
-	m.waiters[waiter], m.newest = true, time.Now()
-	m.mutex.Unlock()
+	return found.(*runMonitor)
+}
+
+// begin returns a wait, which the caller finishes if it loses interest.
+func (m *runMonitor) begin(run *Run, waitingTask string) *runWait {
+	wait := m.runs.begin(run, waitingTask)
+	m.started.Do(func() { go m.serve() })
 	select {
 	case m.arrival <- struct{}{}:
 	default:
 	}
-	select {
-	case <-waiter.done:
-	case <-ctx.Done():
-		m.finish(waiter, api.TasksDescribeRunResult{}, run.waitEnded(ctx))
-	case <-m.client.ctx.Done():
-		m.finish(waiter, api.TasksDescribeRunResult{}, ErrClosed)
-	}
-	return waiter.ended, waiter.err
+	return wait
 }
 
-// finish sets a waiter's outcome, unless it has one.
-func (m *runMonitor) finish(waiter *runWaiter, ended api.TasksDescribeRunResult, err error) {
-	m.mutex.Lock()
-	defer m.mutex.Unlock()
-	if m.waiters[waiter] {
-		delete(m.waiters, waiter)
-		waiter.ended, waiter.err = ended, err
-		close(waiter.done)
-	}
-}
-
-// pending returns the waiters and the last arrival. Without waiters, poll must end.
-func (m *runMonitor) pending() (waiters []*runWaiter, newest time.Time) {
-	m.mutex.Lock()
-	defer m.mutex.Unlock()
-	for waiter := range m.waiters {
-		waiters = append(waiters, waiter)
-	}
-	if waiters == nil {
-		m.waiters = nil
-	}
-	return waiters, m.newest
-}
-
-func (m *runMonitor) poll() {
-	lastRound, cost := time.Now(), time.Duration(0)
-	var waiters []*runWaiter
-	step := func() (err error) {
-		var newest time.Time
-		if waiters, newest = m.pending(); waiters == nil {
-			return nil
+// awaitWork returns once there is a wait, or with false once the client is closed.
+func (m *runMonitor) awaitWork() bool {
+	for m.runs.isEmpty() && m.client.ctx.Err() == nil {
+		select {
+		case <-m.arrival:
+		case <-m.client.ctx.Done():
 		}
-		backoff := shorter(lastRound.Sub(newest)/4, maxRunBackoff)
-		due := lastRound.Add(longer(longer(cost, backoff), describeCost))
-		if time.Now().Before(due) {
-			return m.checkNew(waiters, due)
+	}
+	return m.client.ctx.Err() == nil
+}
+
+func (m *runMonitor) serve() {
+	for m.awaitWork() {
+		err := m.retry(m.reset)
+		if err == nil {
+			err = m.follow()
 		}
-		if cost, err = m.checkAll(waiters); err == nil {
-			lastRound = time.Now()
+		switch {
+		case err == nil || errors.Is(err, errUnknownWaiter):
+		case errors.Is(err, ErrMaxOutage):
+			m.runs.failAll(err)
+		case isInterruption(err):
+			m.outage.Store(&err)
+			sleep(m.client.ctx, jitter(maxBackoff))
+		default: // A member is older than 0.7.0, or polling gives each wait its own error.
+			m.poll(time.Now().Add(pollingPeriod))
+		}
+	}
+}
+
+// retry repeats action through an outage, which it records for the errors of waits that time out.
+func (m *runMonitor) retry(action func() error) error {
+	return m.client.retry(m.client.ctx, "the wait for runs", func() error {
+		err := action()
+		if isInterruption(err) {
+			m.outage.Store(&err)
+		} else {
+			m.outage.Store(nil)
 		}
 		return err
+	})
+}
+
+func (m *runMonitor) reset() error {
+	if m.runs.isEmpty() { // All waits have ended during an outage.
+		return errUnknownWaiter
 	}
-	for {
-		if err := m.client.retry(m.client.ctx, "the wait for runs", step); err != nil {
-			for _, waiter := range waiters {
-				m.finish(waiter, api.TasksDescribeRunResult{}, err)
+	return m.send(m.client.ctx, m.runs.resetCall())
+}
+
+// follow makes waiting calls until a call fails, after which the server's copy of the runs is unknown.
+func (m *runMonitor) follow() error {
+	ctx, cancel := context.WithCancel(m.client.ctx)
+	defer cancel()
+	// Each channel has room for its one call, so no goroutine outlives that call.
+	waited, added := make(chan error, 1), make(chan error, 1)
+	limit := shorter(idleWait, m.client.transport.timeout)
+	for isWaiting, isAdding := false, false; ; {
+		if !isWaiting && !m.runs.isEmpty() {
+			isWaiting = true
+			go func(call api.TasksAwaitRunsParams) { waited <- m.send(ctx, call) }(m.runs.waitingCall(limit))
+		}
+		if isWaiting && !isAdding {
+			if call, isDue := m.runs.addingCall(); isDue {
+				isAdding = true
+				go func() { added <- m.send(ctx, call) }()
 			}
-		} else if waiters == nil {
-			return
+		}
+		var err error
+		select {
+		case err = <-waited:
+			isWaiting = false
+		case err = <-added:
+			isAdding = false
+		case <-m.arrival:
+		case <-ctx.Done():
+			return nil
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
 
-// checkNew gives new waiters their first check, and then sleeps until due or the next arrival.
-func (m *runMonitor) checkNew(waiters []*runWaiter, due time.Time) error {
-	for _, waiter := range waiters {
-		if !waiter.checked {
-			if _, err := m.check(waiter); err != nil {
-				return err
-			}
-		}
+func (m *runMonitor) send(ctx context.Context, call api.TasksAwaitRunsParams) error {
+	call.Waiter = m.name
+	reply, err := m.tasks.AwaitRuns(ctx, call)
+	if err != nil {
+		return err
+	} else if reply.UnknownWaiter {
+		return errUnknownWaiter
 	}
-	timer := time.NewTimer(time.Until(due))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-m.arrival:
-	case <-m.client.ctx.Done():
-		return ErrClosed
-	}
+	m.runs.replied(*call.Serial, reply.Ended)
 	return nil
-}
-
-// checkAll returns the cost of the round, or the error that has interrupted it.
-func (m *runMonitor) checkAll(waiters []*runWaiter) (total time.Duration, _ error) {
-	byJob := map[Job][]*runWaiter{}
-	for _, waiter := range waiters {
-		byJob[waiter.run.job] = append(byJob[waiter.run.job], waiter)
-	}
-	for job, group := range byJob {
-		active := map[string]bool{}
-		if len(group) > maxDescribed {
-			cost, err := m.listActive(job, active)
-			if isInterruption(err) { // Otherwise each waiter gets the error of its own check.
-				return 0, err
-			}
-			total += cost
-		}
-		for _, waiter := range group {
-			if active[waiter.run.Name()] {
-				waiter.checked = true
-				continue
-			}
-			cost, err := m.check(waiter)
-			if err != nil {
-				return 0, err
-			}
-			total += cost
-		}
-	}
-	return total, nil
-}
-
-// listActive adds a job's active runs to active, and returns the cost.
-func (m *runMonitor) listActive(job Job, active map[string]bool) (time.Duration, error) {
-	request := api.TasksListRunsParams{Job: job.Name, State: api.TasksListRunsParamsStateActive,
-		Limit: api.Ptr[int64](1000)}
-	for cost := pageCost; ; cost += pageCost {
-		page, err := job.tasks().ListRuns(m.client.ctx, request)
-		for _, run := range page.Runs {
-			active[run.Run] = true
-		}
-		// From "/h/" on, the pages are the history.
-		if err != nil || page.Next == "" || strings.Contains(page.Next, "/h/") {
-			return cost, err
-		}
-		request.After = page.Next
-	}
-}
-
-// check finishes the waiter unless its run is active. It returns the cost, or an interruption.
-func (m *runMonitor) check(waiter *runWaiter) (time.Duration, error) {
-	found, err := waiter.run.describe(m.client.ctx)
-	if isInterruption(err) {
-		return 0, err
-	}
-	if err != nil || found.Summary.State != api.TasksRunFactsStateActive {
-		m.finish(waiter, found, err)
-		return 0, nil
-	}
-	waiter.checked = true
-	return describeCost + taskCost*time.Duration(len(found.Tasks)), nil
-}
-
-func longer(a, b time.Duration) time.Duration {
-	if a > b {
-		return a
-	}
-	return b
 }

@@ -112,26 +112,13 @@ func (s *Session) Err() error {
 
 // Invoke sends a call of the package api in this session, and fails once the session is lost.
 func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
-	call, err := s.client.withComponent(ctx, call)
-	if err != nil {
-		return nil, err
-	}
-	if immediate, ok := withNow(ctx, call); ok {
-		// Before 0.5.0, servers refuse "now", and no run waits.
-		if body, err := s.Invoke(ctx, immediate); !isUnsupported(err) || errors.Is(err, ErrOutcomeUnknown) {
-			return body, err
+	return s.client.invoke(ctx, call, func(r request) (*response, error) {
+		if idle, ok := ctx.Value(idleKey{}).(context.Context); ok && r.Wait > 0 && s.mayIdle() {
+			r = r.withWait(idleWait)
+			r.idle = idle
 		}
-	}
-	r := request{Call: call}
-	if idle, ok := ctx.Value(idleKey{}).(context.Context); ok && r.Wait > 0 && s.mayIdle() {
-		r = r.withWait(idleWait)
-		r.idle = idle
-	}
-	answer, err := s.send(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return answer.body, nil
+		return s.send(ctx, r)
+	})
 }
 
 // mayIdle is false if the keepalives would notice a silent member later than short polls do.

@@ -183,7 +183,7 @@ func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksRepor
 	}
 	running, stop := context.WithCancel(t.worker.ctx)
 	isGraceOver, logSent := make(chan bool), make(chan struct{})
-	handlerCtx := newHandlerContext(context.WithValue(t.wanted, ownJobKey{}, t.Job), ctx.Done())
+	handlerCtx := newHandlerContext(context.WithValue(t.wanted, ownTaskKey{}, t), ctx.Done())
 	go func() { isGraceOver <- t.supervise(running, handlerCtx, grace) }()
 	go func() { t.sendLog(running); close(logSent) }()
 	var result []byte

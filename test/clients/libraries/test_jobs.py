@@ -2,119 +2,22 @@
 """The handles of jobs and runs, in all libraries and in C++."""
 
 import contextlib
+import functools
 import signal
-import unittest
-from collections.abc import Callable
 from typing import Any
 
-from driver import Command, Driver, installed, selected_languages
-from scenario import play, wait_until
+from driver import Driver, selected_languages
+from handles import ECHO, HandleCase, Job
+from scenario import wait_until
 from support import servers
-from support.access import Access
-from support.case import Worker, main
-from support.ensemble import Ensemble
+from support.case import main
 from support.python_package import CuttingProxy
 from support.release import PREVIOUS_PROGRAM, upgrades_from
 
-ECHO = {"name": "echo", "command": 'printf %s "$TROUPE_PARAMETERS"'}
 FAIL = {"name": "fail", "command": "exit 7", "max_attempts": 1}
 ITEM = {"name": "item", "command": 'printf %s "$TROUPE_ITEM"'}
 PRICE = {"name": "price", "shards": 3, "max_attempts": 1,
          "command": 'test "$TROUPE_ITEM" != "$TROUPE_PARAMETERS" && printf "p$TROUPE_ITEM"'}
-
-
-class Job:
-    """One library's handle, and the administrator's view of the same job."""
-
-    def __init__(self, case: "HandleCase", driver: Driver, name: str) -> None:
-        self.case, self.driver, self.name = case, driver, name
-        self.language, self.log_tail = driver.language, driver.log_tail
-        self.invalid = "bad_arguments" if driver.language == "cpp" else "bad_request"
-
-    def admin(self, method: str, **fields: Any) -> Any:
-        api = self.case.access.api(member=self.case.ensemble.running[0])
-        return api.call("tasks", method, **{"job": self.name, **fields}).ok().json
-
-    def define(self, *tasks: dict[str, Any], paused: bool = False, **fields: Any) -> None:
-        self.admin("define_job", job={"name": self.name, "tasks": tasks, **fields})
-        if paused:
-            self.admin("control", action="pause_job")
-
-    def resume(self) -> None:
-        self.admin("control", action="resume_job")
-
-    def control(self, action: str, key: str, task: str) -> None:
-        self.admin("control", action=action, run=f"k-{key}", task=task)
-
-    def runs(self) -> list[str]:
-        return [run["run"] for run in self.admin("list_runs")["runs"]]
-
-    def send(self, op: str, key: str, **fields: Any) -> Command:
-        return self.driver.send(op, job=self.name, key=key, **fields)
-
-    def start(self, data: str = "", key: str = "", **fields: Any) -> str:
-        return self.send("start", key, data=data, **fields).result()
-
-    def result(self, key: str, **fields: Any) -> str:
-        return self.send("result", key, **fields).result()
-
-    def results(self, key: str, **fields: Any) -> list[str]:
-        return self.send("results", key, **fields).result()
-
-    def has_warned(self, key: str, text: str) -> bool:
-        return f"run k-{key} of job {self.name} {text}" in self.log_tail()
-
-    def fails(self, op: str, key: str, code: str, pattern: str = ".", **fields: Any) -> None:
-        error = self.send(op, key, **fields).next("error")
-        self.case.assertEqual(error["code"], code, error)
-        self.case.assertRegex(error["message"], pattern)
-
-
-class HandleCase(unittest.TestCase):
-    """Three members, a shell worker, and a driver for each library with a grant only on jobs."""
-
-    settings: tuple[str, ...] = ()
-    program: str | None = None
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        cls.languages = (*selected_languages(), "cpp")
-        for language in cls.languages:
-            installed(language)
-        cls.ensemble = Ensemble(settings=cls.settings)
-        cls.addClassCleanup(cls.ensemble.remove)
-        if cls.program:
-            cls.ensemble.programs = dict.fromkeys(cls.ensemble.ports, cls.program)
-        cls.ensemble.start_all()
-        cls.access = Access({number: (member.native_port, member.http_port)
-                             for number, member in cls.ensemble.members.items()})
-        cls.access.enable()
-        cls.token = cls.access.add_user("app", "read,write /troupe/tasks/jobs/test*")
-        worker = cls.enterClassContext(cls.access.background(
-            "worker", "--shell", "--slots", "8", "--server", ",".join(cls.addresses("cpp"))))
-        for stream in (worker.stdout, worker.stderr):
-            Worker(stream.read)  # A full pipe would block the worker.
-        cls.drivers = [cls.enterClassContext(Driver(language)) for language in cls.languages]
-        for driver in cls.drivers:
-            driver.connect(cls.addresses(driver.language), token=cls.token).result()
-
-    @classmethod
-    def addresses(cls, language: str) -> list[str]:
-        """The leader's is the first."""
-        leader = cls.ensemble.wait()
-        return [f"127.0.0.1:{cls.access.ports[number][language != 'cpp']}"
-                for number in sorted(cls.access.ports, key=lambda number: number != leader)]
-
-    def reconnect(self, **options: Any) -> None:
-        """Gives this test drivers of its own."""
-        self.drivers = [self.enterContext(Driver(language)) for language in self.languages]
-        for driver in self.drivers:
-            driver.connect(self.addresses(driver.language),
-                           **{"token": self.token, **options}).result()
-
-    def play(self, scenario: Callable[[Job], Any], *faults: Callable[[], object]) -> None:
-        play(self, [Job(self, driver, f"{self._testMethodName[:50]}-{driver.language}")
-                    for driver in self.drivers], scenario, faults)
 
 
 class Results:
@@ -124,7 +27,7 @@ class Results:
         def scenario(job: Job) -> None:
             job.fails("start", "", "no_node", job.name, data="")
             job.define(ECHO, parameters="default")
-            job.fails("start", "a b", job.invalid, "not a valid key", data="")
+            job.fails("start", "a" * 257, job.invalid, "key", data="")
             self.assertEqual([job.start(data, "k-7") for data in ("größe", "other")], ["k-7"] * 2)
             keys = ["k-7", job.start("random"), job.start()]
             self.assertEqual(list(map(job.result, keys)), ["größe", "random", "default"])
@@ -272,13 +175,33 @@ class Results:
             self.assertEqual(job.result("slow"), "slow")
         self.play(scenario)
 
-    def test_many_waiters_share_their_requests(self) -> None:
-        def calls(method: str) -> float:
-            metrics = self.ensemble.http(self.ensemble.wait()).metrics()
-            return sum(value for (_, labels), value
-                       in metrics["troupe_recipe_calls_total"][2].items()
-                       if ("method", method) in labels)
+    def test_a_denied_wait_ends_alone(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, paused=True)
+            allowed = job.send("result", job.start("mine"))
+            other = Job(self, job.driver, f"secret-{job.language}")
+            other.define(ECHO, paused=True)
+            other.admin("start_run", key="theirs")
+            for op in ("wait", "result"):
+                other.fails(op, "theirs", "no_auth")
+            job.resume()
+            self.assertEqual(allowed.result(), "mine")
+        self.play(scenario)
 
+    def test_a_wait_after_a_repair(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(FAIL)
+            key = job.start()
+            self.assertEqual(job.send("wait", key).result(), "failed")
+            job.control("mark_success", key, "fail")
+            self.assertEqual(job.send("wait", key).result(), "succeeded")
+        self.play(scenario)
+
+
+class Polling:
+    """The cases for servers before release 0.7.0, which cannot wait for runs."""
+
+    def test_many_waiters_share_their_requests(self) -> None:
         def count_requests() -> None:
             wait_until(lambda: calls("list_runs") >= lists + 4 * len(self.drivers), "four rounds")
             self.assertLess(calls("describe_run") - described, 2 * len(keys) * len(self.drivers))
@@ -292,7 +215,7 @@ class Results:
             job.resume()
             self.assertEqual([wait.result() for wait in waits], keys)
 
-        self.ensemble.token = self.access.admin
+        calls = self.calls
         keys = [str(number % 10) for number in range(150)]
         lists, described = calls("list_runs"), calls("describe_run")
         self.play(scenario, count_requests)
@@ -439,7 +362,7 @@ class JobHandleFaults(HandleCase):
 
 
 @upgrades_from("0.5.0")
-class JobHandlesWithOldServers(Results, HandleCase):
+class JobHandlesWithOldServers(Results, Polling, HandleCase):
 
     program = PREVIOUS_PROGRAM
 
@@ -468,6 +391,17 @@ class BelowLevel7:
                                   "--allow-empty", code=3)
         self.assertIn("feature level 7, so no run was started", done.stderr)
 
+    def test_tenants_and_start_times_are_refused(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            for option in ({"tenant": "acme"}, {"delay_ms": 1}, {"start_at_ms": 4 * 10**12}):
+                job.fails("start", "", "unimplemented", "needs release 0.7.0 .* feature level 7",
+                          data="", **option)
+            self.assertIn(job.send("start", "order:17", data="").error(),
+                          (job.invalid, "unimplemented"))
+            self.assertEqual(job.runs(), [])
+        self.play(scenario)
+
 
 class JobHandlesAtLevel6(BelowLevel7, HandleCase):
 
@@ -475,9 +409,36 @@ class JobHandlesAtLevel6(BelowLevel7, HandleCase):
 
 
 @upgrades_from("0.6.0")
-class JobHandlesWithRelease6(BelowLevel7, Results, HandleCase):
+class JobHandlesWithRelease6(BelowLevel7, Results, Polling, HandleCase):
 
     program = PREVIOUS_PROGRAM
+
+
+@upgrades_from("0.6.0")
+class JobHandlesDuringAnUpgrade(HandleCase):
+
+    program = PREVIOUS_PROGRAM
+
+    def test_waits_outlast_a_rolling_upgrade(self) -> None:
+        def scenario(job: Job) -> Any:
+            job.define(ECHO | {"delay_ms": 600_000})
+            slow = job.send("wait", job.start(key="slow"))
+            job.define(ECHO)
+            for number in map(str, self.ensemble.members):
+                yield
+                self.assertEqual(job.result(job.start(number)), number)
+            job.send("cancel", "slow").result()
+            self.assertEqual(slow.result(), "cancelled")
+
+        def upgrade(number: int) -> None:
+            self.ensemble.end(number, signal.SIGTERM)
+            self.ensemble.programs[number] = servers.troupe_program()
+            self.ensemble.start_all()
+
+        # The clients begin on the leader, and then move to the next member in this order.
+        leader = self.ensemble.wait()
+        order = sorted(self.ensemble.members, key=lambda number: number != leader)
+        self.play(scenario, *(functools.partial(upgrade, number) for number in order))
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import datetime
 import json
 import pathlib
 import sys
@@ -9,6 +10,8 @@ import sys
 import troupe
 import troupe.aio
 from troupe.api.topics import NewMessage, Topics
+
+EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
 
 commands = {}
 
@@ -62,10 +65,18 @@ class Command:
     async def leader(self, path):
         return (await self.client.leader(path) or b"").decode()
 
-    async def start(self, job, data, key, priority=None, allow_empty=False, use_default=False):
-        run = await self.client.job(job).start(None if use_default else data, key=key or None,
-                                               priority=priority, allow_empty=allow_empty)
-        return run.key
+    async def start(self, **fields):
+        return (await self._start(**fields)).key
+
+    def _start(self, job, data, key, use_default=False, delay_ms=None, start_at_ms=None, **options):
+        if delay_ms is not None:
+            options["delay"] = delay_ms / 1000
+        if start_at_ms is not None:
+            options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
+        return self.client.job(job).start(None if use_default else data, key=key or None, **options)
+
+    async def name(self, job, key):
+        return self.client.job(job).run(key).name
 
     async def wait(self, job, key, timeout_ms=None):
         return await self.client.job(job).run(key).wait(timeout=timeout_ms and timeout_ms / 1000)

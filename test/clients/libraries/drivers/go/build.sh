@@ -16,7 +16,7 @@ with zipfile.ZipFile(sys.argv[1], "w") as archive:
         archive.write(name)' "$served/$version.zip")
 rm -r packed
 
-cp "$(dirname "$0")/main.go" project
+cp "$(dirname "$0")"/*.go project
 export GOPROXY="file://$PWD/proxy" GOMODCACHE="$PWD/modules"
 export GOFLAGS="${GOFLAGS:-} -modcacherw -buildvcs=false"
 export GOSUMDB=off GOPRIVATE='' GONOPROXY='' GOTOOLCHAIN=local GOWORK=off

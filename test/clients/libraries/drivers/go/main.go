@@ -44,8 +44,7 @@ type command struct {
 	Repeat        *int
 	WaitForServer bool `json:"wait_for_server"`
 
-	AllowEmpty bool `json:"allow_empty"`
-	UseDefault bool `json:"use_default"`
+	jobFields
 
 	Group            string
 	Latest, Takeover bool
@@ -112,7 +111,7 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return "", nil
 		}
 		return string(value), err
-	case "start", "wait", "result", "results", "is_cut", "json", "cancel":
+	case "start", "name", "wait", "result", "results", "is_cut", "json", "cancel":
 		return c.useJob(ctx, client.Job(c.Job))
 	case "check":
 		if c.target.lock.Load().Context().Err() != nil {
@@ -209,40 +208,6 @@ func (c *command) run(ctx context.Context) (any, error) {
 	return nil, fmt.Errorf("unknown op %q", c.Op)
 }
 
-func (c *command) handleTask(ctx context.Context, task *troupe.Task) ([]byte, error) {
-	c.task.Store(task)
-	if task.Task == "stubborn" && task.Attempt == 1 {
-		<-ctx.Done()
-		return c.handle(context.Background(), "ignoring", fields{"data": "old"})
-	}
-	data := string(task.Payload)
-	if data == "" {
-		details, err := task.Describe(ctx, task.Task)
-		if err != nil {
-			return nil, err
-		}
-		data = string(details.Parameters)
-	}
-	if strings.HasPrefix(data, "deaf") && task.Attempt == 1 {
-		ctx = context.Background()
-	}
-	result, err := c.handle(ctx, "task", fields{"data": data, "attempt": task.Attempt, "env": task.Env,
-		"secrets": task.Secrets, "fire_time": task.FireTime, "date": task.Date})
-	if task.Task == "list" {
-		task.Items = [][]byte{result}
-	}
-	if err != nil || c.Effects == "" {
-		return result, err
-	}
-	file, err := os.OpenFile(c.Effects, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	_, err = fmt.Fprintln(file, data)
-	return result, err
-}
-
 func (c *command) subscribe(ctx context.Context, topic *troupe.Topic) error {
 	options := troupe.TopicConsumerOptions{FromLatest: c.Latest, Takeover: c.Takeover, SkipMissed: c.SkipMissed}
 	return topic.Consume(ctx, c.Group, options, func(ctx context.Context, record troupe.Record) error {
@@ -277,52 +242,6 @@ func (c *command) pick(balancer *troupe.Balancer) (ids []string, _ error) {
 		ids = append(ids, instance.ID)
 	}
 	return ids, nil
-}
-
-func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
-	if c.TimeoutMs > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.TimeoutMs*time.Millisecond)
-		defer cancel()
-	}
-	switch c.Op {
-	case "start":
-		var parameters []byte
-		if !c.UseDefault {
-			parameters = []byte(c.Data)
-		}
-		run, err := job.Start(ctx, parameters,
-			troupe.StartOptions{Key: c.Key, Priority: c.Priority, AllowEmpty: c.AllowEmpty})
-		if err != nil {
-			return nil, err
-		}
-		return run.Key(), nil
-	case "wait":
-		return job.Run(c.Key).Wait(ctx)
-	case "result":
-		result, err := job.Run(c.Key).Result(ctx, c.Task)
-		return string(result), err
-	case "is_cut":
-		run := job.Run(c.Key)
-		results, err := run.Results(ctx, "")
-		answers := []bool{}
-		for _, result := range results {
-			answers = append(answers, run.IsCut(result))
-		}
-		return answers, err
-	case "json":
-		var value any
-		err := job.Run(c.Key).JSON(ctx, "", &value)
-		return value, err
-	case "results":
-		results, err := job.Run(c.Key).Results(ctx, c.Task)
-		texts := []string{}
-		for _, result := range results {
-			texts = append(texts, string(result))
-		}
-		return texts, err
-	}
-	return nil, job.Run(c.Key).Cancel(ctx)
 }
 
 func (c *command) connect(ctx context.Context) error {

@@ -14,6 +14,7 @@ import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -116,15 +117,9 @@ public final class Driver {
         return Long.toString(sum.value());
       }
       case "start" -> {
-        var options = new JobHandle.StartOptions();
-        if (!text("key").isEmpty()) options.key(text("key"));
-        if (command.has("priority")) options.priority((int) number("priority"));
-        options.allowEmpty(command.path("allow_empty").asBoolean());
-        var job = client.job(text("job"));
-        if (command.path("use_default").asBoolean()) return job.start(options).key();
-        return job.start(text("data"), options).key();
+        return start().key();
       }
-      case "wait", "result", "results", "is_cut" -> {
+      case "name", "wait", "result", "results", "is_cut" -> {
         return awaitRun();
       }
       case "append" -> {
@@ -165,11 +160,25 @@ public final class Driver {
     return null;
   }
 
+  private RunHandle start() {
+    var options = new JobHandle.StartOptions();
+    if (!text("key").isEmpty()) options.key(text("key"));
+    if (command.has("priority")) options.priority((int) number("priority"));
+    if (command.has("tenant")) options.tenant(text("tenant"));
+    if (command.has("delay_ms")) options.delay(duration("delay_ms"));
+    if (command.has("start_at_ms")) options.at(Instant.ofEpochMilli(number("start_at_ms")));
+    options.allowEmpty(command.path("allow_empty").asBoolean());
+    var job = client.job(text("job"));
+    if (command.path("use_default").asBoolean()) return job.start(options);
+    return job.start(text("data"), options);
+  }
+
   private Object awaitRun() throws InterruptedException {
     var run = client.job(text("job")).run(text("key"));
     Duration timeout = command.has("timeout_ms") ? duration("timeout_ms") : null;
     String name = command.path("task").textValue();
     return switch (text("op")) {
+      case "name" -> run.name();
       case "wait" -> run.await(timeout).name().toLowerCase(Locale.ROOT);
       case "result" -> new String(run.result(name, timeout), UTF_8);
       case "is_cut" -> run.results(name, timeout).stream().map(RunHandle::isCut).toList();

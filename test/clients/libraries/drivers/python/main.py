@@ -1,5 +1,6 @@
 """The conformance driver of the blocking Python client."""
 
+import datetime
 import json
 import pathlib
 import queue
@@ -9,6 +10,7 @@ import threading
 import troupe
 
 CHECK_INTERVAL_S = 0.05  # A thread cannot wait for a queue and an event at once.
+EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
 
 output_mutex = threading.Lock()
 commands = {}
@@ -61,10 +63,18 @@ class Command:
     def leader(self, path):
         return (self.client.leader(path) or b"").decode()
 
-    def start(self, job, data, key, priority=None, allow_empty=False, use_default=False):
-        run = self.client.job(job).start(None if use_default else data, key=key or None,
-                                         priority=priority, allow_empty=allow_empty)
-        return run.key
+    def start(self, **fields):
+        return self._start(**fields).key
+
+    def _start(self, job, data, key, use_default=False, delay_ms=None, start_at_ms=None, **options):
+        if delay_ms is not None:
+            options["delay"] = delay_ms / 1000
+        if start_at_ms is not None:
+            options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
+        return self.client.job(job).start(None if use_default else data, key=key or None, **options)
+
+    def name(self, job, key):
+        return self.client.job(job).run(key).name
 
     def wait(self, job, key, timeout_ms=None):
         return self.client.job(job).run(key).wait(timeout=timeout_ms and timeout_ms / 1000)

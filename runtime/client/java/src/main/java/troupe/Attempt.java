@@ -240,7 +240,7 @@ final class Attempt implements Runnable {
 
   private void runHandler() {
     worker.isHandlerThread.set(true);
-    OwnJob.NAME.set(assignment.job());
+    OwnJob.TASK.set(new OwnJob.Names(assignment.job(), assignment.name()));
     try {
       byte[] result = worker.handler.run(task);
       if (mayHaveReturnedEarly()) return;

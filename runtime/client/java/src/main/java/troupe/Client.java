@@ -5,7 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import troupe.api.Call;
 import troupe.api.Caller;
@@ -24,7 +26,7 @@ public final class Client implements Caller, AutoCloseable {
   private final Transport transport;
   private final Sessions sessions;
   private final Sessions.Renewed shared;
-  private final RunMonitor runs;
+  private final Map<Optional<String>, RunMonitor> monitors = new ConcurrentHashMap<>();
 
   /** The result of a read. A watch can start after {@code zxid}, the state that the read saw. */
   public record Znode(byte[] data, long version, long zxid) {
@@ -40,7 +42,6 @@ public final class Client implements Caller, AutoCloseable {
     transport = new Transport(servers, options);
     sessions = new Sessions(transport, options.sessionTimeout);
     shared = sessions.new Renewed();
-    runs = new RunMonitor(transport.closed);
     new Outage("the client").retry(shared::get, error -> {
       if (error.getMessage().contains(WrongAddress.PREFIX)) throw error;
       if (options.waitsForServer) return;
@@ -276,7 +277,8 @@ public final class Client implements Caller, AutoCloseable {
 
   /** Returns a job of another component. */
   public JobHandle job(String component, String name) {
-    return new JobHandle(this, runs, component, name);
+    return new JobHandle(this, monitors.computeIfAbsent(Optional.ofNullable(component),
+        unused -> new RunMonitor(transport, shared, component)), component, name);
   }
 
   /** Returns a worker of the scheduler, which starts with {@link Worker#run}. */

@@ -1,6 +1,7 @@
 package troupe;
 
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 
 /**
  * A time on two clocks, which has passed as soon as either says so. System.nanoTime stops while the
@@ -20,6 +21,12 @@ record Deadline(long nanos, long wallMillis) {
 
   static Duration min(Duration first, Duration second) {
     return first.compareTo(second) <= 0 ? first : second;
+  }
+
+  /** Rounds up, so that nothing happens early, and no short time becomes "none". Saturates. */
+  static long millisUp(Duration duration) {
+    long millis = TimeUnit.MILLISECONDS.convert(duration);
+    return duration.toNanosPart() % 1_000_000 > 0 && millis < Long.MAX_VALUE ? millis + 1 : millis;
   }
 
   Deadline plus(Duration duration) {

@@ -3,6 +3,8 @@ package troupe;
 import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
@@ -11,6 +13,9 @@ import troupe.api.Tasks;
 
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
 public final class JobHandle {
+  private static final String NEEDS_LEVEL_7 =
+      " needs release 0.7.0 on all members and feature level 7";
+
   final Id id;
   final Tasks tasks;
   final RunMonitor monitor;
@@ -23,9 +28,18 @@ public final class JobHandle {
     private String key;
     private Integer priority;
     private boolean allowEmpty;
+    private String tenant = "";
+    private long delayMs;
+    private Instant at;
 
-    /** If the key has a run already, {@code start} returns that run unchanged. Default: random. */
+    /**
+     * Any text of up to 256 bytes; by default random. If the key has a run already, {@code start}
+     * returns that run unchanged.
+     */
     public StartOptions key(String value) {
+      if (value != null && !UTF_8.newEncoder().canEncode(value)) {
+        throw badRequest(value + " is not a valid key, because it has half a surrogate pair");
+      }
       key = value;
       return this;
     }
@@ -33,8 +47,7 @@ public final class JobHandle {
     /** From 0 to 9, highest first. It replaces the priorities of the run's tasks. */
     public StartOptions priority(int value) {
       if (value < 0 || value > 9) {
-        throw new TroupeException("bad_request",
-            "the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
+        throw badRequest("the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
       }
       priority = value;
       return this;
@@ -45,6 +58,61 @@ public final class JobHandle {
       allowEmpty = value;
       return this;
     }
+
+    /** In the job's backlog, the tenants take turns. It needs feature level 7. */
+    public StartOptions tenant(String value) {
+      tenant = Objects.requireNonNull(value);
+      return this;
+    }
+
+    /** The run starts no earlier than after this time. It needs feature level 7. */
+    public StartOptions delay(Duration value) {
+      if (value.isNegative()) {
+        throw badRequest("the delay " + value + " is negative; for a time that may have passed, "
+            + "call `at`");
+      }
+      delayMs = Deadline.millisUp(value);
+      return this;
+    }
+
+    /** The run starts no earlier than at this time. It needs feature level 7. */
+    public StartOptions at(Instant value) {
+      at = value;
+      return this;
+    }
+
+    /** Fills a request, and returns its highest demand on the servers, or null. */
+    private String applyTo(Tasks.StartRunParams request, boolean isEmpty) {
+      if (delayMs != 0 && at != null) {
+        throw badRequest("a run has a delay or a start time; call only one of `delay` and `at`");
+      }
+      String need = null;
+      if (priority != null) {
+        request.priority(priority);
+        need = "a priority needs release 0.6.0 on all members";
+      }
+      if (allowEmpty && isEmpty) {
+        request.allowEmpty(true);
+        need = "allowEmpty" + NEEDS_LEVEL_7;
+      }
+      if (!tenant.isEmpty()) {
+        request.tenant(tenant);
+        need = "a tenant" + NEEDS_LEVEL_7;
+      }
+      if (delayMs != 0) {
+        request.delayMs(delayMs);
+        need = "a delay" + NEEDS_LEVEL_7;
+      }
+      if (at != null && at.isAfter(Instant.EPOCH)) { // An earlier time has passed.
+        request.startAtMs(Deadline.millisUp(Duration.between(Instant.EPOCH, at)));
+        need = "a start time" + NEEDS_LEVEL_7;
+      }
+      return need;
+    }
+  }
+
+  private static TroupeException badRequest(String detail) {
+    return new TroupeException("bad_request", detail);
   }
 
   JobHandle(Caller client, RunMonitor monitor, String component, String name) {
@@ -58,7 +126,7 @@ public final class JobHandle {
     return start(new StartOptions());
   }
 
-  /** Starts a run with the job's parameters, and a key or a priority. */
+  /** Starts a run with the job's parameters, and with options. */
   public RunHandle start(StartOptions options) {
     return start((byte[]) null, options);
   }
@@ -68,7 +136,7 @@ public final class JobHandle {
     return start(parameters, new StartOptions());
   }
 
-  /** Starts a run with parameters in UTF-8, and a key or a priority. */
+  /** Starts a run with parameters in UTF-8, and with options. */
   public RunHandle start(String parameters, StartOptions options) {
     return start(parameters.getBytes(UTF_8), options);
   }
@@ -81,21 +149,13 @@ public final class JobHandle {
   public RunHandle start(byte[] parameters, StartOptions options) {
     RunHandle run = run(options.key != null ? options.key : UUID.randomUUID().toString());
     var request = new Tasks.StartRunParams().job(id.name()).key(run.key()).parameters(parameters);
-    if (options.priority != null) request.priority(options.priority);
-    boolean staysEmpty = options.allowEmpty && parameters != null && parameters.length == 0;
-    if (staysEmpty) request.allowEmpty(true);
+    String need = options.applyTo(request, parameters != null && parameters.length == 0);
     Tasks.StartRunResult reply;
     try {
-      reply = tasks.startRun(request);
-    } catch (TroupeException.OutcomeUnknown | TroupeException.SessionExpired inDoubt) {
-      reply = startAgain(run, request);
+      reply = new Tasks(monitor.transport::invoke, id.component()).startRun(request);
     } catch (TroupeException error) {
-      boolean needsNewServers = staysEmpty || options.priority != null;
-      if (!needsNewServers || !Receipts.UNSUPPORTED.contains(error.code())) throw error;
-      String need = staysEmpty ? "allowEmpty needs release 0.7.0 on all members and feature level 7"
-          : "a priority needs release 0.6.0 on all members";
-      throw new TroupeException("unimplemented", run + " was not started, because " + need
-          + "; upgrade them, or omit it (" + error.getMessage() + ")");
+      if (error.isResultGone()) return run; // The run has started.
+      throw explained(error, run, need);
     }
     if (reply.usedDefault() && parameters != null) {
       Transport.LOG.log(WARNING, "the parameters are empty, so " + run + " has the job's default "
@@ -104,15 +164,19 @@ public final class JobHandle {
     return run;
   }
 
-  /** The key makes this safe, also in a new session. */
-  private Tasks.StartRunResult startAgain(RunHandle run, Tasks.StartRunParams request) {
-    try {
-      return tasks.startRun(request);
-    } catch (TroupeException error) {
-      throw TroupeException.of(Map.of("code", "outcome_unknown", "key", run.key(), "detail",
-          run + " may have started; start it again with the key " + run.key() + " ("
-              + error.getMessage() + ")"));
+  private static TroupeException explained(TroupeException error, RunHandle run, String need) {
+    String cause = " (" + error.getMessage() + ")";
+    if (error instanceof TroupeException.OutcomeUnknown) {
+      return TroupeException.of(Map.of("code", "outcome_unknown", "key", run.key(), "detail",
+          run + " may have started; start it again with the key " + run.key() + cause));
     }
+    if (error instanceof TroupeException.Unavailable) {
+      return new TroupeException.Unavailable(
+          run + " was not started: the request was not sent, or no member accepted it" + cause);
+    }
+    if (need == null || !Receipts.UNSUPPORTED.contains(error.code())) return error;
+    return new TroupeException("unimplemented",
+        run + " was not started, because " + need + "; upgrade them, or omit it" + cause);
   }
 
   /** Returns the handle of the run that was started with this key. It sends no request. */

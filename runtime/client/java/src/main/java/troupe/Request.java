@@ -40,6 +40,11 @@ record Request(String method, String target, byte[] body, Map<String, String> he
         Duration.ZERO, Effect.HARMLESS);
   }
 
+  static Request harmless(Call call) {
+    return new Request(call.method(), call.target(), call.body(),
+        Map.of("Content-Type", "application/json"), call.waitTime(), Effect.HARMLESS);
+  }
+
   static Request of(Call call) {
     Effect effect = call.method().equals("GET") ? Effect.HARMLESS
         : call.keyed() ? Effect.KEYED : Effect.UNREPEATABLE;

@@ -1,37 +1,40 @@
 package troupe;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
-import java.util.TreeSet;
 import java.util.function.Function;
-import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import troupe.api.Tasks;
 import troupe.api.Tasks.DescribeRunResult;
-import troupe.api.Tasks.DescribeTaskResult;
 import troupe.api.Tasks.RunFactsState;
 
 /** A run of a job. Threads may share it. A null timeout sets no limit. */
 public final class RunHandle {
-  /** Up to this size, reading a run's tasks is cheaper than describeJob, which reads all runs. */
-  private static final int SMALL_RUN_TASKS = 8;
+  private static final Pattern PLAIN_KEY = Pattern.compile("[a-zA-Z0-9_-]{1,64}");
 
   final JobHandle job;
   private final String key;
-
-  private record NamedTask(String name, DescribeTaskResult details) {
-    boolean isFannedOut() {
-      return TaskResults.isFannedOut(details);
-    }
-
-    byte[] checkedResult(RunHandle run) {
-      return TaskResults.checkedResult(details, "task " + name + " of " + run);
-    }
-  }
+  private final String name;
 
   RunHandle(JobHandle job, String key) {
     this.job = job;
     this.key = key;
+    name = PLAIN_KEY.matcher(key).matches() ? "k-" + key : "h-" + hashOf(key);
+  }
+
+  private static String hashOf(String key) {
+    try {
+      byte[] hash = MessageDigest.getInstance("SHA-256").digest(key.getBytes(UTF_8));
+      return HexFormat.of().formatHex(hash, 0, 16);
+    } catch (NoSuchAlgorithmException error) {
+      throw new AssertionError("every Java platform has SHA-256", error);
+    }
   }
 
   /** Returns the key from which {@link JobHandle#run} makes the handle again. */
@@ -41,7 +44,7 @@ public final class RunHandle {
 
   /** Returns the run's name for workers and for {@link Tasks}. */
   public String name() {
-    return "k-" + key;
+    return name;
   }
 
   @Override
@@ -132,149 +135,13 @@ public final class RunHandle {
         + "restore or was never started (" + reason + ")" + hint);
   }
 
-  /** Explains a dead task that has no error message. */
-  private static String failureReason(Tasks.TaskFacts dead) {
-    if (dead.attempts().isEmpty()) return dead.reason();
-    Tasks.AttemptFacts attempt = dead.attempts().get(dead.attempts().size() - 1);
-    String last = attempt.reason();
-    if (last.equals("attempts_exhausted")) { // Only the loss of its worker ends an attempt so.
-      return "the worker " + attempt.worker() + " was lost during the last attempt, and max_losses "
-          + "allows no more; check whether the task crashes or blocks the worker's process";
-    }
-    String verb = last.endsWith("_timeout") ? "timed out" : "ended";
-    return dead.reason() + "; the last attempt " + verb + " (" + last + ")";
-  }
-
-  private <T> T within(Duration timeout, Function<Reader, T> action) throws InterruptedException {
+  private <T> T within(Duration timeout, Function<RunReader, T> action)
+      throws InterruptedException {
     try {
-      return action.apply(new Reader(Deadline.after(timeout != null ? timeout : Deadline.FOREVER)));
+      return action.apply(
+          new RunReader(this, Deadline.after(timeout != null ? timeout : Deadline.FOREVER)));
     } catch (TroupeException.Interrupted interrupted) {
       throw interrupted.clearingStatus();
-    }
-  }
-
-  /** The reads of one call, which share its timeout. */
-  private final class Reader {
-    private final RunHandle run = RunHandle.this;
-    private final Deadline deadline;
-
-    Reader(Deadline deadline) {
-      this.deadline = deadline;
-    }
-
-    DescribeRunResult awaitEnd() {
-      return job.monitor.await(run, deadline).orElseThrow(this::timedOut);
-    }
-
-    /** Waits for the run's end. Returns the task, or throws the reason why it has no result. */
-    NamedTask finishedTask(String wanted) {
-      DescribeRunResult ended = awaitEnd();
-      try {
-        return select(ended, wanted);
-      } catch (TroupeException.NoNode missing) { // The run may just have been archived or deleted.
-        return select(awaitEnd(), wanted);
-      }
-    }
-
-    /** An item can fail after its fan-out was marked as succeeded or skipped. */
-    NamedTask item(String name) {
-      DescribeTaskResult details = task(name);
-      if (List.of("succeeded", "skipped").contains(details.state())) {
-        return new NamedTask(name, details);
-      }
-      throw missingResult(awaitEnd(), name, details);
-    }
-
-    private DescribeTaskResult task(String task) {
-      return read(() -> job.tasks.describeTask(
-          new Tasks.DescribeTaskParams().job(job.id.name()).run(name()).task(task)));
-    }
-
-    private NamedTask select(DescribeRunResult ended, String wanted) {
-      if (wanted == null || ended.summary().archived()) requireSuccess(ended, wanted);
-      if (ended.summary().archived()) {
-        throw new TroupeException.NoResult(run + " has succeeded, but has moved to the history, "
-            + "which keeps no results; read them sooner, or raise the option keep_runs");
-      }
-      String name = wanted != null ? wanted : finalTask(ended);
-      DescribeTaskResult details = task(name);
-      if (details.state().equals("succeeded") || isPartlySkipped(name, details)) {
-        return new NamedTask(name, details);
-      }
-      throw missingResult(ended, name, details);
-    }
-
-    /** One skipped item makes a fan-out skipped. If it never began, its rule has skipped all. */
-    private boolean isPartlySkipped(String name, DescribeTaskResult details) {
-      return details.state().equals("skipped") && details.items() > 0
-          && !task(name + "~0").reason().equals("upstream_rule");
-    }
-
-    private TroupeException missingResult(
-        DescribeRunResult ended, String name, DescribeTaskResult details) {
-      requireSuccess(ended, name);
-      return new TroupeException.NoResult(
-          "task " + name + " of " + run + " is " + details.state() + ", so it has no result");
-    }
-
-    private void requireSuccess(DescribeRunResult ended, String wanted) {
-      if (ended.summary().state() == RunFactsState.SUCCEEDED) return;
-      if (ended.summary().state() == RunFactsState.CANCELLED) {
-        throw new TroupeException.RunCancelled(run + " was cancelled");
-      }
-      Tasks.TaskFacts dead = ended.tasks().stream()
-          .filter(task -> task.state().equals("dead") && !task.reason().equals("upstream_rule"))
-          .reduce((first, next) -> next.task().equals(wanted) ? next : first).orElse(null);
-      if (dead == null) { // The list of a large run is incomplete.
-        throw new TroupeException.RunFailed(run + " has failed; see `troupe tasks logs "
-            + job.id.name() + " " + name() + "`", "", "");
-      }
-      String error;
-      try {
-        error = task(dead.task()).error();
-      } catch (TroupeException.NoNode archived) { // The history has only the start of the message.
-        var attempts = dead.attempts();
-        error = attempts.isEmpty() ? "" : attempts.get(attempts.size() - 1).error();
-      }
-      if (error.isEmpty()) error = failureReason(dead);
-      throw new TroupeException.RunFailed(
-          "task " + dead.task() + " of " + run + " has failed: " + error, dead.task(), error);
-    }
-
-    private String finalTask(DescribeRunResult ended) {
-      if (ended.tasks().size() == 1 && ended.summary().tasks() == 1) {
-        return ended.tasks().get(0).task();
-      }
-      List<Tasks.Task> graph = graph(ended);
-      var names = new TreeSet<>(graph.stream().map(task -> task.name()).toList());
-      for (Tasks.Task task : graph) {
-        if (task.dependsOn() != null) task.dependsOn().forEach(names::remove);
-      }
-      if (names.isEmpty()) throw new TroupeException.NoNode("no_node", run + " is being deleted");
-      if (names.size() == 1) return names.first();
-      throw new TroupeException.NoResult(run + " has " + names.size() + " final tasks; name one, "
-          + "such as " + names.first() + " or " + names.higher(names.first()));
-    }
-
-    /** Returns the names and dependencies of the run's tasks, without the items of fan-outs. */
-    private List<Tasks.Task> graph(DescribeRunResult ended) {
-      if (ended.summary().tasks() > SMALL_RUN_TASKS) {
-        return read(() -> job.tasks.describeJob(new Tasks.DescribeJobParams().job(job.id.name())
-            .revision(ended.summary().revision()))).definition().tasks();
-      }
-      return ended.tasks().stream().map(Tasks.TaskFacts::task).filter(name -> !name.contains("~"))
-          .map(name -> new Tasks.Task().name(name).dependsOn(task(name).dependsOn())).toList();
-    }
-
-    private <T> T read(Supplier<T> call) {
-      return new Outage("the wait for " + run).retry(call, error -> {
-        if (deadline.hasPassed()) throw timedOut();
-      });
-    }
-
-    private TroupeException timedOut() {
-      return new TroupeException.RunTimeout("the wait for " + run
-          + " has timed out, which does not stop the run; wait again, or cancel it");
     }
   }
 }

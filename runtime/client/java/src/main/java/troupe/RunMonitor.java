@@ -1,171 +1,163 @@
 package troupe;
 
-import static java.util.stream.Collectors.groupingBy;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import java.time.Duration;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Optional;
-import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import troupe.AwaitedRuns.EndedRun;
+import troupe.AwaitedRuns.Wait;
 import troupe.api.Tasks;
 
 /**
- * Waits for the ends of runs, with one request at a time for all waiters of a client. Its thread
- * checks a new waiter's run at once, and then all runs in rounds.
+ * Waits on one scheduler for the runs of all handles of a client. One call waits for an end, and a
+ * second one adds runs meanwhile. Its thread ends with the client.
  */
 final class RunMonitor {
-  // Each request that finds a run still active delays the next round by its cost.
-  private static final long DESCRIBE_COST_MS = 20;
-  private static final long TASK_COST_MS = 1;
-  private static final long PAGE_COST_MS = 500;
-  /** For more waiters of one job, a list of its active runs is cheaper. */
-  private static final int MAX_DESCRIBED = 25;
-  private static final long MAX_BACKOFF_MS = 1000;
-  /** An earlier deadline still allows this long for the first check. */
-  private static final long FIRST_CHECK_MS = 1000;
+  /** One reply can end many waits, and each of their reads takes a connection. */
+  private static final int MAX_READS = 8;
 
-  private final Signal closed;
-  private final Set<Waiter> waiters = new LinkedHashSet<>(); // In the order of arrival.
-  private Signal arrival; // Null while `poll` does not run.
+  final Transport transport;
+  /** A handle holds a permit while it reads a run or a task. */
+  final Semaphore reads = new Semaphore(MAX_READS, true);
+  /** Null while a member answers. */
+  volatile TroupeException outage;
+  private final Tasks tasks;
+  private final String name = UUID.randomUUID().toString();
+  private final AwaitedRuns runs = new AwaitedRuns();
+  private final AtomicBoolean hasStarted = new AtomicBoolean();
+  /** Gets a permit for each new wait, for each end of a call, and for the close. */
+  private final Semaphore events = new Semaphore(0);
 
-  private static final class Waiter {
-    final RunHandle run;
-    final long since = nowMs();
-    final Signal checked = new Signal();
-    final Signal done = new Signal();
-    volatile Tasks.DescribeRunResult ended;
-    volatile RuntimeException error;
-
-    Waiter(RunHandle run) {
-      this.run = run;
-    }
+  /** The keepalives of the session reveal a silent member to a waiting call. */
+  RunMonitor(Transport transport, Sessions.Renewed session, String component) {
+    this.transport = transport;
+    tasks = new Tasks(call -> session.get().invokeRepeatable(call), component);
+    transport.closed.listen(() -> {
+      runs.waits().forEach(this::failIfClosed);
+      events.release();
+    });
   }
 
-  RunMonitor(Signal closed) {
-    this.closed = closed;
-    closed.listen(this::wake);
-  }
-
-  /** Returns the ended run, or nothing at the deadline. */
-  Optional<Tasks.DescribeRunResult> await(RunHandle run, Deadline deadline) {
-    var waiter = new Waiter(run);
+  /** Returns the ended run, or null at the deadline. */
+  EndedRun await(RunHandle run, Deadline deadline) {
+    var wait = new Wait(run, OwnJob.TASK.get().assignment());
+    runs.begin(wait);
     try {
-      add(waiter);
-      waiter.done.await(deadline.remaining());
-      waiter.checked.await(Duration.ofMillis(waiter.since + FIRST_CHECK_MS - nowMs()));
+      failIfClosed(wait);
+      if (!hasStarted.getAndSet(true)) Transport.daemon("troupe-runs", this::serve).start();
+      events.release();
+      wait.done.await(deadline.remaining());
     } finally {
-      remove(waiter);
+      runs.finish(wait, null, null);
     }
-    if (waiter.error != null) throw waiter.error;
-    return Optional.ofNullable(waiter.ended);
+    if (wait.error != null) throw wait.error;
+    return wait.ended;
   }
 
-  private synchronized void add(Waiter waiter) {
-    waiters.add(waiter);
-    if (arrival == null) {
-      var thread = new Thread(this::poll, "troupe-runs");
-      thread.setDaemon(true);
-      thread.start();
-      arrival = new Signal();
-    }
-    arrival.set();
+  private void failIfClosed(Wait wait) {
+    if (!transport.closed.isSet()) return;
+    runs.finish(wait, null, new TroupeException.Closed("the client is closed"));
   }
 
-  private synchronized void remove(Waiter waiter) {
-    waiters.remove(waiter);
-  }
-
-  private synchronized void wake() {
-    if (arrival != null) arrival.set();
-  }
-
-  private void poll() {
-    var outage = new Outage("the wait for runs");
-    long lastRound = nowMs();
-    long cost = 0;
-    while (true) {
-      List<Waiter> all;
-      var woken = new Signal();
-      synchronized (this) {
-        all = List.copyOf(waiters);
-        arrival = all.isEmpty() ? null : woken;
-      }
-      if (all.isEmpty()) return;
-      long backoff = Math.min((lastRound - all.get(all.size() - 1).since) / 4, MAX_BACKOFF_MS);
-      long due = lastRound + Math.max(Math.max(cost, backoff), DESCRIBE_COST_MS);
+  private void serve() {
+    var pacing = new Outage("the wait for runs");
+    RunPolling polling = null; // Null while the servers can wait.
+    while (!transport.closed.isSet()) {
       try {
-        if (nowMs() >= due || closed.isSet()) {
-          cost = checkAll(all);
-          lastRound = nowMs();
-          outage.succeeded();
-        } else {
-          all.stream().filter(waiter -> !waiter.checked.isSet()).forEach(this::check);
-          woken.await(Duration.ofMillis(due - nowMs()));
+        if (runs.isEmpty()) {
+          awaitEvent(Deadline.FOREVER);
+        } else if (polling != null && !polling.isOver()) {
+          Duration pause = polling.step();
+          answered(pacing);
+          awaitEvent(pause);
+        } else if (send(runs.resetCall())) {
+          answered(pacing);
+          follow();
         }
-      } catch (TroupeException error) {
-        Thread.interrupted(); // The waiters need this thread.
-        outage.failed(error);
-      }
-    }
-  }
-
-  /** Returns the cost of the round. */
-  private long checkAll(List<Waiter> all) {
-    long cost = 0;
-    for (var group : all.stream().collect(groupingBy(waiter -> waiter.run.job.id)).values()) {
-      var active = new HashSet<String>();
-      if (group.size() > MAX_DESCRIBED) cost += listActive(group.get(0).run.job, active);
-      for (Waiter waiter : group) {
-        if (!active.contains(waiter.run.name())) cost += check(waiter);
-        waiter.checked.set();
-      }
-    }
-    return cost;
-  }
-
-  /** Adds a job's active runs to {@code active}, and returns the cost. */
-  private static long listActive(JobHandle job, Set<String> active) {
-    var request = new Tasks.ListRunsParams().job(job.id.name())
-        .state(Tasks.ListRunsParamsState.ACTIVE).limit(1000);
-    for (long cost = PAGE_COST_MS; ; cost += PAGE_COST_MS) {
-      try {
-        var page = job.tasks.listRuns(request);
-        page.runs().forEach(run -> active.add(run.run()));
-        // From "/h/" on, the pages are the history.
-        if (page.next().isEmpty() || page.next().contains("/h/")) return cost;
-        request.after(page.next());
       } catch (RuntimeException error) {
-        throwIfOutage(error);
-        return cost; // Each waiter gets the error of its own check.
+        Thread.interrupted(); // The waits need this thread.
+        if (error instanceof TroupeException typed && typed.isOutage()) {
+          outage = typed;
+          pacing.failed(typed);
+        } else { // A member is older than 0.7.0, or polling gives each wait its own error.
+          polling = new RunPolling(runs);
+        }
       }
     }
   }
 
-  /** Finishes the waiter unless its run is active. Returns the cost. */
-  private long check(Waiter waiter) {
+  private void answered(Outage pacing) {
+    outage = null;
+    pacing.succeeded();
+  }
+
+  /** Makes waiting calls until a call fails, or the leader does not know the runs. */
+  private void follow() {
+    Future<Boolean> waiting = null;
+    Future<Boolean> adding = null;
     try {
-      var found = waiter.run.describe();
-      if (found.summary().state() == Tasks.RunFactsState.ACTIVE) {
-        waiter.checked.set();
-        return DESCRIBE_COST_MS + TASK_COST_MS * found.tasks().size();
+      for (; !transport.closed.isSet(); awaitEvent(Deadline.FOREVER)) {
+        if (waiting != null && waiting.isDone()) {
+          if (!outcome(waiting)) return;
+          waiting = null;
+        }
+        if (adding != null && adding.isDone()) {
+          if (!outcome(adding)) return;
+          adding = null;
+        }
+        if (waiting == null && !runs.isEmpty()) {
+          waiting = submit(runs.waitingCall(Deadline.min(Session.IDLE_WAIT, transport.timeout)));
+        }
+        if (waiting != null && adding == null) adding = submit(runs.addingCall());
       }
-      waiter.ended = found;
-    } catch (RuntimeException error) {
-      throwIfOutage(error);
-      waiter.error = error;
+    } finally {
+      if (waiting != null) waiting.cancel(true);
+      if (adding != null) adding.cancel(true);
     }
-    remove(waiter);
-    waiter.checked.set();
-    waiter.done.set();
-    return 0;
   }
 
-  private static void throwIfOutage(RuntimeException error) {
-    if (error instanceof TroupeException typed && typed.isOutage()) throw typed;
+  /** Returns null for a null request. */
+  private Future<Boolean> submit(AwaitedRuns.Request request) {
+    if (request == null) return null;
+    var call = new FutureTask<>(() -> send(request)) {
+      @Override
+      protected void done() {
+        events.release();
+      }
+    };
+    transport.threads.execute(call);
+    return call;
   }
 
-  private static long nowMs() {
-    return System.nanoTime() / 1_000_000;
+  /** Waits for a call in another thread, and throws what that call has thrown. */
+  static <T> T outcome(Future<T> call) {
+    try {
+      return call.get();
+    } catch (InterruptedException interruption) {
+      throw TroupeException.Interrupted.restoringStatus();
+    } catch (ExecutionException failure) {
+      throw failure.getCause() instanceof RuntimeException cause ? cause
+          : new IllegalStateException(failure);
+    }
+  }
+
+  /** Returns false if the leader has changed, or has forgotten an idle client. */
+  private boolean send(AwaitedRuns.Request request) {
+    var reply = tasks.awaitRuns(request.params().waiter(name));
+    runs.replied(request, reply.ended());
+    return !reply.unknownWaiter();
+  }
+
+  private void awaitEvent(Duration limit) {
+    try {
+      if (events.tryAcquire(limit.toNanos(), NANOSECONDS)) events.drainPermits();
+    } catch (InterruptedException interruption) {
+      throw TroupeException.Interrupted.restoringStatus();
+    }
   }
 }

@@ -82,13 +82,14 @@ public final class Session implements Caller {
   /** Makes a call in this session, or throws SessionExpired. */
   @Override
   public byte[] invoke(Call call) {
-    Call immediate = OwnJob.withNow(call);
-    try {
-      if (immediate != null) return invoke(immediate);
-    } catch (TroupeException error) { // Before 0.5.0, servers refuse `now`, and no run waits.
-      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
-    }
-    return send(Request.of(transport.components.withComponent(call)), transport.timeout).body();
+    return OwnJob.invoke(call, each ->
+        send(Request.of(transport.components.withComponent(each)), transport.timeout).body());
+  }
+
+  /** Makes a call that is safe to repeat, so the server need not keep its result. */
+  byte[] invokeRepeatable(Call call) {
+    return send(Request.harmless(transport.components.withComponent(call)), transport.timeout)
+        .body();
   }
 
   /** Returns a caller whose polls may wait long, but return when {@code stop} is true. */

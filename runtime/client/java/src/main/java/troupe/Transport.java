@@ -36,6 +36,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
+import troupe.api.Call;
 
 /** Sends all requests to one member until that member fails, and repeats them on the next. */
 final class Transport {
@@ -109,6 +110,12 @@ final class Transport {
 
   boolean hasSettled() {
     return settled.hasPassed();
+  }
+
+  /** Makes a call without a session, so that a session's loss does not cut its timeout short. */
+  byte[] invoke(Call call) {
+    return OwnJob.invoke(call,
+        each -> send(Request.of(components.withComponent(each)), closed, timeout).body());
   }
 
   Response get(String target) {

@@ -1,0 +1,56 @@
+package troupe
+
+import (
+	"context"
+	"errors"
+
+	"troupe.example/troupe/api"
+)
+
+// invoke completes a call of the package api, and passes it to send.
+func (c *Client) invoke(ctx context.Context, call api.Call, send func(request) (*response, error)) ([]byte, error) {
+	call, err := c.withComponent(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	if immediate, ok := withNow(ctx, call); ok {
+		// Before 0.5.0, servers refuse "now", and no run waits.
+		if body, err := c.invoke(ctx, immediate, send); !isUnsupported(err) || errors.Is(err, ErrOutcomeUnknown) {
+			return body, err
+		}
+	}
+	answer, err := send(request{Call: call})
+	if err != nil {
+		return nil, err
+	}
+	return answer.body, nil
+}
+
+// sessionless is an api.Caller whose calls have their whole timeout, also if the session is lost.
+type sessionless struct{ client *Client }
+
+func (s sessionless) Invoke(parent context.Context, call api.Call) ([]byte, error) {
+	c := s.client
+	ctx, cancel := join(parent, c.ctx)
+	defer cancel()
+	body, err := c.invoke(ctx, call, func(r request) (*response, error) { return c.transport.send(ctx, r) })
+	if err != nil && c.ctx.Err() != nil && !errors.Is(err, ErrOutcomeUnknown) {
+		return nil, ErrClosed
+	}
+	return body, err
+}
+
+// repeatable is an api.Caller for calls that are safe to repeat, so the server need not keep their
+// results. It uses the client's session, whose keepalives reveal a silent member to a waiting call.
+type repeatable struct{ client *Client }
+
+func (r repeatable) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
+	s, err := r.client.shared.get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.client.invoke(ctx, call, func(each request) (*response, error) {
+		each.idempotent = true
+		return s.send(ctx, each)
+	})
+}

@@ -1,0 +1,104 @@
+#!/usr/bin/python3
+"""Keys, tenants, start times and waits on the server, in all libraries and in C++."""
+
+import hashlib
+import time
+from typing import Any
+
+from handles import ECHO, HandleCase, Job
+from scenario import wait_until
+from support.case import main
+
+HOUR_MS = 3_600_000
+READS = ("describe_run", "describe_task", "list_runs")
+
+
+class SubmittedWork(HandleCase):
+
+    def test_any_text_is_a_key(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            names = {key: "h-" + hashlib.sha256(key.encode()).hexdigest()[:32]
+                     for key in ("order:17", "größe/../📦 a@b.c", "a\n", "a" * 65, "ü" * 128)}
+            names["a" * 64] = "k-" + "a" * 64
+            for key, name in names.items():
+                self.assertEqual([job.start(data, key) for data in (name, "other")], [key] * 2)
+                self.assertEqual((job.send("name", key).result(), job.result(key)), (name, name))
+            self.assertCountEqual(job.runs(), names.values())
+            job.fails("start", "ü" * 129, job.invalid, "key", data="")
+            job.fails("wait", "order:18", "no_node", "never started")
+        self.play(scenario)
+
+    def test_tenants_take_turns(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, max_active=1, backlog=10, paused=True)
+            keys = [job.start(tenant=tenant) for tenant in ("large",) * 4 + ("small ü",)]
+            job.resume()
+            for key in keys:
+                job.result(key)
+            runs = sorted(map(job.summary, keys), key=lambda run: run["ended_ms"])
+            self.assertEqual([run["tenant"] for run in runs].index("small ü"), 1)
+        self.play(scenario)
+
+    def test_start_times(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            at = int(time.time() * 1000) + HOUR_MS
+            for options in ({"delay_ms": -1}, {"delay_ms": 1, "start_at_ms": at}):
+                job.fails("start", "", job.invalid, data="", **options)
+            booked, delayed = job.start(start_at_ms=at), job.start(delay_ms=2 * HOUR_MS)
+            waits = [job.send("result", key) for key in (booked, delayed)]
+            self.assertEqual(job.result(job.start("soon", delay_ms=20)), "soon")
+            self.assertEqual(job.result(job.start("past", start_at_ms=at - 2 * HOUR_MS)), "past")
+            self.assertEqual(job.summary(booked)["due_ms"], at)
+            self.assertEqual(round((job.summary(delayed)["due_ms"] - at) / HOUR_MS), 1)
+            job.send("cancel", booked).result()
+            job.admin("control", action="delete_run", run=f"k-{delayed}")
+            self.assertEqual([wait.error() for wait in waits], ["run_cancelled", "no_node"])
+        self.play(scenario)
+
+    def test_slow_waits_cost_a_quick_run_nothing(self) -> None:
+        """No wait polls, and the reply that ends it has the result."""
+        def scenario(job: Job) -> None:
+            job.define(ECHO, paused=True)
+            quick = Job(self, job.driver, f"{job.name}-quick")
+            quick.define(ECHO)
+            for key in set(keys):
+                job.start(key, key)
+            slow = [job.send("result", key) for key in keys]
+            for number in map(str, range(3)):
+                self.assertEqual(quick.result(quick.start(number)), number)
+            job.resume()
+            self.assertEqual([wait.result() for wait in slow], keys)
+
+        keys = [str(number % 10) for number in range(40)]
+        reads = self.calls(*READS)
+        self.play(scenario)
+        self.assertEqual(self.calls(*READS), reads)
+
+    def test_waits_move_to_a_new_leader(self) -> None:
+        """The clients keep their member, whose new leader does not know their runs."""
+        def scenario(job: Job) -> Any:
+            job.define(ECHO, paused=True)
+            waits = [job.send("result", job.start(key, key)) for key in ("a", "b")]
+            job.fails("wait", "missing", "no_node")  # The old leader has had the earlier waits.
+            yield
+            job.resume()
+            self.assertEqual([wait.result() for wait in waits], ["a", "b"])
+
+        def transfer() -> None:
+            def has_moved() -> bool:
+                self.access.api(member=successor).post("/members/transfer-leader",
+                                                       {"id": successor})
+                return bool(self.ensemble.wait() == successor)
+            wait_until(has_moved, "the new leader")
+            reads.append(self.calls(*READS))
+
+        leader, reads = self.ensemble.wait(), []
+        successor = next(number for number in self.ensemble.members if number != leader)
+        self.play(scenario, transfer)
+        self.assertEqual([self.calls(*READS)], reads)
+
+
+if __name__ == "__main__":
+    main()
