@@ -177,13 +177,15 @@ interface Scheduler {
   # Pass a non-empty `next` as `after` for more.
 
   awaitRuns @22 (call :Recipe.CallOptions, waiter :Text $Recipe.jsonRequired, reset :Bool,
-                 add :List(AwaitedRun), remove :List(AwaitedRun))
+                 add :List(AwaitedRun), remove :List(AwaitedRun), serial :UInt64)
             -> (ended :List(EndedRun), unknownWaiter :Bool) $Recipe.sessionless;
   # Waits until one of a client's runs has ended. The leader remembers the runs of each `waiter`, a
   # random name, so a call sends only the changes: `reset` begins with an empty set, then `remove`
-  # and `add` apply, with up to 1,000 runs each. An ended run is returned until it is removed. A call
-  # without a timeout returns at once, only with those of `add` that have ended, and does not disturb
-  # a waiting call. After `unknown_waiter`, the call has had no effect: send all runs with `reset`.
+  # and `add` apply, with up to 1,000 runs each. Number the calls with `serial`: a delayed call then
+  # cannot remove a run that a later one has added. An ended run is returned until it is removed. A
+  # call with `reset` or without a timeout returns at once, only with those of `add` that have ended,
+  # and does not disturb a waiting call. After `unknown_waiter`, the call has had no effect: send all
+  # runs with `reset`.
 
   rerunFailed @23 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, latest :Bool)
               -> (runs :UInt32) $Recipe.sessionless;
@@ -253,6 +255,10 @@ struct JobFacts {
   jobSet @12 :Text;             # The set of files that `troupe tasks apply` took the job from.
   heldFireTimes @13 :UInt32 $Recipe.addedIn(5);  # They may have run before a restore.
   backlog @14 :BacklogFacts $Recipe.addedIn(7);  # Absent if no run is in the backlog.
+  recentlySucceeded @15 :UInt32 $Recipe.addedIn(7);
+  # The runs that have succeeded in the last 50 to 60 seconds. A new leader counts from zero.
+  recentlyFailed @16 :UInt32 $Recipe.addedIn(7);  # Likewise, the runs that have failed.
+  byProgram @17 :Bool $Recipe.addedIn(7);  # `define_job` with `by_program` may replace the job.
 }
 
 struct WorkerFacts {
@@ -285,6 +291,7 @@ struct RunFacts {
   tenant @14 :Text $Recipe.addedIn(7);
   priority @15 :Int32 = -1 $Recipe.addedIn(7);  # The priority that the run was started with.
   inBacklog @16 :Bool $Recipe.addedIn(7);   # The run has no tasks yet. `due_ms` is its start time.
+  evicted @17 :Bool $Recipe.addedIn(7);     # It was archived within `keep_runs`, for lack of room.
 }
 
 struct TaskFacts {
@@ -330,6 +337,7 @@ struct TaskDetails {
   # The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
   key @16 :Text $Recipe.addedIn(7);     # The key that the run was started with, if any.
   tenant @17 :Text $Recipe.addedIn(7);
+  errorClasses @18 :List(Text) $Recipe.addedIn(7);  # The classes that the task's `errors` name.
 }
 
 struct EvictionRecord {
@@ -365,6 +373,7 @@ enum Action {
   resumeAll @13;
   stopBackfill @14;             # Stops a job's backfill. Its active runs continue.
   dismissHeld @15;              # Drops a job's held fire times, or only the one that `run` names.
+  handOver @16;                 # Lets `define_job` with `by_program` replace a job. Needs level 7.
 }
 
 struct WorkerSettings {
@@ -557,6 +566,7 @@ struct JobRecord {
   paused @1 :Bool;
   deleted @2 :Bool;
   followers @3 :List(Text);
+  byProgram @4 :Bool;           # A program's `define` may replace the definition. Needs level 7.
 }
 
 struct TriggerRecord {
@@ -593,12 +603,44 @@ struct TriggerRecord {
   overdueAt @30 :Int64;         # When a run or task last missed its SLA; elapsed time.
   unannouncedAt @31 :Int64;     # When a failure last missed its `on_failure`; elapsed time.
   replacedRuns @32 :UInt32;     # Runs that `replace` has cancelled since one succeeded or failed.
+  deferred @33 :UInt32;         # The active runs that only wait for RetryLater. Needs level 7.
+  backlog @34 :BacklogRecord;   # Absent until the job uses its backlog. Needs level 7.
 
   struct Stop {
     job @0 :Text;               # The hash of the job's name.
     attempt @1 :Text;           # The hash of the assignment, worker and fence; empty for several.
     until @2 :Int64;            # The end of `cancel_grace`; elapsed time.
   }
+}
+
+struct BacklogRecord {
+  inLine @0 :UInt32;            # The runs in each state.
+  scheduled @1 :UInt32;
+  held @2 :UInt32;
+  overtook @3 :Bool;            # The run that left last was ahead only through waiting.
+  dismissesHeld @4 :Bool;       # The runs from `heldFrom` to `heldUntil` are cancelled, not released.
+  lastTurn @5 :Data;            # The priority and the tenant that had the last turn.
+  sequence @6 :UInt64;          # The last number that a run or a turn has got.
+  heldFrom @7 :Int64;           # The start times of the held runs that an operator has decided on.
+  heldUntil @8 :Int64;
+  restoreEpoch @9 :UInt32;      # The mount's `fenceEpoch` at the last change.
+  restored @10 :UInt32;         # The runs that were in line at the last restore.
+  restoredAt @11 :Int64;        # Elapsed time.
+  bytes @12 :UInt64;            # The approximate size of all runs.
+}
+
+struct BacklogRun {
+  sequence @0 :UInt64;
+  time @1 :Int64;               # Since when it is in line, or its start time.
+  state @2 :UInt8;              # backlog_state
+  priority @3 :Int8;            # -1 if its tasks keep their own.
+  rank @4 :UInt8;               # The priority at which it waits.
+  isDate @5 :Bool;              # `time` is calendar time, and not elapsed time.
+  allowEmpty @6 :Bool;
+  parameters @7 :Data;
+  tenant @8 :Text;
+  key @9 :Text;                 # Only if the run's name is a hash.
+  user @10 :Text;
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
@@ -643,6 +685,17 @@ struct RunRecord {
   released @19 :Int64;          # When it last stopped waiting; elapsed time.
   startedBy @20 :Text;
   repairedBy @21 :Text;
+  tenant @22 :Text;
+  priority @23 :Int8 = -1;      # The priority that the run was started with.
+  deferredTasks @24 :UInt32;    # Its tasks that wait for RetryLater.
+  key @25 :Text;                # Only if the run's name is the hash of its key.
+}
+
+struct RerunRecord {            # The progress of `rerun_failed`.
+  after @0 :Text;               # The last entry of the index of failed runs that was handled.
+  requested @1 :Int64;          # Later failures are left out; elapsed time.
+  latest @2 :Bool;
+  user @3 :Text;
 }
 
 struct BulkRecord {             # an operation on a run that takes several transactions
@@ -696,6 +749,7 @@ struct TaskRecord {
   overdue @25 :Bool;            # as of a run
   behind @26 :Bool;             # its items have yet to follow it
   stale @27 :Bool;              # A repair repeats its inputs.
+  deferred @28 :Bool;           # It waits for RetryLater.
 }
 
 struct HoldingRecord {

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "codec/capnp_bytes.hpp"
@@ -21,14 +22,17 @@ inline std::string checked_name(const std::string& what, capnp::Text::Reader tex
 
 std::string job_param(auto params) { return checked_name("job", params.getJob()); }
 
-std::string run_param(auto params) {
-  std::string name = string_of(params.getRun());
+/// Returns the stored name of the run.
+inline std::string checked_run(capnp::Text::Reader text) {
+  auto name = resolve_run(string_of(text));
   if (is_run(name)) return name;
   throw troupe::sdk::bad_call(
-      "the run \"" + name.substr(0, 80) +
+      "the run \"" + std::string{troupe::utf8_prefix(name, 80)} +
       "\" is not a valid name; write a fire time, such as 20261122T050000Z, or k-KEY "
-      "for a run that was started with a key");
+      "for a run that was started with a key of 1 to 256 bytes");
 }
+
+std::string run_param(auto params) { return checked_run(params.getRun()); }
 
 task_name task_param(auto params) {
   task_name name{job_param(params), run_param(params), string_of(params.getTask())};

@@ -49,13 +49,14 @@ troupe::blob encode(const job_record& record) {
     root.setRevision(record.revision);
     root.setPaused(record.paused);
     root.setDeleted(record.deleted);
+    root.setByProgram(record.by_program);
     put_texts(root.initFollowers(static_cast<unsigned>(record.followers.size())), record.followers);
   });
 }
 
 bool decode(std::string_view bytes, job_record& to) {
   return read_into<wire::JobRecord>(bytes, [&](wire::JobRecord::Reader root) {
-    to = {root.getRevision(), root.getPaused(), root.getDeleted(), {}};
+    to = {root.getRevision(), root.getPaused(), root.getDeleted(), {}, root.getByProgram()};
     for (const auto one : root.getFollowers())
       to.followers.push_back(string_of(one));
     return true;
@@ -211,7 +212,12 @@ troupe::blob encode(const run_record& record) {
     const bool is_newest = record.waiting || record.overlaps || record.handles_failure ||
                            record.released != 0 || !record.started_by.empty() ||
                            !record.repaired_by.empty();
-    auto root = init_record<wire::RunRecord>(pointer, is_newest, is_extended ? 8 : 6, 1);
+    const bool has_level_7 = !record.key.empty();
+    const auto [words, pointers] = is_newest     ? std::pair{9U, 3U}
+                                   : is_extended ? std::pair{8U, 1U}
+                                                 : std::pair{6U, 1U};
+    auto root = init_record<wire::RunRecord>(pointer, has_level_7, words, pointers);
+    if (has_level_7) root.setKey(text_of(record.key));
     if (is_newest) {
       root.setWaiting(record.waiting);
       root.setOverlaps(record.overlaps);
@@ -263,7 +269,25 @@ bool decode(std::string_view bytes, run_record& to) {
     to.released = root.getReleased();
     to.started_by = string_of(root.getStartedBy());
     to.repaired_by = string_of(root.getRepairedBy());
+    to.key = string_of(root.getKey());
     return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
+  });
+}
+
+troupe::blob encode(const rerun_record& record) {
+  return encoded<wire::RerunRecord>([&](wire::RerunRecord::Builder root) {
+    root.setAfter(text_of(record.after));
+    root.setRequested(record.requested);
+    root.setLatest(record.latest);
+    root.setUser(text_of(record.user));
+  });
+}
+
+bool decode(std::string_view bytes, rerun_record& to) {
+  return read_into<wire::RerunRecord>(bytes, [&](wire::RerunRecord::Reader root) {
+    to = {string_of(root.getAfter()), root.getRequested(), root.getLatest(),
+          string_of(root.getUser())};
+    return true;
   });
 }
 

@@ -82,6 +82,8 @@ void put_fields(const run_facts& run, wire::RunFacts::Builder to) {
   to.setWaiting(text_of(run.waiting));
   to.setStartedBy(text_of(run.started_by));
   to.setRepairedBy(text_of(run.repaired_by));
+  to.setKey(text_of(run.key));
+  to.setEvicted(run.is_evicted());
 }
 
 void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
@@ -101,6 +103,11 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
       worker_kind_name(needed_kind(task.definition.command, task.definition.needs.labels)));
   to.setItems(record.items);
   to.setFannedOut(task.fanned_out);
+  const auto& rules = task.definition.retry.errors;
+  auto classes = to.initErrorClasses(list_size(rules));
+  for (unsigned i = 0; i < classes.size(); ++i)
+    classes.set(i, text_of(rules[i].error_class));
+  to.setKey(text_of(task.key));
   to.setProgress(data_of(record.progress));
   to.setResult(data_of(record.result));
   if (!record.attempts.empty()) to.setError(text_of(record.attempts.back().error));
@@ -120,6 +127,9 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setLastSuccessMs(job.last_success);
   to.setJobSet(text_of(job.job_set));
   to.setHeldFireTimes(job.held_fire_times);
+  to.setRecentlySucceeded(job.recent.succeeded);
+  to.setRecentlyFailed(job.recent.failed);
+  to.setByProgram(job.by_program);
   put_each(job.runs, to.initRuns(list_size(job.runs)));
 }
 

@@ -381,8 +381,9 @@ void add_worker_verb(command_host& host) {
 It holds at most 64 KiB, and `result: none` discards it.
 A failed command's error has the end of its stderr. `troupe tasks logs` shows both streams.
 The environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_FENCE,
-TROUPE_FIRE_TIME, TROUPE_DATE, TROUPE_PARAMETERS, TROUPE_ITEM, TROUPE_UPSTREAM_DIR (one
-file per upstream result), and the task's `env` and `secrets`. Output shows a secret as ***.
+TROUPE_KEY, TROUPE_TENANT, TROUPE_FIRE_TIME, TROUPE_DATE, TROUPE_PARAMETERS, TROUPE_ITEM,
+TROUPE_UPSTREAM_DIR (one file per upstream result), and the task's `env` and `secrets`.
+Output shows a secret as ***.
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
   command.callback([take = host.take_standalone, options] {
     take([options, settings = checked_settings(*options)](standalone_workplace& at) {

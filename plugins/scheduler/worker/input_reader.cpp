@@ -59,7 +59,9 @@ public:
           return get(run);
         })
         .then([this, run](const std::string& bytes) {
-          return read_definition(record_from<run_record>(run, bytes).revision);
+          const auto record = record_from<run_record>(run, bytes);
+          inputs_.key = key_of_run(task_.run, record.key);
+          return read_definition(record.revision);
         })
         .then([this] { return std::move(inputs_); });
   }

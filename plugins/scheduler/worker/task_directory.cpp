@@ -86,6 +86,8 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
     write_input_file((upstream / fs::path{name}.filename()).string(), result);
   variables_ = {{"TROUPE_JOB", task.task.job},
                 {"TROUPE_RUN", task.task.run},
+                {"TROUPE_KEY", as_variable(inputs.key)},
+                {"TROUPE_TENANT", as_variable(inputs.tenant)},
                 {"TROUPE_TASK", task.task.task},
                 {"TROUPE_ATTEMPT", std::to_string(task.attempt)},
                 {"TROUPE_FENCE", std::to_string(task.fence)},

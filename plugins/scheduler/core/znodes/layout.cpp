@@ -7,6 +7,9 @@
 #include <cstdio>
 #include <utility>
 
+#include <troupe/base/access_policy.hpp>
+#include <troupe/base/text.hpp>
+
 #include "core/runs/job.hpp"
 
 namespace scheduler {
@@ -14,7 +17,11 @@ namespace scheduler {
 namespace {
 
 std::string joined(std::initializer_list<std::string_view> parts) {
+  std::size_t size = parts.size();
+  for (const auto part : parts)
+    size += part.size();
   std::string path;
+  path.reserve(size);
   for (const auto part : parts) {
     if (!path.empty()) path += '/';
     path += part;
@@ -84,7 +91,24 @@ std::optional<instant> due_of(std::string_view run) {
   return run_of(due) == run ? std::optional{due} : std::nullopt;
 }
 
-std::string run_of_key(std::string_view key) { return "k-" + std::string{key}; }
+bool is_key(std::string_view text) noexcept {
+  return !text.empty() && text.size() <= max_key_bytes && troupe::is_utf8(text);
+}
+
+std::string run_of_key(std::string_view key) {
+  if (is_name(key)) return "k-" + std::string{key};
+  constexpr std::size_t hash_digits = 32;
+  return "h-" + troupe::token_hash(key).substr(0, hash_digits);  // The SHA-256 of any text.
+}
+
+std::string resolve_run(std::string_view name) {
+  const bool has_key = name.starts_with("k-") && is_key(name.substr(2));
+  return has_key ? run_of_key(name.substr(2)) : std::string{name};
+}
+
+std::string key_of_run(std::string_view run, std::string_view stored) {
+  return std::string{run.starts_with("k-") ? run.substr(2) : stored};
+}
 
 bool is_run(std::string_view text) noexcept {
   return is_name(text.starts_with("k-") ? text.substr(2) : text);

@@ -8,6 +8,10 @@
 ///           /triggers/<job>/executing/<run>  an index of active runs, if max_active exceeds 100
 ///           /triggers/<job>/waiting/<run>    the same; its data is the run's ticket
 ///           /triggers/<job>/line/<ticket>    the waiting runs in the order of their arrival
+///           /triggers/<job>/started/<entry>  all runs outside the history, by start (run_order.hpp)
+///           /triggers/<job>/failed/<entry>   those of them that have failed
+///           /triggers/<job>/keys/<run>       the history's folders that have a keyed run
+///           /triggers/<job>/rerun            the progress of `rerun_failed`
 ///           /runs/<job>/<run>                a run
 ///           /runs/<job>/<run>/<task>         a task
 ///           /runs/<job>/<run>/~params        what the run was given
@@ -59,8 +63,15 @@ std::optional<task_name> task_of(std::string_view entry);
 /// The name of the run for an instant: 20261122T050000Z, with milliseconds where they are not
 /// zero. Equal instants have equal names, so firing twice is found out.
 std::string run_of(instant due);
-/// The name of the run that somebody asked for with a key of their own.
+inline constexpr std::size_t max_key_bytes = 256;
+/// Whether the text is UTF-8 of 1 to `max_key_bytes` bytes.
+bool is_key(std::string_view text) noexcept;
+/// The name of a key's run: k-KEY if the key is a valid name, and otherwise h-HASH.
 std::string run_of_key(std::string_view key);
+/// The run that a client means by `name`: k-KEY stands for the run of any key.
+std::string resolve_run(std::string_view name);
+/// The key of a run. `stored` is the key in its record, which only a run named h-HASH has.
+std::string key_of_run(std::string_view run, std::string_view stored);
 /// The instant of a run that `run_of` named; nothing for other names.
 std::optional<instant> due_of(std::string_view run);
 /// Whether something may be a run's name.

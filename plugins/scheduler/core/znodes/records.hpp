@@ -20,6 +20,7 @@ struct job_record {
   bool paused = false;
   bool deleted = false;                ///< what is left of it goes in pieces
   std::vector<std::string> followers;  ///< jobs whose runs follow those of this one
+  bool by_program = false;  ///< A program's `define` may replace the definition. Needs level 7.
   bool operator==(const job_record&) const = default;
 };
 
@@ -122,7 +123,17 @@ struct run_record {
   bool handles_failure = false;  ///< Another job's `on_failure` has started it.
   instant released = 0;          ///< When it last stopped waiting, in elapsed time.
   std::string started_by = {}, repaired_by = {};  ///< Users; empty without a login.
+  std::string key = {};  ///< Only if the run's name is the hash of its key. Needs level 7.
   bool operator==(const run_record&) const = default;
+};
+
+/// triggers/<job>/rerun: the progress of `rerun_failed`. Needs level 7.
+struct rerun_record {
+  std::string after = {};  ///< The last entry of the index of failed runs that was handled.
+  instant requested = 0;   ///< Later failures are left out; elapsed time.
+  bool latest = false;
+  std::string user = {};
+  bool operator==(const rerun_record&) const = default;
 };
 
 /// The numbers are stored. A rerun first resets its tasks to BLOCKED, and then releases them.

@@ -78,13 +78,7 @@ std::optional<archived_run> read_archived(book& with, const std::string& folder,
   const auto path = folder + "/" + run;
   const auto node = with.tree().node(path);
   if (!node) return std::nullopt;
-  const auto line = node->data.view().substr(0, node->data.view().find('\n'));
-  archived_run found{run, path, *node, facts_in(line).value_or(run_facts{})};
-  if (const auto field = line.rfind(key_until_field); field != line.npos) {
-    std::from_chars(line.data() + field + key_until_field.size(), line.data() + line.size(),
-                    found.key_until);
-  }
-  return found;
+  return archived_run{run, path, *node, facts_in(node->data.view()).value_or(run_facts{})};
 }
 
 std::optional<archived_run> find_archived(book& with, const std::string& job,
@@ -161,7 +155,7 @@ const run_record* current_run(book& with, const std::string& job, const std::str
 
 bool holds_key(book& with, const std::string& job, const archived_run& archived) {
   return !due_of(archived.run) &&
-         (archived.key_until > with.elapsed() || has_unique_keys(with, job));
+         (archived.summary.key_until > with.elapsed() || has_unique_keys(with, job));
 }
 
 std::optional<archived_run> archived_key_holder(book& with, const std::string& job,

@@ -12,7 +12,6 @@ struct archived_run {
   std::string run, path;
   troupe::tree_view::node_facts node;
   run_facts summary = {};  ///< Its state is `active` if the text is corrupt.
-  instant key_until = 0;   ///< Of a run that was evicted: the end of `keep_runs`, in elapsed time.
 };
 
 std::optional<archived_run> read_archived(book& with, const std::string& folder,

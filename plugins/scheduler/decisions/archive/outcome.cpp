@@ -81,7 +81,8 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
   if (form == outcome_form::stored) {
     outcome.text.insert(outcome.text.size() - 1,
                         quoted_field("started_by", record->started_by, form) +
-                            quoted_field("repaired_by", record->repaired_by, form));
+                            quoted_field("repaired_by", record->repaired_by, form) +
+                            quoted_field("key", record->key, form));
   }
   const auto names = tasks_of(with, job, run);
   auto name = names.begin();
@@ -154,6 +155,8 @@ std::optional<run_facts> facts_in(std::string_view outcome) {
   run.overdue = line.field("overdue") != nullptr;
   run.started_by = stored_text(line, "started_by");
   run.repaired_by = stored_text(line, "repaired_by");
+  run.key = key_of_run(run.run, stored_text(line, "key"));
+  run.key_until = stored_number(line, "key_until");
   return run;
 }
 
@@ -172,6 +175,7 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
   if (run.waiting) summary.waiting = waiting_reason(with, job, name);
   summary.started_by = run.started_by;
   summary.repaired_by = run.repaired_by;
+  summary.key = key_of_run(name, run.key);
   return summary;
 }
 

@@ -20,6 +20,10 @@ struct run_facts {
   bool archived = false;       ///< The run is in the history.
   std::string waiting = {};    ///< Why the run has to wait its turn, if it does.
   std::string started_by = {}, repaired_by = {};
+  std::string key = {};
+  instant key_until = 0;  ///< Of a run that was evicted: the end of `keep_runs`, in elapsed time.
+
+  [[nodiscard]] bool is_evicted() const noexcept { return key_until != 0; }
 };
 
 struct task_outcome {

@@ -172,7 +172,7 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
   if (folder == "inbox" && task_of(take_name(rest)) && rest == "report") {
     return about_report(tree, what, first);
   }
-  if (folder == "events" && is_run(run_of_key(take_name(second))) && second.empty()) {
+  if (folder == "events" && is_name(take_name(second)) && second.empty()) {
     return about_event(tree, what, first);
   }
   if (folder == "once" && !first.empty() && rest.empty() && what.what == kind::remove) {

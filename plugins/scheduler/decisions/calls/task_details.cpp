@@ -1,17 +1,36 @@
 #include "decisions/calls/task_details.hpp"
 
 #include "core/runs/job_inputs.hpp"
+#include "decisions/archive/archive.hpp"
 
 namespace scheduler {
+namespace {
+
+void refuse_if_archived(book& with, const task_name& name) {
+  const auto archived = find_archived(with, name.job, name.run);
+  if (!archived) return;
+  std::string cause = "after keep_runs; read results sooner, or raise the option keep_runs";
+  if (archived->summary.is_evicted()) {
+    cause = "early, because room was short; read results sooner, or raise the job's quota, "
+            "max_mount_bytes or tree.max_bytes";
+    if (!with.tree().has_level(troupe::feature_level::v0_7))
+      cause += " (below feature level 7, a job also keeps only 4,000 finished runs)";
+  }
+  refuse(troupe::error_code::no_node,
+         "there is no task " + name.task + " in the run " + name.run + " of job " + name.job +
+             ": a run in the history keeps no task details, and this run moved there " + cause);
+}
+
+}  // namespace
 
 task_details details_of(book& with, const task_name& name, const troupe::identities& caller) {
   const auto* const run = with.run(name.job, name.run);
   const auto* const task = run == nullptr ? nullptr : with.task(name);
+  if (run == nullptr) refuse_if_archived(with, name);
   if (task == nullptr)
     refuse(troupe::error_code::no_node, "there is no task " + name.task + " in the run " +
                                             name.run + " of job " + name.job +
-                                            "; check the names with `troupe tasks explain` (a run "
-                                            "in the history keeps no task details)");
+                                            "; check the names with `troupe tasks explain`");
   const auto parameters_path = with.paths().run(name.job, name.run) + "/~params";
   for (const auto& path :
        {with.paths().task(name), parameters_path, with.paths().definition(name.job, run->revision)})
@@ -26,6 +45,7 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
     details.allowed = allowed_masking(job, details.definition, false);
   details.fanned_out = name.task == details.definition.name &&
                        (details.definition.shards > 0 || !details.definition.each_of.empty());
+  details.key = key_of_run(name.run, run->key);
   return details;
 }
 

@@ -17,6 +17,7 @@ struct task_details {
   /// Empty below level 5, where a later leader might refuse the report's note on the masking.
   std::optional<masking> allowed = {};
   bool fanned_out = false;  ///< Also before the task has items.
+  std::string key = {};     ///< Of the run.
 };
 
 /// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.

@@ -115,6 +115,7 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   run.overlaps = run.cause == run_cause::backfill && offer.request.now;
   run.handles_failure = offer.request.source == run_source::failure;
   run.started_by = offer.user;
+  if (!offer.run.starts_with("k-")) run.key = offer.key;
   with.begun_tasks += tasks_at_first(definition);
   with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
   add_active_run(with, job, offer.run);

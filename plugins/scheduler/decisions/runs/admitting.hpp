@@ -18,6 +18,7 @@ struct run_offer {
   std::string user = {};
   std::int32_t priority = no_priority;
   bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
+  std::string key = {};      ///< It is stored only if `run` is its hash.
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is

@@ -130,16 +130,17 @@ failure_event describe_failure(book& with, const std::string& job, const std::st
     tasks.push_back(announced_task(with, name, reader));
   auto id = troupe::sdk::sortable_name(with.tree().next_zxid().value, 19) + "-" +
             troupe::sdk::sortable_name(with.announced_runs++, 5);
-  const failure_json event{{"id", id},
-                           {"event", failure_event_kind},
-                           {"text", chat_line(with, job, run, tasks)},
-                           {"path", with.paths().job(job)},
-                           {"job", job},
-                           {"run", run},
-                           {"revision", record.revision},
-                           {"due_ms", record.due},
-                           {"time_ms", record.ended},
-                           {"failed_tasks", tasks}};
+  failure_json event{{"id", id},
+                     {"event", failure_event_kind},
+                     {"text", chat_line(with, job, run, tasks)},
+                     {"path", with.paths().job(job)},
+                     {"job", job},
+                     {"run", run},
+                     {"revision", record.revision},
+                     {"due_ms", record.due},
+                     {"time_ms", record.ended},
+                     {"failed_tasks", tasks}};
+  if (!record.key.empty()) event["key"] = record.key;
   auto json = event.dump(-1, ' ', false, failure_json::error_handler_t::replace);
   with.announcing_cost += json.size() / event_bytes_per_access;
   with.copied += json.size();

@@ -132,7 +132,7 @@ void forget_days(book& with, const std::string& job, std::size_t most, compact_r
     }
     for (const auto& run : with.tree().children(path)) {
       const auto entry = read_archived(with, path, run).value();
-      if (entry.key_until > with.elapsed()) return;
+      if (entry.summary.key_until > with.elapsed()) return;
       reply.more = allowance == 0 || logs.erase(job + "." + run, allowance, entry.node.stat.mzxid);
       if (reply.more) return;
       must(with.tree().remove(entry.path, troupe::any_version), "remove", entry.path);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "decisions/archive/archive.hpp"
@@ -25,6 +27,18 @@ void check_room_for_job(book& with, const troupe::identities& caller) {
                                            " jobs, the limit of a mount: delete some, or mount "
                                            "another scheduler");
   }
+}
+
+void check_key(book& with, const std::string& key) {
+  if (is_name(key)) return;
+  if (!is_key(key)) {
+    refuse(error_code::bad_arguments,
+           "\"" + std::string{troupe::utf8_prefix(key, 80)} +
+               "\" is not a valid key; use UTF-8 text of 1 to " + std::to_string(max_key_bytes) +
+               " bytes");
+  }
+  with.tree().require_level(troupe::feature_level::v0_7,
+                            "a key that is not 1 to 64 of the characters a-z A-Z 0-9 _ -");
 }
 
 void make_job(book& with, const std::string& job) {
@@ -103,6 +117,7 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
   }
   follow(with, job);
   ++record.revision;
+  record.by_program = false;
   create_node(with.tree(), with.paths().definition(job.name, record.revision), encode(job));
   arm_trigger(with, job.name);
   return record.revision;
@@ -111,11 +126,7 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
 run_reply request_run(book& with, const run_request& request) {
   const auto& definition = newest_definition(with, request.job);
   const auto run = run_of_key(request.key);
-  if (!is_run(run)) {
-    refuse(error_code::bad_arguments,
-           "\"" + request.key.substr(0, 80) +
-               "\" is not a valid key; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
-  }
+  check_key(with, request.key);
   if (request.priority != no_priority) check_priority(request.priority);
   if (request.allow_empty)
     with.tree().require_level(troupe::feature_level::v0_7, "a run with `allow_empty`");
@@ -144,8 +155,9 @@ run_reply request_run(book& with, const run_request& request) {
                                            " runs, which is the limit; try again in a minute, when "
                                            "ended runs have moved to the history");
   }
-  const run_offer offer{{run_source::manual, request.now}, run, with.now(),
-                        request.parameters, request.user, request.priority, request.allow_empty};
+  run_offer offer{{run_source::manual, request.now}, run, with.now(),
+                  request.parameters, request.user, request.priority, request.allow_empty};
+  offer.key = request.key;
   const bool uses_default =
       request.parameters.empty() && !request.allow_empty && !definition.parameters.empty();
   if (offer_run(with, request.job, offer) == admission::refuse) {
@@ -179,6 +191,7 @@ void delete_job(book& with, const std::string& job) {
     unfollow(with, known->job);
   if (with.trigger(job) == nullptr) with.add_trigger(job, {});
   record->deleted = true;
+  with.common().ends->forget(job);
   arm_trigger(with, job);
 }
 

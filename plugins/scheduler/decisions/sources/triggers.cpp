@@ -179,6 +179,14 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
   }
 }
 
+/// Returns the key behind a hashed name, from the history of one of these jobs.
+std::string archived_key(book& with, const std::vector<std::string>& jobs, const std::string& run) {
+  if (!run.starts_with("h-")) return {};
+  for (const auto& job : jobs)
+    if (const auto archived = find_archived(with, job, run)) return archived->summary.key;
+  return {};
+}
+
 /// Offers the runs that follow runs of other jobs, and have their names.
 void offer_followed_runs(book& with, const std::string& job, const job_definition& definition) {
   auto& pending = trigger_of(with, job).following;
@@ -189,13 +197,15 @@ void offer_followed_runs(book& with, const std::string& job, const job_definitio
     for (const auto& followed : definition.follows)
       if (before == nullptr) before = current_run(with, followed, run);
     const auto due = before != nullptr ? before->due : due_of(run).value_or(with.now());
-    if (offer_run(with, job, {{run_source::follows}, run, due}) == admission::hold) return;
+    run_offer offer{{run_source::follows}, run, due};
+    offer.key = before != nullptr ? before->key : archived_key(with, definition.follows, run);
+    if (offer_run(with, job, offer) == admission::hold) return;
   }
 }
 
 /// Why an event can be no run, for people; empty: it can.
-std::string problem_of_event(const std::string& run, const troupe::blob& parameters) {
-  if (!is_run(run))
+std::string problem_of_event(const std::string& key, const troupe::blob& parameters) {
+  if (!is_name(key))
     return "the event's name is invalid; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
   if (parameters.view().size() <= most_parameters) return {};
   return "the event has " + std::to_string(parameters.view().size()) + " bytes; at most " +
@@ -216,8 +226,8 @@ void offer_events(book& with, const std::string& job) {
     const auto path = folder + "/" + key;
     const auto event = with.tree().node(path);
     if (!event) continue;
-    const auto run = run_of_key(key);
-    if (auto problem = problem_of_event(run, event->data); !problem.empty()) {
+    const auto run = "k-" + key;
+    if (auto problem = problem_of_event(key, event->data); !problem.empty()) {
       ++with.seen.dropped;
       with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
     } else if (!is_name_taken(with, job, run)) {

@@ -32,6 +32,7 @@ struct task_inputs {
   /// How far masking may change a result file or a handler's value, and stdout.
   masking result_masking = masking::any, stdout_masking = masking::any;
   bool wait_for_children = false, cron_environment = false;
+  std::string key = {}, tenant = {};  ///< Of the run.
 };
 
 }  // namespace scheduler::worker
