@@ -99,7 +99,8 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
-                            SubmittedWork WrongPorts GoModule TopicConsumers Balancers LockCycles)
+                            SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
+                            LockCycles)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long
                       NEEDS cpp_driver
                       SPLIT integration HungHandlers LargeResults Outages MixedWorkers)

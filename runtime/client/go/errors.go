@@ -21,8 +21,9 @@ type Error struct {
 	// ResultGone is set with outcome_unknown if the server no longer has the result for a retry.
 	ResultGone bool `json:"result_gone"`
 
-	inDoubt bool // The request may have taken effect.
-	cause   error
+	inDoubt   bool // The request may have taken effect.
+	isJobFull bool
+	cause     error
 }
 
 // Targets for errors.Is.
@@ -77,6 +78,7 @@ func (e *Error) Is(target error) bool {
 	other, ok := target.(*Error)
 	return ok && (other.Code == e.Code ||
 		other.Code == ErrOutcomeUnknown.Code && e.inDoubt ||
+		other.Code == ErrJobFull.Code && e.isJobFull ||
 		other.Code == ErrSessionExpired.Code && e.Code == "session_lost") // The lock recipe's name.
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"regexp"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -13,6 +14,10 @@ import (
 )
 
 const needsLevel7 = " needs release 0.7.0 on all members and feature level 7"
+
+// ErrJobFull matches the error of a start that exceeds the job's max_active and backlog. The Code of
+// that error is quota_exceeded.
+var ErrJobFull = &Error{Code: "job_full"}
 
 var (
 	errUnimplemented = &Error{Code: "unimplemented"}
@@ -95,13 +100,24 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 		return nil, newError(errUnimplemented, "%v was not started, because %s; upgrade them, or omit it (%w)",
 			run, need, err)
 	case err != nil:
-		return nil, err
+		return nil, j.markIfFull(err)
 	}
+	run.isNew = reply.Started || options.Key == ""
 	if reply.UsedDefault && parameters != nil {
 		j.client.options.Logf("troupe: the parameters are empty, so %v has the job's default parameters; "+
 			"set AllowEmpty for an empty value, or pass nil for the default", run)
 	}
 	return run, nil
+}
+
+// markIfFull reads the text, because the job's own limits have the same code as a quota.
+func (j *Job) markIfFull(err error) error {
+	var problem *Error
+	if errors.As(err, &problem) && problem.Code == "quota_exceeded" &&
+		strings.Contains(problem.Detail, `job "`+j.Name+`" has `) {
+		problem.isJobFull = true
+	}
+	return err
 }
 
 func (o RunOptions) check() error {

@@ -21,11 +21,12 @@ const (
 // cutLine ends a result that `troupe worker` has cut.
 var cutLine = regexp.MustCompile(`\n\[troupe: this result is cut: ([^\n]+)\]\n\z`)
 
-// RunState is the state in which a run has ended.
+// RunState is the state of a run.
 type RunState = api.TasksRunFactsState
 
-// The results of Run.Wait.
+// The states of a run. Run.Wait never returns RunActive.
 const (
+	RunActive    = api.TasksRunFactsStateActive
 	RunSucceeded = api.TasksRunFactsStateSucceeded
 	RunFailed    = api.TasksRunFactsStateFailed
 	RunCancelled = api.TasksRunFactsStateCancelled
@@ -50,9 +51,10 @@ func (f *TaskFailure) Error() string { return f.Message }
 
 // Run is the handle of a run. Goroutines may share it.
 type Run struct {
-	job  Job
-	key  string
-	name string
+	job   Job
+	key   string
+	name  string
+	isNew bool
 }
 
 // Key returns the key from which Job.Run makes the handle again.
@@ -60,6 +62,29 @@ func (r *Run) Key() string { return r.key }
 
 // Name returns the run's name for workers and for api.Tasks.
 func (r *Run) Name() string { return r.name }
+
+// IsNew reports whether the start that returned this handle has created the run. It is false if the
+// key had a run already, whose parameters and options then still apply.
+func (r *Run) IsNew() bool { return r.isNew }
+
+// RunStatus is the result of Run.Status. Servers before 0.7.0 give no Progress, and fewer reasons.
+type RunStatus struct {
+	State    RunState
+	Waiting  string // Why an active run executes no task.
+	Progress []byte // The last argument of Task.Progress in an executing task.
+
+	_ struct{} // A literal must name its fields, so that a release can add some.
+}
+
+// Status reads the run's current state, and does not wait for its end.
+func (r *Run) Status(ctx context.Context) (RunStatus, error) {
+	found, err := r.describe(ctx)
+	if err != nil {
+		return RunStatus{}, err
+	}
+	return RunStatus{State: found.Summary.State, Waiting: orDefault(found.Waiting, found.Summary.Waiting),
+		Progress: found.Progress}, nil
+}
 
 func (r *Run) String() string { return "run " + r.Name() + " of job " + r.job.Name }
 

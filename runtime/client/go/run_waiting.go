@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"troupe.example/troupe/api"
 )
 
 const (
@@ -22,7 +20,7 @@ func (r *Run) awaitEnd(ctx context.Context) (endedRun, error) {
 		if err == nil && ended.summary == nil { // Only describe_run says why.
 			ended, err = r.readRun(ctx)
 		}
-		if err != nil || ended.summary.State != api.TasksRunFactsStateActive {
+		if err != nil || ended.summary.State != RunActive {
 			return ended, err
 		}
 		if !sleep(ctx, maxBackoff) { // The run was started just now.
@@ -34,7 +32,7 @@ func (r *Run) awaitEnd(ctx context.Context) (endedRun, error) {
 // withTasks adds the list of tasks to an ended run. It waits again if a repair has come first.
 func (r *Run) withTasks(ctx context.Context, ended endedRun) (_ endedRun, err error) {
 	for err == nil && !ended.hasTasks {
-		if ended, err = r.readRun(ctx); err == nil && ended.summary.State == api.TasksRunFactsStateActive {
+		if ended, err = r.readRun(ctx); err == nil && ended.summary.State == RunActive {
 			ended, err = r.awaitEnd(ctx)
 		}
 	}
@@ -74,9 +72,9 @@ func (r *Run) explainBeforeDeadline(ctx context.Context) (reason func() string, 
 	timer := time.AfterFunc(remaining-shorter(remaining/2, maxLead), func() {
 		_ = r.inTurn(asking, func() error {
 			texts <- "no member has answered in time"
-			found, err := r.describe(asking)
+			status, err := r.Status(asking)
 			if err == nil {
-				texts <- orDefault(found.Waiting, found.Summary.Waiting)
+				texts <- status.Waiting
 			} else if !isInterruption(err) && asking.Err() == nil {
 				texts <- err.Error()
 			}

@@ -2,33 +2,31 @@ package troupe
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe.example/troupe/api"
 )
 
-const maxLogBytes = 64 << 10 // The scheduler keeps no more of one attempt.
-
-// TaskError gives a task's failure a class for the job's error rules. Other errors have the class
-// "error", and a panic has "panic".
-type TaskError struct {
-	Class     string
-	Permanent bool // The task is not retried.
-	Err       error
-}
-
-func (e *TaskError) Error() string { return fmt.Sprint(e.Err) }
-func (e *TaskError) Unwrap() error { return e.Err }
+const (
+	maxLogBytes      = 64 << 10 // The scheduler keeps no more of one attempt.
+	maxProgressBytes = 4 << 10  // The scheduler keeps less.
+	progressInterval = time.Second
+)
 
 // Task is one attempt of a task, with its Payload, Item, FireTime, Date and fencing token. As an
 // io.Writer, it appends to the task's log.
 type Task struct {
 	api.TasksAssignment
 	Items [][]byte // The handler sets it for the tasks that fan out over this one.
+
+	Key    string // The key that the run was started with, if any.
+	Tenant string
 
 	Env     map[string]string // The job's variables, overridden by the task's.
 	Secrets map[string]string // Their values are masked in the log, the result and errors.
@@ -43,14 +41,41 @@ type Task struct {
 	masking     string // How far masking may change the result. Empty below feature level 5.
 	commandNote string
 
+	parameters     []byte
+	parametersErr  error
+	unsentProgress atomic.Pointer[[]byte]
+
 	logMutex  sync.Mutex
 	logStream maskedStream
 	unsent    []byte
 	written   uint64
 }
 
-// Describe reads a task of the same run: this one for the run's Parameters, or an upstream one for
-// its Result. A FannedOut task has no Result; describe each of its Items as TASK~0, TASK~1 and so on.
+// Parameters returns the run's input.
+func (t *Task) Parameters() ([]byte, error) { return t.parameters, t.parametersErr }
+
+// JSON decodes the run's parameters into value, as json.Unmarshal does.
+func (t *Task) JSON(value any) error {
+	if t.parametersErr != nil {
+		return t.parametersErr
+	}
+	if err := json.Unmarshal(t.parameters, value); err != nil {
+		return fmt.Errorf("the parameters of run %s of job %s are not JSON for a %T: %w", t.Run, t.Job, value, err)
+	}
+	return nil
+}
+
+// Progress sets a short value for Run.Status, with its secrets masked. It never waits for the
+// network: the worker sends the newest value about once a second.
+func (t *Task) Progress(value []byte) {
+	if value = t.mask.apply(value); len(value) > maxProgressBytes {
+		value = value[:maxProgressBytes]
+	}
+	t.unsentProgress.Store(api.Ptr(append([]byte{}, value...)))
+}
+
+// Describe reads a task of the same run, such as an upstream one for its Result.
+// A FannedOut task has no Result; describe each of its Items as TASK~0, TASK~1 and so on.
 func (t *Task) Describe(ctx context.Context, task string) (api.TasksDescribeTaskResult, error) {
 	return t.worker.calls(t.worker).DescribeTask(ctx,
 		api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: task})
@@ -105,7 +130,10 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		w.client.options.Logf("troupe: task %s will be cancelled if the session is lost, because "+
 			"its worker_grace cannot be read: %v", t.Name, err)
 	}
-	t.masking = details.Masking
+	t.masking, t.parameters, t.parametersErr = details.Masking, details.Parameters, err
+	if t.Key, t.Tenant = details.Key, details.Tenant; t.Key == "" && strings.HasPrefix(t.Run, "k-") {
+		t.Key = t.Run[len("k-"):] // A server before 0.7.0 sends no key.
+	}
 	if t.commandNote = t.checkCommand(ctx, details); t.commandNote == returnedNote {
 		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
 	}
@@ -143,10 +171,7 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		outcome = t.failure(&TaskError{Class: "worker-restarted",
 			Err: errors.New("the worker lost its session during this attempt")})
 	}
-	if err = t.report(w.ctx, w, outcome); errors.Is(err, &Error{Code: "limit_exceeded"}) {
-		return t.report(w.ctx, w, t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err}))
-	}
-	return err
+	return t.reportOutcome(outcome)
 }
 
 func (t *Task) reportUnstarted() error {
@@ -215,9 +240,9 @@ func (t *Task) maskPanic() {
 	}
 }
 
-// supervise sends heartbeats; the first one in a new session reclaims the task. When the worker has
-// had no session for grace, it ends the handler's context, and retracts that if it can reclaim the
-// task before the handler has noticed. It returns true if that end stands.
+// supervise sends heartbeats with the progress; the first one in a new session reclaims the task. When
+// the worker has had no session for grace, it ends the handler's context, and retracts that if it can
+// reclaim the task before the handler has noticed. It returns true if that end stands.
 func (t *Task) supervise(ctx context.Context, handler *handlerContext, grace time.Duration) (isGraceOver bool) {
 	interval := orDefault(time.Duration(t.HeartbeatTimeoutMs)*time.Millisecond/3, 1<<63-1)
 	for reported, lost := time.Now(), (time.Time{}); sleep(ctx, shorter(checkInterval, interval/4)); {
@@ -228,8 +253,11 @@ func (t *Task) supervise(ctx context.Context, handler *handlerContext, grace tim
 			}
 		} else if isGraceOver && handler.Context.Err() != nil {
 			break
-		} else if s != t.progress.reportedIn.Load() || since(reported) >= interval {
-			if t.report(ctx, workerSession{s}, api.TasksReport{State: "running"}) == nil {
+		} else if unsent := t.unsentProgress.Load(); s != t.progress.reportedIn.Load() ||
+			since(reported) >= interval || unsent != nil && since(reported) >= progressInterval {
+			report := api.TasksReport{State: "running", Output: *orDefault(unsent, new([]byte))}
+			if t.report(ctx, workerSession{s}, report) == nil {
+				t.unsentProgress.CompareAndSwap(unsent, nil)
 				t.progress.reportedIn.Store(s)
 				reported, lost, isGraceOver = now, time.Time{}, isGraceOver && handler.setPending(false)
 			}

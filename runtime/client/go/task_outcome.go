@@ -72,10 +72,30 @@ func (t *Task) success(result []byte) api.TasksReport {
 }
 
 func (t *Task) failure(err error) api.TasksReport {
-	classified := &TaskError{}
+	classified, class := &TaskError{}, "error"
 	errors.As(err, &classified)
-	class := t.mask.applyToText(orDefault(classified.Class, "error"))
+	isPermanent := classified.Permanent || errors.As(err, &permanentError{})
 	masked := errors.New(t.mask.applyToText(err.Error()))
-	return api.TasksReport{State: "failed", ErrorClass: class, Retry: api.Ptr(!classified.Permanent),
-		Output: []byte(errorText(masked))}
+	report := api.TasksReport{State: "failed", Retry: api.Ptr(!isPermanent), Output: []byte(errorText(masked))}
+	if later := (retryLaterError{}); !isPermanent && errors.As(err, &later) {
+		report.RetryAfterMs, class = api.Ptr(millisecondsUp(later.delay)), "RetryLater"
+	}
+	report.ErrorClass = t.mask.applyToText(orDefault(classified.Class, class))
+	return report
+}
+
+// reportOutcome replaces an outcome that the server refuses by one that it takes.
+func (t *Task) reportOutcome(outcome api.TasksReport) error {
+	w := t.worker
+	switch err := t.report(w.ctx, w, outcome); {
+	case errors.Is(err, &Error{Code: "limit_exceeded"}):
+		outcome = t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err})
+	case outcome.RetryAfterMs != nil && isUnsupported(err):
+		outcome.RetryAfterMs = nil
+		outcome.Output = append([]byte("this attempt counts as failed, because RetryLater"+needsLevel7+": "),
+			outcome.Output...)
+	default:
+		return err
+	}
+	return t.report(w.ctx, w, outcome)
 }

@@ -38,19 +38,33 @@ func (c *Client) Topic(name string) *Topic { return &Topic{Name: name, client: c
 // Publish appends a message and returns its offset. The client's retries never append it twice.
 // The offset is -1 if the server no longer has it for a retry.
 func (t *Topic) Publish(ctx context.Context, data []byte) (int64, error) {
-	if data == nil {
-		data = []byte{} // The request would omit nil.
+	offsets, err := t.PublishMessages(ctx, api.TopicsNewMessage{Data: data})
+	if err != nil {
+		return 0, err
 	}
-	result, err := t.calls(t.client).Publish(ctx,
-		api.TopicsPublishParams{Topic: t.Name, Messages: []api.TopicsNewMessage{{Data: data}}})
+	return offsets[0], nil
+}
+
+// PublishMessages appends messages atomically, and returns their offsets, which may be -1 as for
+// Publish. A message whose DedupID the topic has seen recently gets the offset of the first one.
+func (t *Topic) PublishMessages(ctx context.Context, messages ...api.TopicsNewMessage) ([]int64, error) {
+	if len(messages) == 0 {
+		return nil, nil
+	}
+	messages = append([]api.TopicsNewMessage(nil), messages...)
+	lost := make([]int64, len(messages))
+	for i := range messages {
+		if lost[i] = -1; messages[i].Data == nil {
+			messages[i].Data = []byte{} // The request would omit nil.
+		}
+	}
+	result, err := t.calls(t.client).Publish(ctx, api.TopicsPublishParams{Topic: t.Name, Messages: messages})
 	if isResultGone(err) {
 		t.client.options.Logf("troupe: the publish to the topic %s has succeeded, but its offset is "+
 			"lost; raise max_retry_bytes of tree.znode", t.Name)
-		return -1, nil
-	} else if err != nil {
-		return 0, err
+		return lost, nil
 	}
-	return result.Offsets[0], nil
+	return result.Offsets, err
 }
 
 // Consume waits until it is the group's active consumer, and then calls handler for each message,

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 from driver import Command, Driver, installed, selected_languages
-from scenario import play
+from scenario import play, wait_until
 from support.access import Access
 from support.case import Worker
 from support.ensemble import Ensemble
@@ -54,6 +54,17 @@ class Job:
     def results(self, key: str, **fields: Any) -> list[str]:
         return self.send("results", key, **fields).result()
 
+    def work(self, **fields: Any) -> Command:
+        return self.driver.send("work", job=self.name, secrets_dir="", **fields)
+
+    def await_timeout(self, key: str, reason: str) -> None:
+        """Repeats a short wait until it names the reason, for which a slow server is too late."""
+        def names_reason() -> bool:
+            error = self.send("wait", key, timeout_ms=200).next("error")
+            self.case.assertEqual(error["code"], "timed_out", error)
+            return reason in error["message"]
+        wait_until(names_reason, f"a timeout that says {reason!r}")
+
     def has_warned(self, key: str, text: str) -> bool:
         return f"run k-{key} of job {self.name} {text}" in self.log_tail()
 
@@ -64,10 +75,11 @@ class Job:
 
 
 class HandleCase(unittest.TestCase):
-    """Three members, a shell worker, and a driver for each library with a grant only on jobs."""
+    """Three members, a shell worker, and a driver for each library, which has only `grant`."""
 
     settings: tuple[str, ...] = ()
     program: str | None = None
+    grant = "read,write /troupe/tasks/jobs/test*"
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -82,7 +94,7 @@ class HandleCase(unittest.TestCase):
         cls.access = Access({number: (member.native_port, member.http_port)
                              for number, member in cls.ensemble.members.items()})
         cls.access.enable()
-        cls.token = cls.access.add_user("app", "read,write /troupe/tasks/jobs/test*")
+        cls.token = cls.access.add_user("app", cls.grant)
         worker = cls.enterClassContext(cls.access.background(
             "worker", "--shell", "--slots", "8", "--server", ",".join(cls.addresses("cpp"))))
         for stream in (worker.stdout, worker.stderr):

@@ -28,7 +28,7 @@ OFFLINE = {"GOPROXY": "off", "GOTOOLCHAIN": "local", "GOWORK": "off"}
 # Runs the manual's function that its argument names, until a SIGTERM.
 FUNCTIONS_PROGRAM = """package main
 
-import ("bytes"; "context"; "errors"; "fmt"; "os"; "os/signal"; "syscall"
+import ("bytes"; "context"; "errors"; "fmt"; "os"; "os/signal"; "syscall"; "time"
     "troupe.example/troupe"; "troupe.example/troupe/api")
 
 func main() {
@@ -152,6 +152,20 @@ class Manual(PythonCase):
         with self.running("work"):
             wait_until(lambda: tasks.describe_task(**task)["result"] == "HELLO", "the result")
         self.assertEqual(tasks.read_log(**task)["text"], "this line goes to the task's log\n")
+
+    def check_deliver(self):
+        with self.running("deliver"):
+            wait_until(lambda: self.client.exists("/troupe/tasks/jobs/deliver"), "the job")
+            job = self.client.job("deliver")
+            self.assertEqual(job.start({"parcel": 3}, tenant="a").result(timeout=DEADLINE_S),
+                             b"delivered parcel 3 for a")
+            self.assertEqual(job.start("no JSON").wait(timeout=DEADLINE_S), "failed")
+
+    def check_order(self):
+        with self.running("deliver"):
+            for is_new in ("true", "false"):
+                self.assertEqual(run("./functions", "order", self.url, cwd=self.project),
+                                 f"delivered parcel 7 for acme; new: {is_new}\nerror: <nil>\n")
 
     def check_follow(self):
         with self.running("follow", error="context canceled") as output:

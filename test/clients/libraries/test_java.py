@@ -175,6 +175,21 @@ class Java(PythonCase):
         task = {"job": "shout", "run": run, "task": "up"}
         wait_until(lambda: tasks.describe_task(**task)["result"] == "HELLO", "the task's result")
 
+    def test_courier(self):
+        self.start_courier()
+        run = self.client.job("deliver").start("parcel 3", tenant="a")
+        self.assertEqual(run.result(timeout=DEADLINE_S), b"delivered parcel 3 for a")
+
+    def start_courier(self):
+        program = self.start("Courier")
+        self.addCleanup(program.wait, DEADLINE_S)
+        self.addCleanup(program.terminate)  # After a kill, its session would still get tasks.
+        wait_until(lambda: self.client.exists("/troupe/tasks/jobs/deliver"), "the job")
+
+    def test_order(self):
+        self.start_courier()
+        self.assertEqual(self.line(self.start("Order")), "delivered parcel 7 for acme; new: true")
+
     def test_observer(self):
         program = self.start("Observer")
         self.assertEqual([self.line(program), self.line(program)], ["red became blue", "1"])

@@ -308,6 +308,23 @@ class JobHandleFaults(HandleCase):
         self.reconnect(session_timeout_s=4, timeout_s=3)
         self.play(scenario, lambda: self.signal_all(signal.SIGSTOP), end_outage)
 
+    def test_errors_name_an_outage(self) -> None:
+        def scenario(job: Job) -> Any:
+            job.define(ECHO, paused=True)
+            key = job.start()
+            yield
+            job.await_timeout(key, "no member")
+            job.fails("start", "", "unavailable", "not sent", data="")
+            yield
+            self.assertEqual(job.runs(), [f"k-{key}"])
+
+        def end_all() -> None:
+            for member in self.ensemble.running:
+                self.ensemble.end(member)
+
+        self.reconnect(session_timeout_s=4, timeout_s=4)
+        self.play(scenario, end_all, self.ensemble.start_all)
+
     def test_a_start_whose_responses_are_lost(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO, paused=True)
@@ -400,6 +417,22 @@ class BelowLevel7:
             self.assertIn(job.send("start", "order:17", data="").error(),
                           (job.invalid, "unimplemented"))
             self.assertEqual(job.runs(), [])
+        self.play(scenario)
+
+    def test_define_is_refused_and_retry_later_fails(self) -> None:
+        def scenario(job: Job) -> None:
+            error = job.driver.send("define", job=job.name).next("error")
+            self.assertEqual(error["code"], "unimplemented")
+            self.assertIn("feature level 7", error["message"])
+            job.define({"name": "main", "max_attempts": 1}, max_active=1)
+            worker, key = job.work(), job.start("input")
+            self.assertEqual(worker.next("task")["key"], key)
+            self.assertTrue(job.send("start", "", data="").next("error")["full"])
+            worker.finish("closed", retry_after_ms=1)
+            job.fails("result", key, "run_failed", "feature level 7")
+            worker.stop()
+
+        self.reconnect(token=self.access.admin)
         self.play(scenario)
 
 

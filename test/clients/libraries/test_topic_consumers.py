@@ -65,6 +65,14 @@ class TopicConsumers(TopicCase):
 
         self.play(scenario)
 
+    def test_a_dedup_id_appends_once(self) -> None:
+        def scenario(client: Subject) -> None:
+            client.connect_securely().result()
+            self.assertEqual([client.send("append", topic=client.name, data="", dedup_id=name)
+                              .result() for name in ("a", "b", "a")], [0, 1, 0])
+
+        self.play(scenario)
+
     def test_a_takeover_and_a_seek_fence(self) -> None:
         def scenario(client: Subject) -> None:
             client.connect_securely().result()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -17,16 +18,27 @@ type jobFields struct {
 	Tenant     string
 	DelayMs    time.Duration `json:"delay_ms"`
 	StartAtMs  int64         `json:"start_at_ms"`
+
+	MaxAttempts int `json:"max_attempts"`
+	MaxActive   int `json:"max_active"`
+	Backlog     *int
+
+	JSON, Permanent bool
+	RetryAfterMs    *time.Duration `json:"retry_after_ms"`
 }
 
 func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
+	if c.Op == "define" {
+		return nil, job.Define(ctx, troupe.JobOptions{Timeout: c.TimeoutMs * time.Millisecond,
+			MaxAttempts: c.MaxAttempts, MaxActive: c.MaxActive, Backlog: c.Backlog})
+	}
 	if c.TimeoutMs > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.TimeoutMs*time.Millisecond)
 		defer cancel()
 	}
 	switch c.Op {
-	case "start":
+	case "start", "is_new":
 		var parameters []byte
 		if !c.UseDefault {
 			parameters = []byte(c.Data)
@@ -39,8 +51,13 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		run, err := job.StartWith(ctx, parameters, options)
 		if err != nil {
 			return nil, err
+		} else if c.Op == "is_new" {
+			return run.IsNew(), nil
 		}
 		return run.Key(), nil
+	case "status":
+		status, err := job.Run(c.Key).Status(ctx)
+		return fields{"state": status.State, "waiting": status.Waiting, "progress": string(status.Progress)}, err
 	case "name":
 		return job.Run(c.Key).Name(), nil
 	case "wait":
@@ -71,6 +88,29 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 	return nil, job.Run(c.Key).Cancel(ctx)
 }
 
+func (c *command) work(ctx context.Context, client *troupe.Client) error {
+	options := troupe.WorkerOptions{SecretsDir: c.SecretsDir, NamePrefix: "team",
+		Resources: map[string]int64{"vans": 3}, LoadFunc: c.readLoad, Slots: c.Concurrency}
+	if c.Job != "" {
+		return client.Job(c.Job).Work(ctx, options, c.handleTask)
+	}
+	options.Labels = []string{c.Label}
+	return client.Work(ctx, options, c.handleTask)
+}
+
+// failure returns the error that a `finish` asks for. The marks are wrapped, as programs do that.
+func (c *command) failure() error {
+	switch {
+	case c.RetryAfterMs != nil:
+		return fmt.Errorf("%s: %w", c.Data, troupe.RetryLater(*c.RetryAfterMs*time.Millisecond))
+	case c.Permanent:
+		return fmt.Errorf("%w", troupe.Permanent(errors.New(c.Data)))
+	case c.Fail:
+		return errors.New(c.Data)
+	}
+	return nil
+}
+
 func (c *command) handleTask(ctx context.Context, task *troupe.Task) ([]byte, error) {
 	c.task.Store(task)
 	if task.Task == "stubborn" && task.Attempt == 1 {
@@ -79,17 +119,32 @@ func (c *command) handleTask(ctx context.Context, task *troupe.Task) ([]byte, er
 	}
 	data := string(task.Payload)
 	if data == "" {
-		details, err := task.Describe(ctx, task.Task)
+		parameters, err := task.Parameters()
 		if err != nil {
 			return nil, err
 		}
-		data = string(details.Parameters)
+		data = string(parameters)
+	}
+	if words := strings.Fields(data); len(words) == 3 && words[0] == "await" {
+		c.emit("task", fields{"data": data})
+		result, err := connected.Load().Job(words[1]).Run(words[2]).Result(ctx, "")
+		if errors.Is(err, context.Canceled) {
+			c.emit("cancelled", fields{})
+		}
+		return result, err
+	}
+	var input any
+	if c.JSON {
+		if err := task.JSON(&input); err != nil {
+			return nil, err
+		}
 	}
 	if strings.HasPrefix(data, "deaf") && task.Attempt == 1 {
 		ctx = context.Background()
 	}
 	result, err := c.handle(ctx, "task", fields{"data": data, "attempt": task.Attempt, "env": task.Env,
-		"secrets": task.Secrets, "fire_time": task.FireTime, "date": task.Date})
+		"secrets": task.Secrets, "fire_time": task.FireTime, "date": task.Date, "key": task.Key,
+		"tenant": task.Tenant, "input": input})
 	if task.Task == "list" {
 		task.Items = [][]byte{result}
 	}

@@ -46,6 +46,7 @@ type command struct {
 
 	jobFields
 
+	DedupID          string `json:"dedup_id"`
 	Group            string
 	Latest, Takeover bool
 	SkipMissed       bool `json:"skip_missed"`
@@ -111,7 +112,7 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return "", nil
 		}
 		return string(value), err
-	case "start", "name", "wait", "result", "results", "is_cut", "json", "cancel":
+	case "define", "start", "is_new", "name", "status", "wait", "result", "results", "is_cut", "json", "cancel":
 		return c.useJob(ctx, client.Job(c.Job))
 	case "check":
 		if c.target.lock.Load().Context().Err() != nil {
@@ -177,11 +178,20 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return err
 		})
 	case "work":
-		return nil, client.Work(ctx, troupe.WorkerOptions{Labels: []string{c.Label},
-			SecretsDir: c.SecretsDir, NamePrefix: "team", Resources: map[string]int64{"vans": 3},
-			LoadFunc: c.readLoad, Slots: int(c.Concurrency)}, c.handleTask)
+		return nil, c.work(ctx, client)
+	case "progress":
+		c.target.task.Load().Progress(data)
+		return nil, nil
 	case "append":
-		return client.Topic(c.Topic).Publish(ctx, data)
+		if c.DedupID == "" {
+			return client.Topic(c.Topic).Publish(ctx, data)
+		}
+		offsets, err := client.Topic(c.Topic).PublishMessages(ctx,
+			api.TopicsNewMessage{Data: data, DedupID: c.DedupID})
+		if err != nil {
+			return nil, err
+		}
+		return offsets[0], nil
 	case "subscribe":
 		return nil, c.subscribe(ctx, client.Topic(c.Topic))
 	case "balance":
@@ -348,8 +358,8 @@ func (c *command) handle(ctx context.Context, event string, line fields) ([]byte
 	c.emit(event, line)
 	select {
 	case finish := <-finishes:
-		if finish.Fail {
-			return nil, errors.New(finish.Data)
+		if err := finish.failure(); err != nil {
+			return nil, err
 		}
 		if finish.Repeat != nil {
 			return []byte(strings.Repeat(finish.Data, *finish.Repeat)), nil
@@ -375,7 +385,8 @@ func main() {
 			result, err := c.run(ctx)
 			if problem := (&troupe.Error{}); err != nil && err != ctx.Err() {
 				errors.As(err, &problem)
-				c.emit("error", fields{"code": problem.Code, "message": err.Error()})
+				c.emit("error", fields{"code": problem.Code, "message": err.Error(),
+					"full": errors.Is(err, troupe.ErrJobFull)})
 			} else {
 				c.emit("done", fields{"result": result})
 			}

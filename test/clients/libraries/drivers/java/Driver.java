@@ -26,13 +26,17 @@ import java.util.concurrent.LinkedBlockingQueue;
 import troupe.Balancer;
 import troupe.Client;
 import troupe.JobHandle;
+import troupe.JobOptions;
 import troupe.Lock;
 import troupe.Loop;
 import troupe.Mirror;
 import troupe.Options;
+import troupe.PermanentException;
+import troupe.RetryLater;
 import troupe.RunHandle;
 import troupe.Task;
 import troupe.TroupeException;
+import troupe.Worker;
 import troupe.api.Locks;
 import troupe.api.Queues;
 import troupe.api.Server;
@@ -77,7 +81,8 @@ public final class Driver {
     try {
       emit("done", "result", execute());
     } catch (TroupeException error) {
-      emit("error", "code", error.code(), "message", error.getMessage());
+      emit("error", "code", error.code(), "message", error.getMessage(),
+          "full", error instanceof TroupeException.JobFull);
     } catch (InterruptedException | RuntimeException error) {
       error.printStackTrace();
       emit("error", "code", "untyped", "message", error.toString());
@@ -119,11 +124,21 @@ public final class Driver {
       case "start" -> {
         return start().key();
       }
+      case "is_new" -> {
+        return start().isNew();
+      }
+      case "status" -> {
+        var status = client.job(text("job")).run(text("key")).status();
+        return Map.of("state", status.state().name().toLowerCase(Locale.ROOT),
+            "waiting", status.waiting(), "progress", new String(status.progress(), UTF_8));
+      }
       case "name", "wait", "result", "results", "is_cut" -> {
         return awaitRun();
       }
       case "append" -> {
-        return client.topic(text("topic")).publish(text("data"));
+        var topic = client.topic(text("topic"));
+        if (command.has("dedup_id")) return topic.publish(text("data"), text("dedup_id"));
+        return topic.publish(text("data"));
       }
       case "pick" -> {
         var ids = new ArrayList<String>();
@@ -134,6 +149,8 @@ public final class Driver {
         return target().balancer.instances().stream().map(each -> each.id() + " " + each.endpoint()
             + " " + each.state().name().toLowerCase(Locale.ROOT)).toList();
       }
+      case "define" -> define();
+      case "progress" -> target().task.progress(text("data"));
       case "subscribe" -> subscribe();
       case "balance" -> balance();
       case "cancel" -> client.job(text("job")).run(text("key")).cancel();
@@ -158,6 +175,15 @@ public final class Driver {
       default -> throw new IllegalArgumentException("unknown op in " + command);
     }
     return null;
+  }
+
+  private void define() {
+    var options = new JobOptions();
+    if (command.has("timeout_ms")) options.timeout(duration("timeout_ms"));
+    if (command.has("max_attempts")) options.maxAttempts((int) number("max_attempts"));
+    if (command.has("max_active")) options.maxActive((int) number("max_active"));
+    if (command.has("backlog")) options.backlog((int) number("backlog"));
+    client.job(text("job")).define(options);
   }
 
   private RunHandle start() {
@@ -303,7 +329,7 @@ public final class Driver {
   }
 
   private void work() throws InterruptedException {
-    var worker = client.worker(started -> {
+    Worker.Handler handler = started -> {
       task = started;
       var assignment = started.assignment();
       if (assignment.task().equals("stubborn") && assignment.attempt() == 1) {
@@ -315,12 +341,13 @@ public final class Driver {
       }
       String data =
           started.text().isEmpty() ? new String(started.parameters(), UTF_8) : started.text();
+      if (data.startsWith("await ")) return awaitInHandler(data);
       if (data.startsWith("deaf") && assignment.attempt() == 1) {
         sockets.put(data, new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
       }
       byte[] result = handle("task", "data", data, "attempt", assignment.attempt(),
           "env", started.env(), "secrets", started.secrets(), "fire_time", assignment.fireTime(),
-          "date", assignment.date());
+          "date", assignment.date(), "key", started.key(), "tenant", started.tenant());
       if (result != null && command.has("effects")) {
         try (var file = new FileOutputStream(text("effects"), true)) {
           file.write((data + "\n").getBytes(UTF_8));
@@ -328,13 +355,27 @@ public final class Driver {
       }
       if (result != null && assignment.task().equals("list")) started.setItems(List.of(result));
       return result;
-    }).labels(text("label")).namePrefix("team").resources(Map.of("vans", 3));
+    };
+    var worker = command.has("job") ? client.job(text("job")).worker(handler)
+        : client.worker(handler).labels(text("label"));
+    worker.namePrefix("team").resources(Map.of("vans", 3));
     worker.slots(command.path("concurrency").asInt(1));
     if (command.has("load_file")) {
       worker.load(() -> Double.parseDouble(Files.readString(Path.of(text("load_file")))));
     }
     if (!text("secrets_dir").isEmpty()) worker.secretsDir(Path.of(text("secrets_dir")));
     loop(worker);
+  }
+
+  private byte[] awaitInHandler(String data) {
+    emit("task", "data", data);
+    String[] words = data.split(" ");
+    try {
+      return client.job(words[1]).run(words[2]).result();
+    } catch (InterruptedException cancellation) {
+      emit("cancelled");
+      return null;
+    }
   }
 
   private void loop(Loop loop) throws InterruptedException {
@@ -351,6 +392,12 @@ public final class Driver {
     emit(event, namesAndValues);
     try {
       Driver finish = socket == null ? own.take() : takeAfterClose(socket, own);
+      if (finish.command.has("retry_after_ms")) {
+        throw new RetryLater(finish.duration("retry_after_ms"), finish.text("data"));
+      }
+      if (finish.command.path("permanent").asBoolean()) {
+        throw new PermanentException(new IOException(finish.text("data")));
+      }
       if (finish.flag("fail")) throw new IOException(finish.text("data"));
       return finish.text("data").repeat(finish.command.path("repeat").asInt(1)).getBytes(UTF_8);
     } catch (InterruptedException cancellation) {

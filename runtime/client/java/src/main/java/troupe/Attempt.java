@@ -19,6 +19,7 @@ import troupe.api.Tasks.ReportState;
 /** Runs the handler for one assignment, and reports its start, heartbeats and outcome. */
 final class Attempt implements Runnable {
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
   private static final Duration MAX_TURN_WAIT = Duration.ofSeconds(30);
   private static final String MASKED_NOTE = "masked a secret in the result";
   // The scheduler's limits. It applies lower ones to the items of some tasks.
@@ -210,13 +211,10 @@ final class Attempt implements Runnable {
 
   /** Learns the masking rule, checks the command, and returns the job's worker_grace. */
   private Duration readDetails() {
-    if (given != null) {
-      masking = given.masking();
-      commandNote = worker.commands.noteFor(assignment, given.command(), given.workerKind());
-      return Duration.ofMillis(given.workerGraceMs());
-    }
     try {
-      var details = task.describe(assignment.task());
+      var details =
+          given != null ? TaskResults.asDescribed(given) : task.describe(assignment.task());
+      task.details = details;
       masking = details.masking();
       commandNote = worker.commands.noteFor(assignment, details.command(), details.workerKind());
       return Duration.ofMillis(details.workerGraceMs());
@@ -250,9 +248,8 @@ final class Attempt implements Runnable {
       outcome = success(result == null ? new byte[0] : result);
     } catch (Throwable error) { // Even an Error ends only this attempt.
       if (mayHaveReturnedEarly()) return;
-      outcome = failure(task.secrets.mask(error.getClass().getSimpleName()),
-          QueueConsumer.shorten(task.secrets.mask(error.toString())));
-      logFailure(error);
+      outcome = HandlerErrors.describe(error, task.secrets, report(ReportState.FAILED));
+      if (outcome.retryAfterMs() == null) logFailure(error);
     } finally {
       returned.set();
     }
@@ -358,14 +355,16 @@ final class Attempt implements Runnable {
     });
   }
 
-  /** Sends heartbeats. The first heartbeat in a new session reclaims the task. */
+  /** Sends heartbeats with the progress. The first one in a new session reclaims the task. */
   private void supervise(Duration grace) {
     Duration interval = assignment.heartbeatTimeoutMs() == 0 ? Deadline.FOREVER
         : Duration.ofMillis(assignment.heartbeatTimeoutMs()).dividedBy(3);
     var heartbeatDue = Deadline.after(interval);
+    var progressDue = Deadline.after(PROGRESS_INTERVAL);
     Deadline graceEnd = null; // Null while the scheduler knows of the attempt in a live session.
     while (!returned.await(Deadline.min(interval.dividedBy(4), Outage.PAUSE))) {
       Session session = worker.session;
+      byte[] progress = task.unsentProgress.get();
       try {
         if (session.isLost()) {
           if (graceEnd == null) graceEnd = Deadline.after(grace);
@@ -374,9 +373,12 @@ final class Attempt implements Runnable {
             lose(); // No thread can undo an interruption, so the task is not reclaimed.
             return;
           }
-        } else if (session != reportedIn || heartbeatDue.hasPassed()) {
+        } else if (session != reportedIn || heartbeatDue.hasPassed()
+            || (progress != null && progressDue.hasPassed())) {
           var next = Deadline.after(interval);
-          worker.callIn(session, tasks -> send(tasks, report(ReportState.RUNNING)));
+          progressDue = Deadline.after(PROGRESS_INTERVAL);
+          worker.callIn(session, tasks -> send(tasks, report(ReportState.RUNNING).output(progress)));
+          task.unsentProgress.compareAndSet(progress, null);
           reportedIn = session;
           heartbeatDue = next;
           graceEnd = null;
@@ -391,8 +393,13 @@ final class Attempt implements Runnable {
     try {
       send(outcome);
     } catch (TroupeException error) {
-      if (!error.code().equals("limit_exceeded")) throw error;
-      send(failure("result-too-large", error.getMessage()).retry(false));
+      if (error.code().equals("limit_exceeded")) {
+        send(failure("result-too-large", error.getMessage()).retry(false));
+      } else if (outcome.retryAfterMs() != null && Receipts.UNSUPPORTED.contains(error.code())) {
+        send(HandlerErrors.asOrdinaryFailure(outcome, report(ReportState.FAILED)));
+      } else {
+        throw error;
+      }
     }
   }
 

@@ -137,8 +137,8 @@ final class AwaitedRuns {
   synchronized void replied(Request request, List<Tasks.EndedRun> runs) {
     for (Tasks.EndedRun run : runs) {
       var id = new RunId(run.job(), run.run());
-      var ended = new EndedRun(run.summary(), null,
-          run.details() == null ? null : NamedTask.of(run.task(), run.details()));
+      var ended = new EndedRun(run.summary(), null, run.details() == null ? null
+          : new NamedTask(run.task(), TaskResults.asDescribed(run.details())));
       for (Wait wait : List.copyOf(wanted.getOrDefault(id, Set.of()))) {
         if (wait.began < request.serial() || (!wait.isRepeated && run.summary() != null)) {
           finish(wait, ended, null);

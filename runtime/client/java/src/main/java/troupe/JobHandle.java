@@ -8,17 +8,16 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
-import troupe.api.Caller;
 import troupe.api.Tasks;
 
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
 public final class JobHandle {
-  private static final String NEEDS_LEVEL_7 =
-      " needs release 0.7.0 on all members and feature level 7";
+  static final String NEEDS_LEVEL_7 = " needs release 0.7.0 on all members and feature level 7";
 
   final Id id;
   final Tasks tasks;
   final RunMonitor monitor;
+  private final Client client;
 
   /** A null component is the default one. */
   record Id(String component, String name) {}
@@ -115,10 +114,38 @@ public final class JobHandle {
     return new TroupeException("bad_request", detail);
   }
 
-  JobHandle(Caller client, RunMonitor monitor, String component, String name) {
+  JobHandle(Client client, RunMonitor monitor, String component, String name) {
     id = new Id(component, name);
     tasks = new Tasks(client, component);
     this.monitor = monitor;
+    this.client = client;
+  }
+
+  /** Defines the job with the default options. */
+  public JobHandle define() {
+    return define(new JobOptions());
+  }
+
+  /**
+   * Creates or updates the job, with the one task {@code main}, and returns this handle. It is safe
+   * to repeat, and needs feature level 7. Throws BadVersion if a file or an operator has defined
+   * the job differently.
+   */
+  public JobHandle define(JobOptions options) {
+    try {
+      tasks.defineJob(new Tasks.DefineJobParams().job(options.toJob(id.name())).byProgram(true));
+      return this;
+    } catch (TroupeException error) {
+      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
+      throw new TroupeException("unimplemented", "job " + id.name() + " was not defined, because "
+          + "`define`" + NEEDS_LEVEL_7 + "; upgrade them, or use `troupe tasks define` ("
+          + error.getMessage() + ")");
+    }
+  }
+
+  /** Returns a worker for the tasks of this job only, which starts with {@link Worker#run}. */
+  public Worker worker(Worker.Handler handler) {
+    return client.worker(handler).component(id.component()).jobs(id.name());
   }
 
   /** Starts a run with the job's parameters. */
@@ -154,9 +181,10 @@ public final class JobHandle {
     try {
       reply = new Tasks(monitor.transport::invoke, id.component()).startRun(request);
     } catch (TroupeException error) {
-      if (error.isResultGone()) return run; // The run has started.
-      throw explained(error, run, need);
+      if (!error.isResultGone()) throw explained(error, run, need);
+      reply = new Tasks.StartRunResult(run.name(), false); // The run has started.
     }
+    run.isNew = reply.started() || options.key == null;
     if (reply.usedDefault() && parameters != null) {
       Transport.LOG.log(WARNING, "the parameters are empty, so " + run + " has the job's default "
           + "parameters; set allowEmpty for an empty value, or omit them for the default");
@@ -173,6 +201,11 @@ public final class JobHandle {
     if (error instanceof TroupeException.Unavailable) {
       return new TroupeException.Unavailable(
           run + " was not started: the request was not sent, or no member accepted it" + cause);
+    }
+    // The job's own limits have the same code as a quota.
+    if (error.code().equals("quota_exceeded")
+        && error.getMessage().contains("job \"" + run.job.id.name() + "\" has ")) {
+      return new TroupeException.JobFull(error);
     }
     if (need == null || !Receipts.UNSUPPORTED.contains(error.code())) return error;
     return new TroupeException("unimplemented",

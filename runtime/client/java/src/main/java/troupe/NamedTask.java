@@ -1,15 +1,9 @@
 package troupe;
 
-import troupe.api.Codec;
 import troupe.api.Tasks;
 
 /** A task of an ended run. */
 record NamedTask(String name, Tasks.DescribeTaskResult details) {
-  /** The two types have the same fields. */
-  static NamedTask of(String name, Tasks.TaskDetails details) {
-    return new NamedTask(name, Codec.decode(Codec.encode(details), Tasks.DescribeTaskResult.class));
-  }
-
   boolean isFannedOut() {
     return TaskResults.isFannedOut(details);
   }

@@ -19,8 +19,23 @@ public final class RunHandle {
   private static final Pattern PLAIN_KEY = Pattern.compile("[a-zA-Z0-9_-]{1,64}");
 
   final JobHandle job;
+  volatile boolean isNew; // It is set before `start` returns the handle.
   private final String key;
   private final String name;
+
+  /**
+   * The state of a run at one moment. Servers before 0.7.0 give no progress, and fewer reasons.
+   *
+   * @param state ACTIVE until the run has ended
+   * @param waiting why an active run executes no task, or an empty string
+   * @param progress the last argument of {@link Task#progress} in an executing task
+   */
+  public record Status(RunFactsState state, String waiting, byte[] progress) {
+    static Status of(DescribeRunResult run) {
+      return new Status(run.summary().state(),
+          run.waiting().isEmpty() ? run.summary().waiting() : run.waiting(), run.progress());
+    }
+  }
 
   RunHandle(JobHandle job, String key) {
     this.job = job;
@@ -45,6 +60,19 @@ public final class RunHandle {
   /** Returns the run's name for workers and for {@link Tasks}. */
   public String name() {
     return name;
+  }
+
+  /**
+   * Whether the start that returned this handle has created the run. It is false if the key had a
+   * run already, whose parameters and options then still apply.
+   */
+  public boolean isNew() {
+    return isNew;
+  }
+
+  /** Reads the run's current state, and does not wait for its end. */
+  public Status status() {
+    return Status.of(describe());
   }
 
   @Override

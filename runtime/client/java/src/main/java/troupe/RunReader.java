@@ -52,7 +52,7 @@ final class RunReader {
       if (!done.await(LAST_CHECK)) throw unanswered(job.monitor.outage);
       var found = RunMonitor.outcome(check);
       if (found.summary().state() != RunFactsState.ACTIVE) return new EndedRun(found);
-      throw timedOut(found.waiting().isEmpty() ? found.summary().waiting() : found.waiting());
+      throw timedOut(RunHandle.Status.of(found).waiting());
     } catch (TroupeException error) {
       throw error.isOutage() ? unanswered(error) : error;
     } finally {

@@ -4,14 +4,20 @@ import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.PrintStream;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import troupe.api.Tasks;
 
 /** One attempt of a task, as its handler sees it. Any thread may use it. */
 public final class Task {
+  private static final int MAX_PROGRESS_BYTES = 4 << 10; // The scheduler keeps less.
+
+  final AtomicReference<byte[]> unsentProgress = new AtomicReference<>();
+  volatile Tasks.DescribeTaskResult details; // Null if the worker could not read them.
   volatile boolean isCancelled;
   volatile boolean hasSeenCancellation;
   volatile List<byte[]> items = List.of();
@@ -51,9 +57,34 @@ public final class Task {
     return log;
   }
 
-  /** Reads the parameters of the run. */
+  /** Returns the parameters of the run. */
   public byte[] parameters() {
-    return describe(assignment.task()).parameters();
+    return details().parameters().clone();
+  }
+
+  /** Returns the key that the run was started with, or an empty string. */
+  public String key() {
+    String run = assignment.run(); // A server before 0.7.0 sends no key.
+    return run.startsWith("k-") ? run.substring("k-".length()) : details().key();
+  }
+
+  /** Returns the tenant of the run, or an empty string. */
+  public String tenant() {
+    return details().tenant();
+  }
+
+  /** Sets the progress in UTF-8. */
+  public void progress(String text) {
+    progress(text.getBytes(UTF_8));
+  }
+
+  /**
+   * Sets a short value for {@link RunHandle#status}, with its secrets masked. It never waits for
+   * the network: the worker sends the newest value about once a second.
+   */
+  public void progress(byte[] value) {
+    byte[] masked = secrets.mask(value);
+    unsentProgress.set(Arrays.copyOf(masked, Math.min(masked.length, MAX_PROGRESS_BYTES)));
   }
 
   /** Reads the result of an upstream task. For a fanned-out task, call {@link #resultsOf}. */
@@ -88,6 +119,10 @@ public final class Task {
     if (!isCancelled) return false;
     hasSeenCancellation = true;
     return true;
+  }
+
+  private Tasks.DescribeTaskResult details() {
+    return details != null ? details : describe(assignment.task());
   }
 
   private String titleOf(String task) {

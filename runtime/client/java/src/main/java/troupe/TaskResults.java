@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.util.Optional;
 import java.util.regex.Pattern;
+import troupe.api.Tasks;
 import troupe.api.Tasks.DescribeTaskResult;
 
 /** Reads the replies of describeTask, for the handles of runs and for a worker's tasks. */
@@ -13,6 +14,14 @@ final class TaskResults {
       Pattern.compile("\\n\\[troupe: this result is cut: ([^\\n]+)]\\n\\z");
 
   private TaskResults() {}
+
+  /** The two types have the same components. */
+  static DescribeTaskResult asDescribed(Tasks.TaskDetails task) {
+    return new DescribeTaskResult(task.attempt(), task.command(), task.dependsOn(), task.error(),
+        task.fannedOut(), task.item(), task.items(), task.key(), task.masking(), task.parameters(),
+        task.payload(), task.progress(), task.reason(), task.result(), task.state(), task.tenant(),
+        task.workerGraceMs(), task.workerKind());
+  }
 
   /** A server before 0.7.0 does not send {@code fanned_out}. */
   static boolean isFannedOut(DescribeTaskResult details) {

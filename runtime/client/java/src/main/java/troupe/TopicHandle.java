@@ -31,9 +31,23 @@ public final class TopicHandle {
    * offset is -1 if the server no longer has it for a retry.
    */
   public long publish(byte[] data) {
+    return publish(data, null);
+  }
+
+  /** Appends a message in UTF-8 with a dedup id, and returns its offset. */
+  public long publish(String text, String dedupId) {
+    return publish(text.getBytes(UTF_8), dedupId);
+  }
+
+  /**
+   * Appends a message, unless the topic has seen its {@code dedupId} recently. A duplicate gets the
+   * offset of the first message. A null id means none.
+   */
+  public long publish(byte[] data, String dedupId) {
+    var message = new Topics.NewMessage().data(data).dedupId(dedupId);
     try {
-      return topics.publish(new Topics.PublishParams().topic(name)
-          .messages(List.of(new Topics.NewMessage().data(data)))).offsets().get(0);
+      return topics.publish(new Topics.PublishParams().topic(name).messages(List.of(message)))
+          .offsets().get(0);
     } catch (TroupeException.OutcomeUnknown error) {
       if (!error.isResultGone()) throw error;
       Transport.LOG.log(WARNING, "the publish to the topic " + name + " has succeeded, but its "

@@ -147,6 +147,14 @@ public class TroupeException extends RuntimeException {
     }
   }
 
+  /** The job has as many runs as its max_active and backlog allow. The code is quota_exceeded. */
+  public static final class JobFull extends TroupeException {
+    JobFull(TroupeException refusal) {
+      super(refusal.code, String.valueOf(refusal.problem.get("detail")));
+      super.problem = refusal.problem;
+    }
+  }
+
   /** The wait for a run has timed out. The run continues. */
   public static final class RunTimeout extends TroupeException {
     RunTimeout(String detail) { super("timed_out", detail); }

@@ -1,0 +1,70 @@
+package troupe
+
+import (
+	"context"
+	"time"
+
+	"troupe.example/troupe/api"
+)
+
+// All libraries make the same definition, so programs in several languages can share a job.
+const (
+	definedTask      = "main"
+	definedMaxActive = 3000 // The scheduler's limit.
+	definedBacklog   = 100_000
+)
+
+// JobOptions are the optional settings of a job with one task.
+type JobOptions struct {
+	Timeout      time.Duration // Limits one attempt; by default unlimited.
+	TotalTimeout time.Duration // Limits all attempts with their waits; by default unlimited.
+	MaxAttempts  int           // By default 3.
+	MaxActive    int           // The runs that can be active at once; by default 3,000.
+	Backlog      *int          // The runs that can wait beyond MaxActive; by default 100,000.
+
+	// Customize sets any other key of the job, or of its task in Tasks[0].
+	Customize func(*api.TasksJob)
+
+	_ struct{} // A literal must name its fields, so that a release can add some.
+}
+
+// Define creates or updates the job, with the one task "main". It is safe to repeat, and needs
+// feature level 7. It returns ErrBadVersion if a file or an operator has defined the job differently.
+func (j *Job) Define(ctx context.Context, options JobOptions) error {
+	if options.Timeout < 0 || options.TotalTimeout < 0 || options.MaxAttempts < 0 || options.MaxActive < 0 ||
+		options.Backlog != nil && *options.Backlog < 0 {
+		return newError(ErrBadRequest, "the options of job %s must not be negative", j.Name)
+	}
+	_, err := j.tasks().DefineJob(ctx,
+		api.TasksDefineJobParams{Job: options.definition(j.Name), ByProgram: api.Ptr(true)})
+	if isUnsupported(err) {
+		return newError(errUnimplemented, "job %s was not defined, because Define%s; upgrade them, or use "+
+			"`troupe tasks define` (%w)", j.Name, needsLevel7, err)
+	}
+	return err
+}
+
+func (o JobOptions) definition(name string) *api.TasksJob {
+	task := api.TasksTask{Name: definedTask, TimeoutMs: api.Ptr(millisecondsUp(o.Timeout)),
+		TotalTimeoutMs: api.Ptr(millisecondsUp(o.TotalTimeout))}
+	if o.MaxAttempts != 0 {
+		task.MaxAttempts = api.Ptr(int64(o.MaxAttempts))
+	}
+	job := &api.TasksJob{Name: name, Tasks: []api.TasksTask{task},
+		MaxActive: api.Ptr(int64(orDefault(o.MaxActive, definedMaxActive))),
+		Backlog:   api.Ptr(int64(*orDefault(o.Backlog, api.Ptr(definedBacklog))))}
+	if o.Customize != nil {
+		o.Customize(job)
+	}
+	return job
+}
+
+// Work is Client.Work for the tasks of this job only.
+func (j *Job) Work(ctx context.Context, options WorkerOptions, handler TaskHandler) error {
+	if len(options.Jobs) > 0 || options.Component != "" {
+		return newError(ErrBadRequest, "the handle of job %s chooses the worker's Jobs and Component; "+
+			"omit them, or call Client.Work", j.Name)
+	}
+	options.Jobs, options.Component = []string{j.Name}, j.Component
+	return j.client.Work(ctx, options, handler)
+}

@@ -1,0 +1,40 @@
+package troupe;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import troupe.api.Tasks;
+
+/** Turns the exception of a task's handler into the fields of its report. */
+final class HandlerErrors {
+  private static final int MAX_CAUSES = 32; // Causes can form a cycle.
+
+  private HandlerErrors() {}
+
+  /** Completes the report of a failure, and returns it. */
+  static Tasks.Report describe(Throwable error, Secrets secrets, Tasks.Report report) {
+    boolean isWrapper = error.getClass() == PermanentException.class && error.getCause() != null;
+    Class<?> type = (isWrapper ? error.getCause() : error).getClass();
+    String text = isWrapper && error.getMessage() != null ? error.getMessage() : error.toString();
+    report.errorClass(secrets.mask(type.getSimpleName()))
+        .output(QueueConsumer.shorten(secrets.mask(text)).getBytes(UTF_8));
+    if (find(error, PermanentException.class).isPresent()) return report.retry(false);
+    find(error, RetryLater.class)
+        .ifPresent(later -> report.retryAfterMs(Deadline.millisUp(later.delay())));
+    return report;
+  }
+
+  /** Returns the report of a RetryLater for a server before release 0.7.0. */
+  static Tasks.Report asOrdinaryFailure(Tasks.Report later, Tasks.Report report) {
+    return report.errorClass(later.errorClass()).output(("this attempt counts as failed, because "
+        + "RetryLater" + JobHandle.NEEDS_LEVEL_7 + ": " + new String(later.output(), UTF_8))
+        .getBytes(UTF_8));
+  }
+
+  private static <T> Optional<T> find(Throwable error, Class<T> type) {
+    return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)
+        .filter(type::isInstance).map(type::cast).findFirst();
+  }
+}

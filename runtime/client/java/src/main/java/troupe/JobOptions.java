@@ -1,0 +1,71 @@
+package troupe;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.function.BiConsumer;
+import troupe.api.Tasks;
+
+/** The optional settings of a job with one task, for {@link JobHandle#define}. */
+public final class JobOptions {
+  // All libraries make the same definition, so programs in several languages can share a job.
+  private static final String TASK_NAME = "main";
+  private int maxActive = 3000; // The scheduler's limit.
+  private int backlog = 100_000;
+  private Integer maxAttempts;
+  private Duration timeout = Duration.ZERO;
+  private Duration totalTimeout = Duration.ZERO;
+  private BiConsumer<Tasks.Job, Tasks.Task> customizer = (job, task) -> {};
+
+  /** Has the default settings. */
+  public JobOptions() {}
+
+  /** Limits one attempt; by default unlimited. */
+  public JobOptions timeout(Duration value) {
+    timeout = checked("timeout", value);
+    return this;
+  }
+
+  /** Limits all attempts with their waits; by default unlimited. */
+  public JobOptions totalTimeout(Duration value) {
+    totalTimeout = checked("totalTimeout", value);
+    return this;
+  }
+
+  /** By default 3. */
+  public JobOptions maxAttempts(int value) {
+    maxAttempts = value;
+    return this;
+  }
+
+  /** Sets how many runs can be active at once; by default 3,000. */
+  public JobOptions maxActive(int value) {
+    maxActive = value;
+    return this;
+  }
+
+  /** Sets how many runs can wait beyond {@code maxActive}; by default 100,000. */
+  public JobOptions backlog(int value) {
+    backlog = value;
+    return this;
+  }
+
+  /** Lets a function set any other key of the job or of its task. */
+  public JobOptions customize(BiConsumer<Tasks.Job, Tasks.Task> function) {
+    customizer = function;
+    return this;
+  }
+
+  private static Duration checked(String name, Duration value) {
+    if (!value.isNegative()) return value;
+    throw new TroupeException("bad_request", "the job's " + name + " " + value + " is negative");
+  }
+
+  Tasks.Job toJob(String name) {
+    var task = new Tasks.Task().name(TASK_NAME).timeoutMs(Deadline.millisUp(timeout))
+        .totalTimeoutMs(Deadline.millisUp(totalTimeout));
+    if (maxAttempts != null) task.maxAttempts(maxAttempts);
+    var job = new Tasks.Job().name(name).tasks(List.of(task)).maxActive(maxActive).backlog(backlog);
+    customizer.accept(job, task);
+    return job;
+  }
+}

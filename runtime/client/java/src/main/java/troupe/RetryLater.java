@@ -1,0 +1,29 @@
+package troupe;
+
+import java.time.Duration;
+
+/**
+ * A handler throws this, also as the cause of another exception, to repeat its task after a delay.
+ * That uses no attempt, but counts towards the task's {@code total_timeout}. Below feature level 7,
+ * it is an ordinary failure.
+ */
+@SuppressWarnings("serial")
+public class RetryLater extends RuntimeException {
+  private final Duration delay;
+
+  /** A negative delay counts as zero. */
+  public RetryLater(Duration delay) {
+    this(delay, "the handler has asked for a retry in " + Deadline.millisUp(delay) + " ms");
+  }
+
+  /** {@code troupe tasks explain} shows the message. */
+  public RetryLater(Duration delay, String message) {
+    super(message);
+    this.delay = delay.isNegative() ? Duration.ZERO : delay;
+  }
+
+  /** Returns the time until the task runs again. */
+  public final Duration delay() {
+    return delay;
+  }
+}
