@@ -10,13 +10,14 @@
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._core.mirror import Mirror
+from ._core.runs import RunStatus
 from ._core.services import Balancer
 from ._core.subtree import MirroredZnode
 from ._core.terms import Term
-from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, LockLost, LockTimeout,
+from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, JobFull, LockLost, LockTimeout,
                       MaxOutageExceeded, NoAuth, NodeExists, NoNode, NoResult, OutcomeUnknown,
                       Quarantined, RunCancelled, RunFailed, RunTimeout, SessionExpired, Stopped,
-                      TlsError, Unavailable)
+                      TaskCancelled, TlsError, Unavailable)
 from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._jobs import Job, Run
 from ._locks import HeldLock, Lock
@@ -26,6 +27,7 @@ from ._queues import Message, Queue, QueueStats
 from ._services import Service
 from ._session import Session
 from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync
+from ._task_errors import PermanentError, RetryLater
 from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
 from ._triggers import DeadLetter, Trigger, Triggers
 from ._values import Event, Stat, Znode
@@ -36,11 +38,12 @@ __all__ = [
     "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken",
     "CleartextTokenWarning", "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
     "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group",
-    "GroupStats", "HeldLock", "Instance", "Job", "Latch", "Lock", "LockLost", "LockTimeout",
-    "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed", "Mirror",
-    "MirroredZnode", "NoAuth", "NoNode", "NoResult", "NodeExists", "OutcomeUnknown", "Page",
-    "Quarantined", "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "Revision", "Run",
-    "RunCancelled", "RunFailed", "RunTimeout", "Service", "Session", "SessionExpired", "Stat",
-    "Stopped", "Sync", "Task", "Term", "TlsError", "Topic", "TopicStats", "Trigger", "Triggers",
-    "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
+    "GroupStats", "HeldLock", "Instance", "Job", "JobFull", "Latch", "Lock", "LockLost",
+    "LockTimeout", "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed",
+    "Mirror", "MirroredZnode", "NoAuth", "NoNode", "NoResult", "NodeExists", "OutcomeUnknown",
+    "Page", "PermanentError", "Quarantined", "Queue", "QueueStats", "RateLimit", "Recipe", "Record",
+    "RetryLater", "Revision", "Run", "RunCancelled", "RunFailed", "RunStatus", "RunTimeout",
+    "Service", "Session", "SessionExpired", "Stat", "Stopped", "Sync", "Task", "TaskCancelled",
+    "Term", "TlsError", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View",
+    "Watch", "Worker", "Znode", "connect",
 ]

@@ -111,8 +111,20 @@ class Quarantined(Error):
     code = "quarantined"
 
 
+class JobFull(Error):
+    """The job has its maximum of unfinished runs, so no run has started."""
+
+    code = "quota_exceeded"
+
+
+class TaskCancelled(Error):
+    """The task whose function waited for a run was cancelled. The awaited run continues."""
+
+    code = "task_cancelled"
+
+
 class RunTimeout(Error):
-    """The wait for a run has timed out. The run continues."""
+    """The wait for a run has timed out. The run continues, and the message gives its status."""
 
     code = "timed_out"
 

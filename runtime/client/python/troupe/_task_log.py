@@ -9,11 +9,12 @@ import traceback
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any, TextIO
 
-from ._core.port import Port
+from ._core.port import Event, Job, Port
 from ._errors import Error
 from ._fork import PerProcess
 from ._log import log
 from ._secrets import Mask, MaskedStream
+from ._task_errors import RetryLater
 
 MAX_TAIL_BYTES = 64 << 10  # The scheduler keeps no more of one attempt.
 SEND_INTERVAL_S = 1.0
@@ -26,7 +27,8 @@ class TaskLog:
 
     def __init__(self, mask: Mask | None = None) -> None:
         self._mutex = PerProcess(threading.RLock)  # A finaliser or a signal handler may print.
-        self._stream = MaskedStream(mask or Mask())
+        self._mask = mask or Mask()
+        self._stream = MaskedStream(self._mask)
         self._unsent = bytearray()
         self._written = 0
 
@@ -119,30 +121,38 @@ _standard_streams = _StandardStreams()
 
 
 class LogSender:
-    """Sends a log in the background."""
+    """Sends a log: in the background after `start`, and its rest in `finish`."""
 
     def __init__(self, port: Port, task_log: TaskLog, send: SendChunk) -> None:
         self._port = port
-        self._ended = port.event()
-        self._job = port.spawn(self._run(task_log, send), "troupe-task-log")
+        self._log = task_log
+        self._send = send
+        self._job: Job | None = None
+        self._has_warned = False
+
+    def start(self, ended: Event) -> None:
+        """`ended` must be set before `finish`."""
+        self._job = self._port.spawn(self._run(ended), "troupe-task-log")
 
     async def finish(self) -> None:
         """Returns when the whole log is sent."""
-        self._ended.set()
-        await self._job.join()
+        if self._job is not None:
+            await self._job.join()
+        await self._send_unsent(is_last=True)
 
-    async def _run(self, task_log: TaskLog, send: SendChunk) -> None:
-        has_warned = is_last = False
-        while not is_last:
-            is_last = await self._port.wait(self._ended, SEND_INTERVAL_S)
-            offset, data = task_log._take(is_last)
-            try:
-                if data:
-                    await send(offset, data)
-            except Error as error:  # A server of release 0.2.0 refuses all output.
-                if not has_warned:
-                    log.warning("the task goes on, but its output is not stored: %s", error)
-                has_warned = True
+    async def _run(self, ended: Event) -> None:
+        while not await self._port.wait(ended, SEND_INTERVAL_S):
+            await self._send_unsent(is_last=False)
+
+    async def _send_unsent(self, is_last: bool) -> None:
+        offset, data = self._log._take(is_last)
+        try:
+            if data:
+                await self._send(offset, data)
+        except Error as error:  # A server of release 0.2.0 refuses all output.
+            if not self._has_warned:
+                log.warning("the task goes on, but its output is not stored: %s", error)
+            self._has_warned = True
 
 
 @contextlib.contextmanager
@@ -152,6 +162,8 @@ def capturing(task_log: TaskLog) -> Iterator[None]:
     try:
         with _standard_streams:
             yield
+    except RetryLater:
+        raise
     except BaseException as error:
         # The first frame is that of this generator.
         frames = error.__traceback__ and error.__traceback__.tb_next

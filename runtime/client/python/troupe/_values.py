@@ -62,6 +62,13 @@ def to_bytes(data: bytes | str) -> bytes:
     return data.encode() if isinstance(data, str) else data
 
 
+def encode_value(value: object) -> bytes:
+    """Every type but bytes and str becomes JSON."""
+    if isinstance(value, (bytes, str)):
+        return to_bytes(value)
+    return json.dumps(value, ensure_ascii=False, allow_nan=False).encode()
+
+
 def bytes_in(fields: Json, name: str) -> bytes:
     """Reads a field that the server sends as text, or as base64 if it is not UTF-8."""
     if f"{name}_base64" in fields:

@@ -21,13 +21,16 @@ class Task:
     `worker_grace`.
 
     `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
-    the job's zone, and empty if the server is older than release 0.4.0.
+    the job's zone, and empty if the server is older than release 0.4.0. `key` and `tenant` are
+    those that the run was started with, or empty.
     """
 
     def __init__(self, core: worker.Task) -> None:
         self.job = core.job
         self.run = core.run
         self.name = core.name
+        self.key = core.key
+        self.tenant = core.tenant
         self.attempt = core.attempt
         self.fence = core.fence
         self.payload = core.payload
@@ -43,8 +46,16 @@ class Task:
         self._core = core
 
     parameters = blocking(worker.Task.parameters)
+    json = blocking(worker.Task.json)
     result_of = blocking(worker.Task.result_of)
     results_of = blocking(worker.Task.results_of)
+
+    def progress(self, value: object) -> None:
+        """Sets what the run's status shows as its progress. It is encoded as a result is.
+
+        It never waits: the worker sends up to 1,000 bytes of the newest value once a second.
+        """
+        self._core.progress(value)
 
 
 TaskFunction = Callable[[Task], Any]

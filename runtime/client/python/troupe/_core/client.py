@@ -1,23 +1,21 @@
 """The part of a client that is the same with and without asyncio."""
 
-import functools
 import uuid
 from collections.abc import Sequence
 
 from .._errors import NoNode, TlsError
-from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Limits
 from .._login import Login
 from .._tls import File, new_context
 from .._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
 from ..api import Call
-from .components import QUEUES, SERVICES, TASKS, Components
+from .components import QUEUES, SERVICES, TASKS, Component, Components
 from .jobs import Job
 from .port import Port
 from .queues import Queue, Unclaimed
 from .registrations import Registrations
-from .run_monitor import RunMonitor
 from .runner import Runner
+from .scheduler import Scheduler
 from .services import Service
 from .session import Sessions
 from .terms import Terms
@@ -51,7 +49,7 @@ class Client:
         self._registrations = Registrations(self._sessions)
         self._unclaimed: list[Unclaimed] = []
         self._components = Components(transport)
-        self._run_monitor = PerProcess(functools.partial(RunMonitor, self._sessions))
+        self._schedulers: dict[Component, Scheduler] = {}
 
     async def _open(self, waits: bool) -> None:
         """Opens the first session. Even if it `waits`, a wrong port or certificate is an error."""
@@ -167,7 +165,10 @@ class Client:
 
     def job(self, name: str, *, recipe: str | None = None) -> Job:
         """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
-        return Job(self._sessions, self._run_monitor, self._components.choose(recipe, TASKS), name)
+        component = self._components.choose(recipe, TASKS)
+        scheduler = self._schedulers.get(component) or self._schedulers.setdefault(
+            component, Scheduler(self._transport, self._sessions, component))
+        return Job(scheduler, name)
 
     def queue(self, name: str, *, recipe: str | None = None) -> Queue:
         """Returns a work queue of the component `recipe`. The first put creates it."""

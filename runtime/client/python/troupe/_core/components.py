@@ -43,6 +43,10 @@ class Components:
         """Sends no request. Without `name`, the first call finds the component."""
         return name or DefaultComponent(self, default)
 
+    def known(self, default: Default) -> str:
+        """Returns the name of the component that `find` has chosen, or ""."""
+        return str(self._chosen[default]["component"]) if default in self._chosen else ""
+
     async def target_of(self, call: Call) -> str:
         """Returns the call's target, with the component that the client has found."""
         if not call.recipe_type:
@@ -116,6 +120,13 @@ class DefaultComponent:
 
 
 Component = str | DefaultComponent
+
+
+def known_name_of(component: Component) -> str:
+    """Like `name_of`, but returns "" instead of sending a request."""
+    if isinstance(component, str):
+        return component
+    return component.components.known(component.default)
 
 
 async def name_of(component: Component) -> str:

@@ -17,7 +17,8 @@ from .._log import log
 from .._values import Json, encode_json, wait_seconds
 from .idling import prolonged
 from .own_job import with_now
-from .transport import FAILURES, JSON_CONTENT, MAX_WAIT_MS, RETRY, Request, Response, Transport
+from .transport import (FAILURES, JSON_CONTENT, MAX_BACKOFF_S, MAX_WAIT_MS, RETRY, Request,
+                        Response, Transport)
 
 CLOSE_TIMEOUT_S = 3.0
 SPARE_KEEPALIVES = 10  # At most so many start in the second half of a session's timeout.
@@ -31,14 +32,14 @@ def now() -> float:
 
 
 @functools.lru_cache
-def _call_target(component: str, method: str) -> str:
+def call_target(component: str, method: str) -> str:
     names = "/".join(urllib.parse.quote(name, safe="") for name in (component, method))
     return f"/v1/recipes/{names}"
 
 
 def _call_request(component: str, method: str, parameters: Json) -> Request:
     wait_ms = parameters.get("wait_ms", parameters.get("waitMs", 0))
-    return Request("POST", _call_target(component, method), encode_json(parameters), JSON_CONTENT,
+    return Request("POST", call_target(component, method), encode_json(parameters), JSON_CONTENT,
                    wait_seconds(float(wait_ms)))
 
 
@@ -174,14 +175,14 @@ class Session:
             self._rejection = error
             self._end()
             raise
-        except Closed:
+        except Closed as error:
             if not self.lost:
                 raise
             if self._rejection is not None and request.is_write:
                 raise OutcomeUnknown(f"{request.method} {request.target} may have taken effect "
                                      f"before the session ended with {self._rejection}"
                                      ) from self._rejection
-            if request.is_write:
+            if request.is_write and error.problem.get("in_doubt", True):
                 doubt = f"; {request.method} {request.target} may have taken effect"
         if self._origin.is_inherited:
             raise SessionExpired(f"session {self.id} belongs to the parent process; a forked child "
@@ -191,9 +192,9 @@ class Session:
         if self._blocked_s:
             raise SessionExpired(f"session {self.id} has expired, because this process was blocked "
                                  f"for at least {self._blocked_s:.0f} s and sent no keepalive"
-                                 f"{doubt}")
+                                 f"{doubt}", {"in_doubt": bool(doubt)})
         raise SessionExpired(f"session {self.id} was closed, has expired, or reached no member "
-                             f"for {self.timeout:g} s{doubt}")
+                             f"for {self.timeout:g} s{doubt}", {"in_doubt": bool(doubt)})
 
     def _end(self) -> None:
         delay = now() - self._wakes_at
@@ -261,6 +262,36 @@ class Sessions:
                     return session
             await session.close()
         raise Closed("the client is closed")
+
+    async def call_repeatable(self, component: str, method: str, parameters: Json) -> Json:
+        """Makes a call that needs no session, and that is safe to repeat under another key.
+
+        It uses the shared session, which keeps the record of a call cheaply. If that is lost, the
+        call continues without one, so that an outage costs the client's timeout only once.
+        """
+        request, timeout = _call_request(component, method, parameters), self._transport.timeout
+        deadline = time.monotonic() + timeout
+        doubt: Error | None = None
+        if (session := self.shared.last) is not None and not session.lost:
+            try:
+                return (await session._send(request, uuid.uuid4().hex)).json()
+            except OutcomeUnknown as error:
+                doubt = error
+            except SessionExpired as error:
+                doubt = error if error.problem.get("in_doubt") else None
+        request = with_now(request) or request
+        try:
+            response = await self._transport.send(
+                dataclasses.replace(
+                    request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex}),
+                timeout=max(deadline - time.monotonic(), MAX_BACKOFF_S))
+        except Error as error:
+            if doubt is None:
+                raise
+            raise OutcomeUnknown(f"{doubt}; then {error}") from error
+        with contextlib.suppress(Error):  # The call has succeeded. The next one tries again.
+            await self.shared()
+        return response.json()
 
     def refuse_new(self) -> list[Session]:
         """Makes `open` raise Closed, and returns the sessions that may still be open."""

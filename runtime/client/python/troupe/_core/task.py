@@ -1,12 +1,27 @@
 """What a worker's function gets."""
 
-from typing import Any
+import json
+from typing import Any, Protocol
 
 from .._log import log
+from .._task_errors import PermanentError
 from .._task_log import TaskLog
-from .._values import Json, bytes_in
+from .._values import Json, bytes_in, encode_value
+from .port import Port
 from .task_results import checked_result, is_fanned_out
-from .worker_registration import Registration
+
+
+class Caller(Protocol):
+    """What a task needs of its worker's registration."""
+
+    port: Port
+
+    async def call(self, method: str, /, **parameters: object) -> Json:
+        """Repeats a call of the scheduler through outages."""
+
+
+class InvalidParameters(PermanentError, ValueError):
+    """A retry would get the same parameters."""
 
 
 class Task:
@@ -19,13 +34,16 @@ class Task:
     `worker_grace`.
 
     `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
-    the job's zone, and empty if the server is older than release 0.4.0.
+    the job's zone, and empty if the server is older than release 0.4.0. `key` and `tenant` are
+    those that the run was started with, or empty.
     """
 
-    def __init__(self, registration: Registration, assignment: Json) -> None:
+    def __init__(self, registration: Caller, assignment: Json) -> None:
         self.job: str = assignment["job"]
         self.run: str = assignment["run"]
         self.name: str = assignment["task"]
+        self.key = self.run[2:] if self.run.startswith("k-") else ""
+        self.tenant = ""
         self.attempt: int = assignment["attempt"]
         self.fence = int(assignment["fence"])
         self.payload = bytes_in(assignment, "payload")
@@ -40,10 +58,32 @@ class Task:
         #: Receives what the function prints. Other threads can write to it directly.
         self.log = TaskLog()
         self._registration = registration
+        self._assignment = assignment
+        self._details: Json = {}  # From `describe_task`. Empty if the worker may not read them.
+        self._progress = b""
 
     async def parameters(self) -> bytes:
-        """Reads the parameters of the run."""
-        return bytes_in(await self._describe(self.name), "parameters")
+        """Returns the parameters of the run."""
+        return bytes_in(self._details or await self._describe(self.name), "parameters")
+
+    async def json(self) -> Any:
+        """Decodes the parameters of the run as JSON. Empty ones give None.
+
+        Other text raises a ValueError, which fails the task without a retry.
+        """
+        parameters = await self.parameters()
+        try:
+            return json.loads(parameters) if parameters else None
+        except ValueError as error:
+            raise InvalidParameters(f"the parameters of run {self.run} of job {self.job} are not "
+                                    f"JSON ({error}); `parameters` returns their bytes") from error
+
+    def progress(self, value: object) -> None:
+        """Sets what the run's status shows as its progress. It is encoded as a result is.
+
+        It never waits: the worker sends up to 1,000 bytes of the newest value once a second.
+        """
+        self._progress = encode_value(value)
 
     async def result_of(self, task: str) -> bytes:
         """Reads the result of an upstream task. For a fanned-out task, call `results_of`."""
@@ -62,6 +102,11 @@ class Task:
         if not is_fanned_out(details):
             return [checked_result(details, self._title(task))]
         return [await self.result_of(f"{task}~{index}") for index in range(details["items"])]
+
+    def _set_details(self, details: Json) -> None:
+        self._details = details
+        self.key = details.get("key") or self.key
+        self.tenant = details.get("tenant", "")
 
     def _title(self, task: str) -> str:
         return f"task {task} of run {self.run} of job {self.job}"

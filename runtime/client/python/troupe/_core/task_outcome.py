@@ -1,17 +1,20 @@
 """Turns what a task's function has returned or raised into a report."""
 
+import math
 import traceback
 
 from .._log import log
-from .._secrets import MASKED_NOTE, Mask
-from .._task_log import TaskLog
-from .._values import Json
+from .._secrets import MASKED_NOTE
+from .._task_errors import PermanentError, RetryLater
+from .._values import Json, encode_value
+from .task import Task
 
 MAX_ERROR_BYTES = 1000
 # The scheduler's limits. It applies lower ones to the items of some tasks.
 MAX_RESULT_BYTES = 64 << 10
 MAX_ITEMS = 2000
 MAX_ITEMS_BYTES = 3 << 20
+MAX_RETRY_AFTER_MS = 10 * 365 * 86400 * 1000
 
 
 def _summary(error: BaseException) -> str:
@@ -22,14 +25,21 @@ class Outcomes:
     """Makes the final report of one attempt. An error after the function's return is permanent,
     because a retry would repeat the function's effects."""
 
-    def __init__(self, name: str, task_log: TaskLog, mask: Mask, masking: str) -> None:
-        self._name = name
-        self._log = task_log
-        self._mask = mask
-        self._masking = masking
+    def __init__(self, task: Task) -> None:
+        self._task = task
+        self._name = task._assignment["name"]
+        self._log = task.log
+        self._mask = task.log._mask
 
-    def success(self, result: bytes, items: list[bytes]) -> Json:
-        if damage := self._mask.damage_to(result, items, self._masking):
+    def of_result(self, value: object) -> Json:
+        try:
+            result = b"" if value is None else encode_value(value)
+            items = [encode_value(item) for item in self._task.items]
+        except Exception as error:
+            return self._permanent(
+                "result-not-encodable", "the result or an item cannot be encoded; return bytes, "
+                f"str or values that JSON has: {self._mask.apply_to_text(_summary(error))}")
+        if damage := self._mask.damage_to(result, items, self._task._details.get("masking", "")):
             return self._permanent("secret_in_output", damage)
         if len(items) > MAX_ITEMS or sum(map(len, items)) > MAX_ITEMS_BYTES:
             return self._too_large(f"the items number {len(items)} and have {sum(map(len, items))} "
@@ -43,26 +53,41 @@ class Outcomes:
     def oversized(self, size: int) -> Json:
         return self._too_large(f"the result has {size} bytes; at most {MAX_RESULT_BYTES}")
 
-    def not_encodable(self, error: Exception) -> Json:
-        return self._permanent("result-not-encodable",
-                               "the result or an item cannot be encoded; return bytes, str or "
-                               f"values that JSON has: {self._mask.apply_to_text(_summary(error))}")
-
-    def failure(self, error: BaseException) -> Json:
+    def of_error(self, error: BaseException) -> Json:
+        if isinstance(error, RetryLater):
+            wait_ms = min(math.ceil(1000 * error.seconds), MAX_RETRY_AFTER_MS)
+            return self._failure("RetryLater", f"RetryLater: {error}") | {"retry_after_ms": wait_ms}
         if self._mask.values:  # A logging handler would print the exception unmasked.
             log.error("task %s failed\n%s", self._name,
                       self._mask.apply_to_text("".join(traceback.format_exception(error))).rstrip())
         else:
             log.error("task %s failed", self._name, exc_info=error)
-        return {"state": "failed", "error_class": self._mask.apply_to_text(type(error).__name__),
-                "output": self._mask.apply_to_text(_summary(error)).encode()[:MAX_ERROR_BYTES]}
+        if not isinstance(error, PermanentError):
+            return self._failure(self._class_of(error), _summary(error))
+        if len(error.args) == 1 and isinstance(error.args[0], BaseException):
+            error = error.args[0]
+        return self._failure(type(error).__name__, _summary(error)) | {"retry": False}
+
+    def of_accident(self, error_class: str, message: str) -> Json:
+        """Reports a failure that the function has not raised."""
+        log.error("task %s failed: %s", self._name, message)
+        self._log.write(f"\n[troupe: {message}]\n")
+        return {"state": "failed", "error_class": error_class,
+                "output": message.encode()[:MAX_ERROR_BYTES]}
+
+    def _class_of(self, error: BaseException) -> str:
+        """Returns the nearest base class that the task's `errors` name, or else the error's own."""
+        names = [kind.__name__ for kind in type(error).__mro__]
+        ruled = self._task._details.get("error_classes", ())
+        return next((name for name in names if name in ruled), names[0])
+
+    def _failure(self, error_class: str, message: str) -> Json:
+        return {"state": "failed", "error_class": self._mask.apply_to_text(error_class),
+                "output": self._mask.apply_to_text(message).encode()[:MAX_ERROR_BYTES]}
 
     def _too_large(self, excess: str) -> Json:
         return self._permanent("result-too-large", f"{excess} are allowed, so store the data "
                                "elsewhere and return its location")
 
     def _permanent(self, error_class: str, message: str) -> Json:
-        log.error("task %s failed: %s", self._name, message)
-        self._log.write(f"\n[troupe: {message}]\n")
-        return {"state": "failed", "error_class": error_class, "retry": False,
-                "output": message.encode()[:MAX_ERROR_BYTES]}
+        return self.of_accident(error_class, message) | {"retry": False}

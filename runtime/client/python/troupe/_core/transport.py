@@ -157,7 +157,8 @@ class Attempts:
     async def failed(self, exchange: "Exchange", error: Exception) -> None:
         """Returns when the next attempt is due, or raises the request's final error."""
         if self._cancel.is_set():
-            raise Closed("the request was cancelled") from None
+            raise Closed("the request was cancelled",
+                         {"in_doubt": self._in_doubt or exchange.was_sent}) from None
         self._end_idle_wait()
         if isinstance(error, AuthFailed) and self._transport.login.renew(exchange.authorization):
             # Release 0.3.0 also ends a running recipe call like this, but no other write.
@@ -173,12 +174,14 @@ class Attempts:
                                      f"{member.url} refused the last one with {error}") from error
             if self._in_doubt and isinstance(error, SessionExpired):
                 raise SessionExpired(f"{error}; an earlier attempt of {what} may have taken effect",
-                                     error.problem) from error
+                                     error.problem | {"in_doubt": True}) from error
             raise error
         if isinstance(error, OutcomeUnknown) and error.problem.get("result_gone"):
             raise error
         if was_sent and not isinstance(error, TimeoutError):
             await self._check_ports()
+        reason = rejection(error) or str(error) or type(error).__name__
+        self._transport.last_failure = f"the last error, from {member.url}, was: {reason}"
         self._transport.disturbed_at = time.monotonic()
         if was_sent and status not in (408, 429, 503):
             self._unconfirmed()
@@ -194,10 +197,9 @@ class Attempts:
             kind = OutcomeUnknown if self._in_doubt else Unavailable
             hint = "" if self._transport.connections.has_answered else address_hint(member)
             raise kind(f"no member served {what} within {self._limit:.3g} s; "
-                       f"the last error, from {member.url}, was: "
-                       f"{rejection(error) or str(error) or type(error).__name__}{hint}") from error
+                       f"the last error, from {member.url}, was: {reason}{hint}") from error
         if await self._transport.port.wait(self._cancel, pause):
-            raise Closed("the request was cancelled") from None
+            raise Closed("the request was cancelled", {"in_doubt": self._in_doubt}) from None
         self._attempt_start = time.monotonic()
 
 
@@ -215,6 +217,7 @@ class Transport:
         self._served_at: float | None = None  # The last success. It proves the TLS settings.
         self.confirmed_at = -math.inf  # The start of the last attempt that has succeeded.
         self.disturbed_at = -math.inf  # The last interrupted attempt or new session.
+        self.last_failure = ""  # Describes the last interrupted attempt.
         self._tls_errors: dict[str, str | None] = {}  # Until then: each URL's last one.
 
     async def send(self, request: Request, cancel: Event | None = None,

@@ -1,295 +1,35 @@
 """A scheduler worker that runs a Python function."""
 
 import contextlib
-import json
-import math
 import os
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from .._errors import Error, NodeExists, Stopped
+from .._errors import NodeExists, Stopped
 from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent
-from .._log import log
-from .._secrets import Mask, MissingSecret, read_secret
-from .._task_log import LogSender, TaskLog, capturing
-from .._values import Json, to_bytes
+from .._values import Json
 from .components import Component
 from .idling import idling
-from .own_job import executing
 from .runner import Runner
-from .session import Session, Sessions
+from .session import Sessions
 from .task import Task as Task
-from .task_command import RETURNED_NOTE, definition_of
-from .task_outcome import MAX_RESULT_BYTES, Outcomes
+from .task_attempt import Attempt, Services
+from .task_function import TaskFunction, call_function
 from .task_turns import TaskTurns
 from .worker_load import Load, check_load
-from .worker_registration import SESSION_CHECK_S, Registration
-from .worker_slots import NO_SLOT_NOTE, Offer, Progress, Slots, Stage
+from .worker_registration import Registration
+from .worker_reports import Reports
+from .worker_slots import Offer, Slots, Stage
+from .worker_timer import SharedTimer
 
 POLL_MS = 1000  # A leader before 0.6.0 reports a cancellation only after this wait.
+# While all slots are taken, a poll can only bring a cancellation, so a short task needs no poll.
+FULL_PAUSE_S = 0.05
 STOP_WAIT_S = 5
-
-TaskFunction = Callable[[Task], Any]
-
-
-def _encode(value: object) -> bytes:
-    """Turns a result or an item into bytes. Every type but bytes and str becomes JSON."""
-    if isinstance(value, (bytes, str)):
-        return to_bytes(value)
-    return json.dumps(value, ensure_ascii=False, allow_nan=False).encode()
-
-
-class _Attempt:
-    """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
-
-    def __init__(self, registration: Registration, assignment: Json, function: TaskFunction,
-                 slots: Slots, turns: TaskTurns, details: Json | None,
-                 on_next: Callable[[list[Json]], None]) -> None:
-        self.task = Task(registration, assignment)
-        #: The function runs, or its outcome is unreported. A drain then waits through an outage.
-        self.has_work = False
-        self._registration = registration
-        self._function = function
-        self._slots = slots
-        self._turns = turns
-        self._details = details
-        self._on_next = on_next
-        self.progress = Progress(assignment["name"])
-        self._mutex = PerProcess(threading.Lock)  # For the end of the stage WAITING.
-        self._lacks_slot = False
-        self._reported_in: Session | None = None  # The session of the last report `running`.
-        self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
-        self._secret_names: list[str] = assignment.get("secrets", [])
-        self._masking = ""  # It stays empty below feature level 5.
-        self._command_note = ""
-        self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
-        self._port = registration.port
-        self._returned = self._port.event()
-        # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
-        self._cancelled = self._port.event()
-        self._is_revoked = False  # The scheduler has asked for a stop, or the worker has ended.
-        self._is_grace_over = False  # Another worker may have the task by now.
-        self._name = f"troupe-task-{assignment['name']}"
-        self.ended = self._port.event()
-        if assignment["cancelled"]:
-            self.abort(is_revoked=True)
-        self._port.spawn(self._run(), self._name)
-
-    @property
-    def needs_slot(self) -> bool:
-        if self.progress.stage is Stage.WAITING:
-            return not self._cancelled.is_set()
-        return self.progress.stage is not Stage.OVER
-
-    @property
-    def is_overdue(self) -> bool:
-        """Whether the loss of a session has delayed the report of the function's outcome."""
-        return (self.has_work and self.progress.stage is Stage.OVER
-                and self._reported_in is not None and self._reported_in.lost)
-
-    def abort(self, is_revoked: bool) -> None:
-        if is_revoked:
-            self._is_revoked = True
-        self.progress.cancelled_at = min(self.progress.cancelled_at, time.monotonic())
-        self._cancelled.set()
-        self.task.cancelled.set()
-
-    def cancel(self, is_revoked: bool = False) -> None:
-        """The scheduler waits for the report, so that must not wait for a slot."""
-        is_new = not self._cancelled.is_set()
-        self.abort(is_revoked)
-        if is_new and self.progress.stage is Stage.WAITING:
-            self._port.spawn(self._run(), self._name)
-
-    def give_back(self) -> None:
-        """Returns the task to the scheduler, unless it has got a slot meanwhile."""
-        with self._mutex():
-            if self.progress.stage is Stage.WAITING:
-                self._lacks_slot = True
-                self.cancel()
-
-    async def _run_in_slot(self) -> Json | None:
-        with self._mutex():
-            self.progress.stage = Stage.STARTING
-        try:
-            if self._cancelled.is_set():
-                return None
-            grace_s = await self._read_details()
-            if self._command_note == RETURNED_NOTE:
-                return None
-            await self._turns.acquire(self._identity["name"], self._cancelled)
-            self._reported_in = self._registration.session
-            if not self._cancelled.is_set():
-                self._obey(await self._report(state="running"))
-            return None if self._cancelled.is_set() else await self._execute(grace_s)
-        finally:
-            self.progress.stage = Stage.OVER
-
-    async def _run(self) -> None:
-        try:
-            # A cancelled function keeps its slot until it returns.
-            outcome = (None if self._cancelled.is_set()
-                       else await self._slots.semaphore.run(self._run_in_slot))
-            if outcome is not None:
-                await self._report_outcome(outcome)
-            elif self._is_grace_over:
-                await self._report_restart()
-            elif not self.ended.is_set():
-                if self._lacks_slot:
-                    await self._read_details()  # They tell whether the server takes a note.
-                await self._report(NO_SLOT_NOTE if self._lacks_slot else "", state="cancelled")
-        except Error as error:
-            log.warning("cannot report task %s: %s", self._identity["name"], error)
-        finally:
-            # Only now, because a late outcome counts only until the retry starts.
-            self._turns.release(self._identity["name"], self._cancelled)
-            self.has_work = False
-            self.ended.set()
-
-    async def _read_details(self) -> float:
-        """Learns the masking rule, checks the command, and returns the job's `worker_grace`."""
-        try:
-            details = self._details or await self.task._describe(self.task.name)
-        except Error as error:
-            log.warning("task %s will be cancelled if the session is lost, because its "
-                        "worker_grace cannot be read: %s", self._identity["name"], error)
-            return 0
-        self._masking = details.get("masking", "")
-        self._command_note = await self._registration.commands.note_for(
-            self.task.job, self.task.run, self.task.name, details)
-        return float(details.get("worker_grace_ms", 0)) / 1000  # Release 0.2.0 has no such field.
-
-    async def _execute(self, grace_s: float) -> Json | None:
-        """Returns None if the function was cancelled, because it may then have returned early."""
-        self.has_work = True
-        try:
-            self.task.secrets = {name: read_secret(self._registration.secrets_dir, name)
-                                 for name in self._secret_names}
-        except MissingSecret as error:
-            log.warning("task %s failed: %s", self._identity["name"], error)
-            return {"state": "failed", "error_class": "missing_secret",
-                    "output": str(error).encode(errors="replace")}
-        mask = Mask(self.task.secrets.values())
-        self.task.log = TaskLog(mask)
-        outcomes = Outcomes(self._identity["name"], self.task.log, mask, self._masking)
-        self._port.spawn(self._supervise(grace_s), self._name)
-        sender = LogSender(self._port, self.task.log, self._send_output)
-        try:
-            with capturing(self.task.log), executing(self.task.job):
-                try:
-                    self.progress.stage = Stage.RUNNING
-                    result: Any = await self._port.complete(self._function(self.task),
-                                                            self.task.cancelled)
-                finally:  # Sending the rest of the log can take as long as an outage.
-                    self.has_work = not self._may_have_returned_early()
-                    self.progress.stage = Stage.OVER
-            outcome = await self._outcome_of(result, outcomes) if self.has_work else None
-        except BaseException as error:  # Even SystemExit ends only this attempt.
-            # The task has not failed if a forked child or the event loop ends.
-            if self._registration.origin.is_inherited or self._port.is_cancellation(error):
-                raise
-            outcome = outcomes.failure(error)
-        finally:
-            if not self._registration.origin.is_inherited:
-                await sender.finish()
-            self._returned.set()
-        return outcome if self.has_work else None
-
-    def _may_have_returned_early(self) -> bool:
-        """The loss of the task matters only if the function has seen it."""
-        if self._is_revoked or self.task.cancelled.was_seen:
-            return True
-        # The function may also have set the event itself.
-        return (self.task.cancelled.is_set() and not self._is_grace_over
-                and not self._cancelled.is_set())
-
-    async def _outcome_of(self, result: object, outcomes: Outcomes) -> Json:
-        try:
-            output = b"" if result is None else _encode(result)
-            items = [_encode(item) for item in self.task.items]
-        except Exception as error:
-            return outcomes.not_encodable(error)
-        outcome = outcomes.success(output, items)
-        if (size := len(outcome["output"])) <= MAX_RESULT_BYTES:
-            return outcome
-        definition = await definition_of(self._registration.call, self.task.job, self.task.run,
-                                         self.task.name)
-        is_discarded = definition.get("result") == "none"
-        return outcome | {"output": b""} if is_discarded else outcomes.oversized(size)
-
-    async def _send_output(self, offset: int, data: bytes) -> None:
-        await self._registration.call("append_logs",
-                                      chunks=[{**self._identity, "offset": offset, "data": data}])
-
-    async def _supervise(self, grace_s: float) -> None:
-        """Sends heartbeats. The first one in a new session reclaims the task."""
-        due, grace_end = time.monotonic() + self._heartbeat_s, math.inf
-        while not await self._port.wait(self._returned,
-                                        min(SESSION_CHECK_S, self._heartbeat_s / 4)):
-            session, now = self._registration.session, time.monotonic()
-            if session is None or session.lost:
-                grace_end = min(grace_end, now + grace_s)
-                if now >= grace_end:
-                    self._is_grace_over = True
-                    self.task.cancelled.set()
-            elif self._is_grace_over and self.task.cancelled.was_seen:
-                return
-            elif session is not self._reported_in or now >= due:
-                try:
-                    self._obey((await self._registration.call_in(session, "report", reports=[
-                        {**self._identity, "state": "running"}]))["replies"][0])
-                    self._reported_in, due, grace_end = session, now + self._heartbeat_s, math.inf
-                    self._retract_cancellation()
-                except INTERRUPTIONS as error:
-                    log.info("a heartbeat of task %s failed: %s", self._identity["name"], error)
-                except Error as error:
-                    log.warning("the heartbeats of task %s ended: %s", self._identity["name"],
-                                error)
-                    return
-
-    def _retract_cancellation(self) -> None:
-        """A reclaimed task goes on, if its function has not seen the end of the grace."""
-        if self._is_grace_over and not self._cancelled.is_set():
-            self.task.cancelled.clear()
-            self._is_grace_over = self.task.cancelled.was_seen
-            if self._is_grace_over or self._cancelled.is_set():
-                self.task.cancelled.set()
-
-    def _obey(self, reply: str) -> None:
-        if reply in ("cancel", "stale"):
-            self.abort(is_revoked=reply == "cancel")
-
-    async def _report(self, note: str = "", **report: object) -> str:
-        note = "; ".join(filter(None, (note, self._command_note)))
-        if note and self._masking:  # An older server would refuse the field.
-            report["note"] = note
-        result = await self._registration.call("report", reports=[{**self._identity, **report}])
-        if result.get("next"):
-            self._on_next(result["next"])
-        reply: str = result["replies"][0]
-        return reply
-
-    async def _report_outcome(self, outcome: Json) -> None:
-        try:
-            await self._report(**outcome)
-        except Error as error:
-            if error.code != "limit_exceeded":
-                raise
-            await self._report(state="failed", retry=False, error_class="result-too-large",
-                               output=str(error))
-
-    async def _report_restart(self) -> None:
-        """A lost task needs no report: the scheduler retries it, and counts no failure."""
-        log.warning("task %s was cancelled, because the worker had no session for its worker_grace",
-                    self._identity["name"])
-        if (await self.task._describe(self.task.name))["state"] in ("running", "cancelling"):
-            await self._report(state="failed", error_class="worker-restarted",
-                               output="the worker lost its session during this attempt")
-
 
 _Key = tuple[str, int, str]
 
@@ -305,16 +45,18 @@ class _Attempts:
     the scheduler refuses the second start.
     """
 
-    def __init__(self, registration: Registration, function: TaskFunction, slots: Slots,
-                 runner: Runner) -> None:
+    def __init__(self, registration: Registration, slots: Slots, runner: Runner,
+                 execute: Callable[[Attempt], Awaitable[Json | None]]) -> None:
         self._registration = registration
-        self._function = function
         self._slots = slots
-        self._turns = TaskTurns(registration.port)
+        self._services = Services(registration, execute, slots, TaskTurns(registration.port),
+                                  Reports(registration, self._continue),
+                                  SharedTimer(registration.port))
+        self._has_room = registration.port.event()  # Only a poll clears it.
         self._runner = runner
         self._mutex = PerProcess(threading.Lock)  # For the next two members.
-        self._attempts: dict[_Key, _Attempt] = {}
-        self._withdrawn: list[_Attempt] = []  # They may still owe their final report.
+        self._attempts: dict[_Key, Attempt] = {}
+        self._withdrawn: list[Attempt] = []  # They may still owe their final report.
         self._is_inbox_final = False  # It was read after the scheduler had learnt of the drain.
 
     async def poll(self, is_draining: bool) -> None:
@@ -338,6 +80,10 @@ class _Attempts:
                     self._start(assignment, assignment.get("details"))
                 if assignment["cancelled"] and key in self._attempts:
                     self._attempts[key].cancel(is_revoked=True)
+            is_full = not is_draining and len(self._attempts) >= self._slots.count
+            self._has_room.clear()
+        if is_full and current.keys() - known:
+            await self._registration.port.wait(self._has_room, FULL_PAUSE_S)
 
     def _offer(self) -> Offer:
         """Overdue outcomes come first, or the scheduler might assign their tasks again."""
@@ -354,20 +100,21 @@ class _Attempts:
             for attempt in attempts[self._slots.count - hung:]:
                 attempt.give_back()
 
-    def _continue(self, ended: _Key, tasks: list[Json]) -> None:
+    def _continue(self, ended: list[Json], tasks: list[Json]) -> None:
         """During a drain, the next poll delivers the tasks, so that they bring no further ones."""
         if self._runner.is_stopping:
             return
         with self._mutex():
-            self._withdraw(ended)
+            for report in ended:
+                self._withdraw(_key_of(report))
             for task in tasks:
                 self._start(task["assignment"], task.get("details"))
+            if len(self._attempts) < self._slots.count:
+                self._has_room.set()
 
     def _start(self, assignment: Json, details: Json | None) -> None:
         if (key := _key_of(assignment)) not in self._attempts:
-            self._attempts[key] = _Attempt(
-                self._registration, assignment, self._function, self._slots, self._turns, details,
-                lambda tasks: self._continue(key, tasks))
+            self._attempts[key] = Attempt(self._services, assignment, details)
 
     def _withdraw(self, key: _Key) -> None:
         if (attempt := self._attempts.pop(key, None)) is not None:
@@ -376,7 +123,7 @@ class _Attempts:
             self._withdrawn = [other for other in (*self._withdrawn, attempt)
                                if not other.ended.is_set()]
 
-    def _snapshot(self) -> dict[_Key, _Attempt]:
+    def _snapshot(self) -> dict[_Key, Attempt]:
         with self._mutex():
             return dict(self._attempts)
 
@@ -445,7 +192,7 @@ class Worker:
                                     self._secrets_dir, self._name_prefix, self._load)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
-            attempts = _Attempts(registration, self._function, self._slots, runner)
+            attempts = _Attempts(registration, self._slots, runner, self._call_function)
             try:
                 await registration.load.start()
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
@@ -463,3 +210,7 @@ class Worker:
     def stop(self) -> None:
         """Makes `run` finish the assigned tasks and return. A signal handler may call it."""
         self._stopping = True
+
+    async def _call_function(self, attempt: Attempt) -> Json | None:
+        return await call_function(self._sessions.port, self._function, attempt.task,
+                                   attempt.note_return)

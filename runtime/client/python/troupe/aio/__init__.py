@@ -7,11 +7,12 @@
 Its exceptions and values, such as `troupe.NoNode` and `troupe.Stat`, are those of `troupe`.
 """
 
-from .._core.jobs import Job, Run
+from .._core.jobs import Job
 from .._core.locks import HeldLock
 from .._core.messages import Message
 from .._core.mirror import Mirror
 from .._core.queues import Queue
+from .._core.runs import Run
 from .._core.services import Service
 from .._core.session import Session
 from .._core.watch import Watch

@@ -1,0 +1,92 @@
+"""Checks the arguments of a job's handle, and turns them into the fields of a request."""
+
+import datetime
+import hashlib
+import math
+import re
+import uuid
+
+from .._errors import Error
+from .._values import Json, encode_value
+
+Key = str | int | uuid.UUID
+Duration = float | datetime.timedelta
+
+_PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+_MILLISECOND = datetime.timedelta(milliseconds=1)
+_LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
+# By field, what a start needs of the servers. The newest comes first.
+_NEEDS = {"tenant": f"a tenant {_LEVEL_7}", "delay_ms": f"a delay {_LEVEL_7}",
+          "start_at_ms": f"a start time {_LEVEL_7}", "allow_empty": f"allow_empty {_LEVEL_7}",
+          "priority": "a priority needs release 0.6.0 on all members"}
+
+
+def _invalid(text: str) -> Error:
+    return Error(text, {"code": "bad_request"})
+
+
+def key_text(key: Key, what: str = "key") -> str:
+    """The keys 42 and "42" are the same."""
+    if isinstance(key, str):
+        return str.__str__(key)  # An enumeration would otherwise format as its name.
+    if isinstance(key, uuid.UUID):
+        return str(key)
+    if isinstance(key, int) and not isinstance(key, bool):
+        return str(int(key))
+    raise TypeError(f"a {what} must be a str, an int or a UUID, not {type(key).__name__}")
+
+
+def run_name(key: str) -> str:
+    if _PLAIN_KEY.fullmatch(key):
+        return f"k-{key}"
+    return f"h-{hashlib.sha256(key.encode()).hexdigest()[:32]}"
+
+
+def duration_ms(duration: Duration, what: str) -> int:
+    """Rounds up, so that nothing happens early."""
+    if isinstance(duration, datetime.timedelta):
+        duration = duration.total_seconds()
+    if isinstance(duration, (str, datetime.date)):
+        raise TypeError(f"{what} must be seconds or a timedelta, not {type(duration).__name__}")
+    if not 0 <= duration < math.inf:
+        raise _invalid(f"{what} must be zero or more seconds, not {duration}")
+    return math.ceil(round(duration * 1000, 3))
+
+
+def _time_ms(at: datetime.datetime) -> int:
+    """Rounds up. The server reads zero as `not set`."""
+    if not isinstance(at, datetime.datetime):
+        raise TypeError(f"at must be a datetime, not {type(at).__name__}; `delay` takes seconds")
+    if at.utcoffset() is None:
+        raise _invalid(f"the start time {at} has no time zone; give it a tzinfo, or call its "
+                       "astimezone() if it is in this machine's zone")
+    return max(-((_EPOCH - at) // _MILLISECOND), 1)
+
+
+def start_fields(parameters: object, priority: int | None, allow_empty: bool, tenant: Key | None,
+                 delay: Duration | None, at: datetime.datetime | None) -> Json:
+    """Omits every field that has its default, which an older server would refuse."""
+    fields: Json = {}
+    if parameters is not None:
+        fields["parameters"] = encode_value(parameters)
+        if allow_empty and not fields["parameters"]:
+            fields["allow_empty"] = True
+    if priority is not None:
+        if priority not in range(10):
+            raise _invalid(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)")
+        fields["priority"] = priority
+    if tenant is not None and (name := key_text(tenant, "tenant")):
+        fields["tenant"] = name
+    if delay is not None and at is not None:
+        raise _invalid("a run can have a delay or a start time, but not both")
+    if delay is not None and (delay_ms := duration_ms(delay, "delay")):
+        fields["delay_ms"] = delay_ms
+    if at is not None:
+        fields["start_at_ms"] = _time_ms(at)
+    return fields
+
+
+def newest_need(fields: Json) -> str:
+    """Says what a request to start a run needs of the servers, or returns ""."""
+    return next((need for field, need in _NEEDS.items() if field in fields), "")

@@ -1,0 +1,291 @@
+"""One attempt of a task on its worker, from its assignment to its final report."""
+
+import dataclasses
+import math
+import threading
+import time
+from collections.abc import Awaitable, Callable
+
+from .._errors import Error
+from .._fork import PerProcess
+from .._lifecycle import INTERRUPTIONS
+from .._log import log
+from .._secrets import Mask, MissingSecret, read_secret
+from .._task_log import LogSender, TaskLog
+from .._values import Json
+from .calls import UNSUPPORTED
+from .port import Event
+from .session import Session
+from .task import Task
+from .task_command import RETURNED_NOTE, definition_of
+from .task_outcome import MAX_RESULT_BYTES, Outcomes
+from .task_turns import TaskTurns
+from .worker_registration import SESSION_CHECK_S, Registration
+from .worker_reports import Reports
+from .worker_slots import NO_SLOT_NOTE, Progress, Slots, Stage
+from .worker_timer import SharedTimer
+
+PROGRESS_INTERVAL_S = 1.0
+MAX_PROGRESS_BYTES = 1000
+NO_RETRY_LATER = ("RetryLater counts as a failure, because it needs release 0.7.0 on all members "
+                  "and feature level 7")
+
+
+@dataclasses.dataclass(frozen=True)
+class Services:
+    """What all attempts of a worker share."""
+
+    registration: Registration
+    #: Calls the function. Returns the final report, or None if `note_return` was false.
+    execute: Callable[["Attempt"], Awaitable[Json | None]]
+    slots: Slots
+    turns: TaskTurns
+    reports: Reports
+    timer: SharedTimer
+
+
+class Attempt:
+    """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
+
+    def __init__(self, services: Services, assignment: Json, details: Json | None) -> None:
+        self._services = services
+        self._registration = services.registration
+        self.task = Task(self._registration, assignment)
+        #: The function runs, or its outcome is unreported. A drain then waits through an outage.
+        self.has_work = False
+        self._details = details
+        self.progress = Progress(assignment["name"])
+        self._mutex = PerProcess(threading.Lock)  # For the end of the stage WAITING.
+        self._lacks_slot = False
+        self._reported_in: Session | None = None  # The session of the last report `running`.
+        self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
+        self._secret_names: list[str] = assignment.get("secrets", [])
+        self._command_note = ""
+        self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
+        self._port = self._registration.port
+        self._returned: Event | None = None  # None until the function has run for a while.
+        # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
+        self._cancelled = self._port.event()
+        self._is_revoked = False  # The scheduler has asked for a stop, or the worker has ended.
+        self._is_grace_over = False  # Another worker may have the task by now.
+        self._name = f"troupe-task-{assignment['name']}"
+        self.ended = self._port.event()
+        if assignment["cancelled"]:
+            self.abort(is_revoked=True)
+        self._port.spawn(self._run(), self._name)
+
+    @property
+    def needs_slot(self) -> bool:
+        if self.progress.stage is Stage.WAITING:
+            return not self._cancelled.is_set()
+        return self.progress.stage is not Stage.OVER
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the loss of a session has delayed the report of the function's outcome."""
+        return (self.has_work and self.progress.stage is Stage.OVER
+                and self._reported_in is not None and self._reported_in.lost)
+
+    def note_return(self) -> bool:
+        """Records the function's end, and returns whether its outcome counts."""
+        self.has_work = not self._may_have_returned_early()
+        self.progress.stage = Stage.OVER  # Sending the rest of the log can take an outage's time.
+        return self.has_work
+
+    def abort(self, is_revoked: bool) -> None:
+        if is_revoked:
+            self._is_revoked = True
+        self.progress.cancelled_at = min(self.progress.cancelled_at, time.monotonic())
+        self._cancelled.set()
+        self.task.cancelled.set()
+
+    def cancel(self, is_revoked: bool = False) -> None:
+        """The scheduler waits for the report, so that must not wait for a slot."""
+        is_new = not self._cancelled.is_set()
+        self.abort(is_revoked)
+        if is_new and self.progress.stage is Stage.WAITING:
+            self._port.spawn(self._run(), self._name)
+
+    def give_back(self) -> None:
+        """Returns the task to the scheduler, unless it has got a slot meanwhile."""
+        with self._mutex():
+            if self.progress.stage is Stage.WAITING:
+                self._lacks_slot = True
+                self.cancel()
+
+    async def _run_in_slot(self) -> Json | None:
+        with self._mutex():
+            self.progress.stage = Stage.STARTING
+        try:
+            if self._cancelled.is_set():
+                return None
+            grace_s = await self._read_details()
+            if self._command_note == RETURNED_NOTE:
+                return None
+            await self._services.turns.acquire(self._identity["name"], self._cancelled)
+            self._reported_in = self._registration.session
+            if not self._cancelled.is_set():
+                self._obey(await self._report(state="running"))
+            return None if self._cancelled.is_set() else await self._execute(grace_s)
+        finally:
+            self.progress.stage = Stage.OVER
+
+    async def _run(self) -> None:
+        try:
+            # A cancelled function keeps its slot until it returns.
+            outcome = (None if self._cancelled.is_set()
+                       else await self._services.slots.semaphore.run(self._run_in_slot))
+            if outcome is not None:
+                await self._report_outcome(outcome)
+            elif self._is_grace_over:
+                await self._report_restart()
+            elif not self.ended.is_set():
+                if self._lacks_slot:
+                    await self._read_details()  # They tell whether the server takes a note.
+                await self._report(NO_SLOT_NOTE if self._lacks_slot else "", state="cancelled")
+        except Error as error:
+            log.warning("cannot report task %s: %s", self._identity["name"], error)
+        finally:
+            # Only now, because a late outcome counts only until the retry starts.
+            self._services.turns.release(self._identity["name"], self._cancelled)
+            self.has_work = False
+            self.ended.set()
+
+    async def _read_details(self) -> float:
+        """Learns the masking rule, checks the command, and returns the job's `worker_grace`."""
+        try:
+            details = self._details or await self.task._describe(self.task.name)
+        except Error as error:
+            log.warning("task %s will be cancelled if the session is lost, because its "
+                        "worker_grace cannot be read: %s", self._identity["name"], error)
+            return 0
+        self.task._set_details(details)
+        self._command_note = await self._registration.commands.note_for(
+            self.task.job, self.task.run, self.task.name, details)
+        return float(details.get("worker_grace_ms", 0)) / 1000  # Release 0.2.0 has no such field.
+
+    async def _execute(self, grace_s: float) -> Json | None:
+        """Returns None if the function was cancelled, because it may then have returned early."""
+        def supervise() -> None:
+            self._returned = returned = self._port.event()
+            self._port.spawn(self._supervise(returned, grace_s, began), self._name)
+            sender.start(returned)
+
+        self.has_work, began = True, time.monotonic()
+        try:
+            self.task.secrets = {name: read_secret(self._registration.secrets_dir, name)
+                                 for name in self._secret_names}
+        except MissingSecret as error:
+            log.warning("task %s failed: %s", self._identity["name"], error)
+            return {"state": "failed", "error_class": "missing_secret",
+                    "output": str(error).encode(errors="replace")}
+        if self.task.secrets:
+            self.task.log = TaskLog(Mask(self.task.secrets.values()))
+        sender = LogSender(self._port, self.task.log, self._send_output)
+        if self._heartbeat_s < SESSION_CHECK_S:
+            supervise()
+        else:
+            self._services.timer.add(supervise)
+        try:
+            self.progress.stage = Stage.RUNNING
+            outcome = await self._services.execute(self)
+            return outcome and await self._within_size_limit(outcome)
+        finally:
+            if not self._registration.origin.is_inherited:
+                self._services.timer.cancel(supervise)
+                if self._returned is not None:
+                    self._returned.set()
+                await sender.finish()
+
+    def _may_have_returned_early(self) -> bool:
+        """The loss of the task matters only if the function has seen it."""
+        if self._is_revoked or self.task.cancelled.was_seen:
+            return True
+        # The function may also have set the event itself.
+        return (self.task.cancelled.is_set() and not self._is_grace_over
+                and not self._cancelled.is_set())
+
+    async def _within_size_limit(self, outcome: Json) -> Json:
+        if (size := len(outcome["output"])) <= MAX_RESULT_BYTES:
+            return outcome
+        definition = await definition_of(self._registration.call, self.task.job, self.task.run,
+                                         self.task.name)
+        is_discarded = definition.get("result") == "none"
+        return outcome | {"output": b""} if is_discarded else Outcomes(self.task).oversized(size)
+
+    async def _send_output(self, offset: int, data: bytes) -> None:
+        await self._registration.call("append_logs",
+                                      chunks=[{**self._identity, "offset": offset, "data": data}])
+
+    async def _supervise(self, returned: Event, grace_s: float, began: float) -> None:
+        """Sends heartbeats and progress. The first report in a new session reclaims the task."""
+        due, grace_end = began + self._heartbeat_s, math.inf
+        sent_progress, progress_due = b"", began
+        while not await self._port.wait(returned, min(SESSION_CHECK_S, self._heartbeat_s / 4)):
+            progress = self.task._progress
+            session, now = self._registration.session, time.monotonic()
+            if session is None or session.lost:
+                grace_end = min(grace_end, now + grace_s)
+                if now >= grace_end:
+                    self._is_grace_over = True
+                    self.task.cancelled.set()
+            elif self._is_grace_over and self.task.cancelled.was_seen:
+                return
+            elif (session is not self._reported_in or now >= due
+                  or progress != sent_progress and now >= progress_due):
+                try:
+                    await self._send_heartbeat(session, progress)
+                    sent_progress, progress_due = progress, now + PROGRESS_INTERVAL_S
+                    self._reported_in, due, grace_end = session, now + self._heartbeat_s, math.inf
+                    self._retract_cancellation()
+                except INTERRUPTIONS as error:
+                    log.info("a heartbeat of task %s failed: %s", self._identity["name"], error)
+                except Error as error:
+                    log.warning("the heartbeats of task %s ended: %s", self._identity["name"],
+                                error)
+                    return
+
+    async def _send_heartbeat(self, session: Session, progress: bytes) -> None:
+        output = self.task.log._mask.apply(progress)[:MAX_PROGRESS_BYTES]
+        self._obey((await self._registration.call_in(session, "report", reports=[
+            {**self._identity, "state": "running", "output": output}]))["replies"][0])
+
+    def _retract_cancellation(self) -> None:
+        """A reclaimed task goes on, if its function has not seen the end of the grace."""
+        if self._is_grace_over and not self._cancelled.is_set():
+            self.task.cancelled.clear()
+            self._is_grace_over = self.task.cancelled.was_seen
+            if self._is_grace_over or self._cancelled.is_set():
+                self.task.cancelled.set()
+
+    def _obey(self, reply: str) -> None:
+        if reply in ("cancel", "stale"):
+            self.abort(is_revoked=reply == "cancel")
+
+    async def _report(self, note: str = "", **report: object) -> str:
+        note = "; ".join(filter(None, (note, self._command_note)))
+        if note and self.task._details.get("masking"):  # A server without it refuses a note.
+            report["note"] = note
+        return await self._services.reports.send({**self._identity, **report})
+
+    async def _report_outcome(self, outcome: Json) -> None:
+        try:
+            await self._report(**outcome)
+        except Error as error:
+            if error.code == "limit_exceeded":
+                await self._report(state="failed", retry=False, error_class="result-too-large",
+                                   output=str(error))
+            elif error.code in UNSUPPORTED and outcome.pop("retry_after_ms", None) is not None:
+                log.warning("task %s: %s", self._identity["name"], NO_RETRY_LATER)
+                await self._report(**outcome | {
+                    "output": f"{NO_RETRY_LATER}; ".encode() + outcome["output"]})
+            else:
+                raise
+
+    async def _report_restart(self) -> None:
+        """A lost task needs no report: the scheduler retries it, and counts no failure."""
+        log.warning("task %s was cancelled, because the worker had no session for its worker_grace",
+                    self._identity["name"])
+        if (await self.task._describe(self.task.name))["state"] in ("running", "cancelling"):
+            await self._report(state="failed", error_class="worker-restarted",
+                               output="the worker lost its session during this attempt")

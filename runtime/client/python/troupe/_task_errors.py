@@ -1,0 +1,30 @@
+"""The exceptions with which a worker's function decides about its task's next attempt."""
+
+import datetime
+import math
+
+
+class RetryLater(Exception):
+    """Repeats the task after this many seconds, and uses none of its `max_attempts`.
+
+    The wait counts towards `total_timeout`. Below feature level 7, it is an ordinary failure.
+    """
+
+    def __init__(self, seconds: float | datetime.timedelta, message: str = "") -> None:
+        super().__init__(seconds, message)
+        self.seconds = (seconds.total_seconds() if isinstance(seconds, datetime.timedelta)
+                        else float(seconds))
+        if not math.isfinite(self.seconds):
+            raise ValueError(f"RetryLater needs a finite number of seconds, not {seconds}")
+        self.seconds = max(self.seconds, 0)  # A computed time may just have passed.
+        self.message = message
+
+    def __str__(self) -> str:
+        return f"retry in {self.seconds:g} s" + (f": {self.message}" if self.message else "")
+
+
+class PermanentError(Exception):
+    """Fails the task without another attempt. Raise it with a message, or derive a class from it.
+
+    `PermanentError(error)` marks another exception, whose class and message the task then shows.
+    """
