@@ -57,18 +57,27 @@ output real_json(double number) {
   return number;
 }
 
-/// Replaces invalid UTF-8, which a recipe's Text may contain.
+/// Replaces invalid UTF-8, which a recipe's Text may contain. Lines of ASCII, such as records and
+/// JSON documents, do not need the library's slower encoder.
 void append_json_string(std::string& out, std::string_view text) {
   const auto is_plain = [](char byte) {
     return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
   };
-  if (std::ranges::all_of(text, is_plain)) {
-    out += '"';
-    out += text;
-    out += '"';
-  } else {
-    out += output(text).dump(-1, ' ', false, output::error_handler_t::replace);
+  out += '"';
+  while (true) {
+    const auto size =
+        static_cast<std::size_t>(std::ranges::find_if_not(text, is_plain) - text.begin());
+    out.append(text.data(), size);
+    text.remove_prefix(size);
+    if (text.empty() || (text[0] != '\n' && text[0] != '"' && text[0] != '\\')) break;
+    out += '\\';
+    out += text[0] == '\n' ? 'n' : text[0];
+    text.remove_prefix(1);
   }
+  if (text.empty())
+    out += '"';
+  else  // The encoded rest has the closing quote.
+    out.append(output(text).dump(-1, ' ', false, output::error_handler_t::replace), 1);
 }
 
 /// A value that the schema does not name stays a number.

@@ -11,6 +11,7 @@
 
 #include "core/assignment/worker_index.hpp"
 #include "decisions/nodes/book.hpp"
+#include "decisions/workers/roster.hpp"
 
 namespace scheduler {
 
@@ -79,6 +80,7 @@ private:
   cached_kind& unlist(const std::string& name);
 
   worker_index workers_;
+  worker_parser parser_;
   /// Changed workers are read in rounds, so that a stream of changes cannot hold up assignment.
   std::set<std::string> this_round_, next_round_;
   std::map<std::string, cached_kind> kinds_;
