@@ -563,7 +563,7 @@ groups:
       - alert: TroupeWorkStalled
         expr: >-
           max by (job, component, finding) (troupe_health_finding{
-          finding=~"scheduler_tasks_stalled|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog"}) == 1
+          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -6,6 +6,8 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
+#include "core/cron/dates.hpp"
+
 namespace scheduler {
 namespace {
 
@@ -82,6 +84,7 @@ void job_monitor::set_waiting(unmatched_jobs unmatched, const std::vector<blocke
 void job_monitor::clear() {
   objects_at_limit_ = 0;
   hung_workers_.clear();
+  starvation_ = {};
   unmatched_.clear();
   stalled_.clear();
   stall_times_.reset();
@@ -120,11 +123,44 @@ void job_monitor::show(job_entry& entry) {
       ->counter("scheduler_job_failed_runs_total",
                 "The job's failed runs since this member began to lead.", labels)
       .advance_to(entry.failed_runs);
+  show_backlog(entry);
+}
+
+void job_monitor::show_backlog(job_entry& entry) {
+  hide_backlog(entry);
+  const auto& backlog = entry.health.backlog;
+  if (backlog.size() == 0) return;
+  const auto labels = labels_of_job(entry.health);
+  const auto set = [&](const char* name, const char* help, const auto& series, double value) {
+    metrics_->gauge(name, help, series).set(value);
+    entry.backlog_series.emplace_back(name, series);
+  };
+  set("scheduler_job_backlog_runs", "The runs in the job's backlog. Absent if there are none.",
+      labels, backlog.size());
+  set("scheduler_job_backlog_scheduled_runs",
+      "The runs in the job's backlog whose start time has not come.", labels, backlog.scheduled);
+  if (backlog.in_line > 0) {
+    set("scheduler_job_backlog_oldest_timestamp_seconds",
+        "Since when the oldest run in the job's backlog has waited for its turn.", labels,
+        static_cast<double>(backlog.oldest) / 1e3);
+  }
+  for (const auto& [tenant, runs] : backlog.tenants) {
+    auto of_tenant = labels;
+    of_tenant.insert(of_tenant.end() - 1, {"tenant", tenant});
+    set("scheduler_job_backlog_tenant_runs",
+        "The runs of the five largest tenants in the job's backlog.", of_tenant, runs);
+  }
+}
+
+void job_monitor::hide_backlog(job_entry& entry) {
+  for (const auto& [name, labels] : std::exchange(entry.backlog_series, {}))
+    troupe::sdk::remove_series(*metrics_, name, labels);
 }
 
 void job_monitor::hide(job_entry& entry) {
   if (!std::exchange(entry.has_series, false)) return;
   --shown_;
+  hide_backlog(entry);
   for (const auto* const name :
        {"scheduler_job_failing", "scheduler_job_last_success_timestamp_seconds",
         "scheduler_job_last_missed_timestamp_seconds", "scheduler_job_failed_runs_total"})
@@ -205,6 +241,54 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
       "has fire times that may have run before a restore", holding);
 }
 
+void job_monitor::add_backlog_findings(
+    std::vector<std::pair<std::string, std::string>>& facts) const {
+  job_notes full, restored;
+  for (const auto& [job, entry] : jobs_) {
+    const auto& backlog = entry.health.backlog;
+    if (backlog.restored > 0) restored[job] = "runs: " + std::to_string(backlog.restored);
+    if (!entry.health.is_backlog_full) continue;
+    auto& note = full[job] = "runs: " + std::to_string(backlog.size());
+    if (backlog.in_line > 0) note += "; oldest since " + local_time_text({}, backlog.oldest);
+    if (const auto tenants = largest_tenants_text(backlog); !tenants.empty())
+      note += "; " + tenants;
+  }
+  add_job_finding(facts,
+                  {"scheduler_backlog_full", "jobs whose backlog is nearly full",
+                   "run `troupe tasks explain JOB`. Add workers, or raise the job's max_active, "
+                   "backlog or quota"},
+                  "has a nearly full backlog", full);
+  add_job_finding(facts,
+                  {"scheduler_backlog_restored", "jobs whose restored backlog may have run already",
+                   "pause the job, and cancel the runs that must not repeat; `troupe tasks runs "
+                   "JOB --backlog` lists them. This finding ends after an hour"},
+                  "has a restored backlog, which may have run already", restored);
+}
+
+void job_monitor::add_stall_findings(
+    std::vector<std::pair<std::string, std::string>>& facts) const {
+  job_notes blocked;
+  for (const auto& job : starvation_.waiting_jobs)
+    blocked[job] = "its handlers take the slots";
+  for (const auto& job : starvation_.starved_jobs) {
+    auto& note = blocked[job];
+    note += note.empty() ? "its runs need the slots" : " that its runs need";
+  }
+  add_job_finding(
+      facts,
+      {"scheduler_slots_deadlocked",
+       "jobs whose handlers wait for runs that need their slots, or whose runs those are",
+       "start a worker that takes only the awaited job, or cancel the waiting runs"},
+      "is stuck, because all fitting slots have handlers that wait for runs", blocked);
+  auto stalled = stalled_;
+  std::erase_if(stalled, [&](const auto& job) { return blocked.contains(job.first); });
+  add_job_finding(facts,
+                  {"scheduler_tasks_stalled", "jobs whose waiting tasks make no progress",
+                   "run `troupe tasks waiting` and `troupe tasks workers`. Cancel a run that hangs "
+                   "and give its task a timeout, or add workers"},
+                  "has waiting tasks that make no progress", stalled);
+}
+
 void job_monitor::add_worker_finding(
     std::vector<std::pair<std::string, std::string>>& facts) const {
   const troupe::health::recipe_finding kind{
@@ -229,6 +313,7 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
        "delete unused jobs, or names below MOUNT/once, or mount another scheduler"},
       objects_at_limit_);
   add_run_findings(facts, now);
+  add_backlog_findings(facts);
   add_job_finding(
       facts,
       {"scheduler_quota_full", "jobs at a limit, which can miss runs and drop output",
@@ -243,11 +328,7 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                   {"scheduler_no_worker", "jobs whose tasks no worker can take",
                    "run `troupe tasks waiting`, and start a worker that fits"},
                   "has tasks that no worker can take", unmatched_);
-  add_job_finding(facts,
-                  {"scheduler_tasks_stalled", "jobs whose waiting tasks make no progress",
-                   "run `troupe tasks waiting` and `troupe tasks workers`. Cancel a run that hangs "
-                   "and give its task a timeout, or add workers"},
-                  "has waiting tasks that make no progress", stalled_);
+  add_stall_findings(facts);
   add_worker_finding(facts);
 }
 

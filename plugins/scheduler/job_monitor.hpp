@@ -16,6 +16,7 @@
 #include <troupe/sdk/metrics.hpp>
 
 #include "decisions/surveys.hpp"
+#include "decisions/workers/starved_runs.hpp"
 #include "decisions/workers/unmatched.hpp"
 
 namespace scheduler {
@@ -34,6 +35,7 @@ public:
   void set_waiting(unmatched_jobs unmatched, const std::vector<blocked_head>& heads,
                    troupe::monotonic_time now);
   void set_hung_workers(std::vector<hung_worker> workers) { hung_workers_ = std::move(workers); }
+  void set_starvation(starvation found) { starvation_ = std::move(found); }
   void set_objects_at_limit(std::size_t count) noexcept { objects_at_limit_ = count; }
   /// Forgets all jobs, and removes their series.
   void clear();
@@ -53,6 +55,8 @@ private:
     troupe::monotonic_time missed_until = {};  ///< The finding lasts until then.
     troupe::monotonic_time lost_until = {};    ///< The finding mentions a restore until then.
     std::uint64_t failed_runs = 0;
+    /// The series about its backlog, which exist only while that has runs.
+    std::vector<std::pair<std::string, troupe::sdk::metric_labels>> backlog_series = {};
   };
 
   /// A note, which may be empty, for each job that has a finding.
@@ -67,7 +71,11 @@ private:
   void add_run_findings(std::vector<std::pair<std::string, std::string>>& facts,
                         troupe::monotonic_time now) const;
   void add_worker_finding(std::vector<std::pair<std::string, std::string>>& facts) const;
+  void add_backlog_findings(std::vector<std::pair<std::string, std::string>>& facts) const;
+  void add_stall_findings(std::vector<std::pair<std::string, std::string>>& facts) const;
   void show(job_entry& entry);
+  void show_backlog(job_entry& entry);
+  void hide_backlog(job_entry& entry);
   void hide(job_entry& entry);
 
   const std::shared_ptr<troupe::sdk::metrics> metrics_;
@@ -78,6 +86,7 @@ private:
   /// When each head counts as stalled. It has no value before the first pass.
   std::optional<std::map<std::string, troupe::monotonic_time>> stall_times_;
   std::vector<hung_worker> hung_workers_;
+  starvation starvation_;
   std::size_t objects_at_limit_ = 0;
   std::size_t shown_ = 0;  ///< The entries with `has_series`.
   troupe::monotonic_time next_refresh_ = {};

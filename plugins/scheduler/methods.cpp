@@ -11,16 +11,21 @@
 #include "core/cron/portable_schedule.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backfill_report.hpp"
+#include "decisions/calls/backlog_report.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/calls/logs.hpp"
+#include "decisions/calls/run_status.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/deleting.hpp"
+#include "decisions/runs/rerun_failed.hpp"
+#include "decisions/sources/backlog_source.hpp"
 #include "decisions/sources/following.hpp"
 #include "decisions/sources/jobs.hpp"
+#include "decisions/sources/program_jobs.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/workers/restoring.hpp"
 #include "worker_methods.hpp"
@@ -82,14 +87,24 @@ void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
   check_failure_action(in.with, job, in.call.who, pending);
 }
 
-void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
-                      calls::DefineJobResults::Builder results) {
-  const auto job = definition_param(in, params.getJob());
-  results.setRevision(define_job(in.with, job, in.call.who));
-  store_failure_action(in.with, job, in.call.who);
+void put_revision(std::uint32_t revision, calls::DefineJobResults::Builder results) {
+  results.setRevision(revision);
   results.setKeepsCommands(true);
   results.setKeepsResultModes(true);
   results.setKeepsUniqueKeys(true);
+}
+
+void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
+  plan.by_program = params.getByProgram();
+}
+
+void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
+                      calls::DefineJobResults::Builder results) {
+  const auto job = definition_param(in, params.getJob());
+  put_revision(params.getByProgram() ? define_by_program(in.with, job, in.call.who)
+                                     : define_job(in.with, job, in.call.who),
+               results);
+  store_failure_action(in.with, job, in.call.who);
 }
 
 /// The user of `world:anyone` counts only for a caller that has no user of its own.
@@ -112,12 +127,16 @@ void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
   const auto job = job_param(params);
   const auto reply = request_run(
       in.with, {job, string_of(params.getKey()), string_of(params.getParameters()), params.getNow(),
-                calling_user(in), params.getPriority(), params.getAllowEmpty()});
+                calling_user(in), params.getPriority(), params.getAllowEmpty(),
+                string_of(params.getTenant()), params.getDelayMs(), params.getStartAtMs()});
   results.setRun(text_of(reply.run));
   results.setBegun(reply.begun);
   results.setReusedKey(reply.reused_key);
   results.setUsedDefault(reply.used_default);
-  results.setWaiting(text_of(waiting_reason(in.with, job, reply.run)));
+  const auto waiting = in.with.run(job, reply.run) == nullptr
+                           ? backlog_summary(in.with, job, reply.run)
+                           : std::nullopt;
+  results.setWaiting(text_of(waiting ? waiting->waiting : waiting_reason(in.with, job, reply.run)));
 }
 
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
@@ -174,6 +193,12 @@ void serve_rerun(call_context& in, calls::RerunParams::Reader params,
   put_repair_notes(in, {job, run}, results);
 }
 
+void serve_rerun_failed(call_context& in, calls::RerunFailedParams::Reader params,
+                        calls::RerunFailedResults::Builder results) {
+  const auto runs = rerun_failed(in.with, job_param(params), params.getLatest(), calling_user(in));
+  results.setRuns(static_cast<std::uint32_t>(runs));
+}
+
 void control_repair(call_context& in, calls::ControlParams::Reader params,
                     calls::ControlResults::Builder results) {
   const run_name name{job_param(params), run_param(params)};
@@ -215,11 +240,13 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
     return pause_job(in.with, job_param(params), false);
   case Action::DELETE_JOB:
     return delete_job(in.with, job_param(params));
+  case Action::HAND_OVER:
+    return hand_over_job(in.with, job_param(params));
   case Action::STOP_BACKFILL:
     return stop_backfill(in.with, job_param(params));
   case Action::DISMISS_HELD:
-    return dismiss_held(in.with, job_param(params),
-                        params.getRun().size() > 0 ? run_param(params) : std::string{});
+    return dismiss_held_runs(in.with, job_param(params),
+                             params.getRun().size() > 0 ? run_param(params) : std::string{});
   case Action::CANCEL_RUN:
     return cancel_all(in.with, job_param(params), run_param(params));
   case Action::DELETE_RUN:
@@ -291,9 +318,13 @@ void serve_describe_run(call_context& in, calls::DescribeRunParams::Reader param
   auto outcome = load_outcome(in.with, job, run);
   results.setText(text_of(outcome.text));
   if (!outcome.summary) return;
-  outcome.summary->archived = in.with.run(job, run) == nullptr;
+  outcome.summary->archived = !outcome.summary->in_backlog && in.with.run(job, run) == nullptr;
   put_fields(*outcome.summary, results.initSummary());
   put_each(outcome.tasks, results.initTasks(list_size(outcome.tasks)));
+  const auto status = status_of_run(in.with, job, outcome, in.call.who);
+  results.setWaiting(text_of(status.waiting));
+  results.setProgress(data_of(status.progress));
+  results.setParameters(data_of(status.parameters));
 }
 
 void serve_describe_task(call_context& in, calls::DescribeTaskParams::Reader params,
@@ -320,6 +351,8 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
   query.after = string_of(params.getAfter());
   query.caller = in.call.who;
   query.skip_history = params.getSkipHistory();
+  query.backlog = params.getBacklog();
+  query.newest_first = params.getNewestFirst();
   const auto page = list_runs(in.with, query);
   put_each(page.runs, results.initRuns(list_size(page.runs)));
   results.setNext(text_of(page.next));
@@ -353,6 +386,16 @@ void serve_read_log(call_context& in, calls::ReadLogParams::Reader params,
   put_fields(
       read_log(in.with, task_param(params), params.getAttempt(), params.getOffset(), in.call.who),
       results.initPage());
+}
+
+void plan_call(calls::AwaitRunsParams::Reader params, call_plan& plan) {
+  plan.object.is_list = true;
+  plan.await_change = std::make_shared<const await_request>(await_request_of(params));
+}
+
+void serve_await_runs(call_context& in, calls::AwaitRunsParams::Reader,
+                      calls::AwaitRunsResults::Builder results) {
+  in.checks = check_runs(in.with, *in.plan.awaited_runs, in.call.who, results);
 }
 
 // Workers.
@@ -417,6 +460,16 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
 
 }  // namespace
 
+std::optional<troupe::blob> answer_identical_definition(call_context& in) {
+  auto job = sdk::read_params<calls::DefineJobParams>(
+      in.call.params, [](auto params) { return job_of(params.getJob()); });
+  if (!job) return std::nullopt;
+  normalize_schedule(job->schedule, job->zone);  // The call's plan has checked the schedule.
+  const auto revision = identical_revision(in.with, std::move(*job), in.call.who);
+  if (!revision) return std::nullopt;
+  return encoded<calls::DefineJobResults>([&](auto results) { put_revision(*revision, results); });
+}
+
 const std::vector<served_call>& scheduler_methods() {
   static const std::vector<served_call> all{
       typed_method(&calls::Client::defineJobRequest, right::to_control, serve_define_job),
@@ -437,6 +490,8 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::listWorkersRequest, right::to_look, serve_list_workers),
       typed_method(&calls::Client::listWaitingRequest, right::to_look, serve_list_waiting),
       typed_method(&calls::Client::readLogRequest, right::to_look, serve_read_log),
+      typed_method(&calls::Client::awaitRunsRequest, right::to_look, serve_await_runs),
+      typed_method(&calls::Client::rerunFailedRequest, right::to_control, serve_rerun_failed),
       typed_method(&calls::Client::registerRequest, right::to_work, serve_register),
       typed_method(&calls::Client::pollRequest, right::of_own_worker, serve_poll),
       typed_method(&calls::Client::appendLogsRequest, right::of_own_worker, serve_append_logs),

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 #include <troupe/sdk/recipe.hpp>
 
 #include "assignment_replies.hpp"
+#include "await_replies.hpp"
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/nodes/timers.hpp"
@@ -29,8 +31,12 @@ struct call_plan {
   bool starts_run = false;
   bool adds_work = false;           ///< A full tree or mount refuses the call.
   bool announces_failures = false;  ///< The actor must first find the trigger component.
+  bool by_program = false;          ///< The call is a program's `define`.
   call_object object;
   std::multiset<std::string> known;  ///< The assignments that the polling worker knows.
+  std::shared_ptr<const await_request> await_change;  ///< Set for `await_runs`.
+  /// The runs that one decision of `await_runs` checks. The `await_table` chooses them.
+  std::shared_ptr<const std::vector<awaited_name>> awaited_runs;
 };
 
 /// The assignment step that the leader offers to a start or a report.
@@ -57,6 +63,7 @@ struct call_context {
   offered_step* offer = nullptr;
   inbox_news inbox = {};
   std::optional<batch_reply> assigned = {};  ///< The outcome of the offered step.
+  run_checks checks = {};
 
   /// Takes the step that the leader's loop would take next, if the call has the offer.
   void assign() {
@@ -75,5 +82,9 @@ struct served_call {
 };
 
 const std::vector<served_call>& scheduler_methods();
+
+/// Returns the results of a program's `define` if the job has that definition already. The caller
+/// then needs only the permission to read.
+std::optional<troupe::blob> answer_identical_definition(call_context& in);
 
 }  // namespace scheduler

@@ -53,6 +53,7 @@ void scheduler_actor::declare_mount() {
   support_quotas(
       {{.parent = "inbox", .objects = "workers", .finish_work = true},
        {.parent = private_znodes::relative(private_znodes::logs), .objects = "jobs", .slash = '.'},
+       {private_znodes::relative_data(backlogs_znode), "jobs"},
        {private_znodes::relative(private_znodes::failure_actions), "jobs"}});
   declare_object_kinds({"jobs", "workers", "pools", "once"});
   guard(std::make_shared<const nodes_guard>(layout{mount()}, context().options.boolean("protect"),
@@ -109,6 +110,7 @@ void scheduler_actor::on_forget(std::uint64_t call) {
 void scheduler_actor::add_facts(status_facts& facts) {
   if (term_) return term_->add_facts(facts);
   facts.emplace_back("workers_polling", "0");
+  facts.emplace_back("runs_awaited", "0");
   facts.emplace_back("reports_waiting", "0");
   monitor_.add_findings(facts, context().ports.clock.now());
   monitor_.add_quarantine_finding(facts, 0, {});

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/testing/sim_ensemble.hpp>
@@ -223,6 +224,25 @@ TEST_CASE("simulation: requests take no needless round trip", "[simulation]") {
     session.await(started);
     worker.report("succeeded");
     return count;
+  });
+
+  session.call("tasks/await_runs", {{"waiter", "c"}, {"reset", true}});
+  auto previous = json::array();
+  check_count("from a run's start to its result", 3 * commit, [&, runs = 100]() mutable {
+    worker.start_poll();
+    return ensemble.count([&] {
+      const auto key = std::to_string(++runs);
+      const auto run = session.call("tasks/start_run", {{"job", "j"}, {"key", key}}).at("run");
+      const auto wanted = json::array({{{"job", "j"}, {"run", run}}});
+      const auto ended =
+          session.start_call("tasks/await_runs", {{"waiter", "c"},
+                                                  {"remove", std::exchange(previous, wanted)},
+                                                  {"add", wanted},
+                                                  {"wait_ms", 30'000}});
+      worker.await_task();
+      worker.report("succeeded");
+      CHECK(session.await(ended).at("ended").at(0).at("details").at("state") == "succeeded");
+    });
   });
 }
 

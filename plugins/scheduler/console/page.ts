@@ -3,13 +3,14 @@
 import type { Child, Context, Page, Tile } from "troupe/console";
 import { loadFailedRuns } from "./failed_runs";
 import { jobList, queryOf } from "./job_list";
-import { definitionView, gridView, jobView } from "./job_views";
+import { backlogView, definitionView, gridView, jobView } from "./job_views";
 import { Job } from "./model";
 import { runView } from "./run_view";
 import { logView } from "./task_log";
 import { waitingTasks, workerList } from "./worker_list";
 
-const WORKER_FINDINGS = ["scheduler_no_worker", "scheduler_tasks_stalled", "scheduler_worker_hung"];
+const WORKER_FINDINGS = ["scheduler_no_worker", "scheduler_tasks_stalled", "scheduler_worker_hung",
+                         "scheduler_slots_deadlocked"];
 
 function withTabs(context: Context, title: string, body: Child): Child {
   const { ui } = context;
@@ -62,6 +63,7 @@ const page: Page = {
       return withTabs(context, query.failing ? "Failed jobs" : "Jobs", jobList(context, query));
     }
     if (view === "definition" && name) return definitionView(context, name, Number(run) || 0);
+    if (view === "backlog" && name) return backlogView(context, name, run ?? "");
     if (view === "grid" && name) return gridView(context, name);
     if (view === "job" && part === "log") {
       return logView(context, name, run, task, Number(attempt) || 0);

@@ -18,12 +18,17 @@ bool should_assign_after_start(book& with, const std::string& job) {
 
 call_reply run_call(troupe::decision_tree& tree, const settings& common, const served_call& served,
                     const troupe::sdk::recipe_call& call, const call_plan& plan,
-                    offered_step* offer) {
+                    offered_step* offer, const waiter_sets& waiters) {
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
   auto before = served.writes ? record.recall() : std::nullopt;
   if (!before) before = answered_before(tree, common.paths, asked);
+  if (!before && plan.by_program) {
+    book with{tree, common, call.number};
+    call_context in{with, call, plan};
+    before = answer_identical_definition(in);
+  }
   if (before) {
     reply.bytes = std::move(*before);
   } else {
@@ -54,6 +59,8 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
       reply.assigned = in.assigned->given_out;
       reply.polls = answer_polls(with, *in.assigned, offer->polls);
     }
+    reply.awaits = answer_awaits(with, with.seen.ended_runs, waiters);
+    reply.checks = std::move(in.checks);
     reply.seen = std::move(with.seen);
     reply.inbox = std::move(in.inbox);
   }
@@ -68,9 +75,10 @@ void submit_call(const term_context& term, const planned_call& planned,
                  std::function<void(const call_outcome&)> then) {
   term.transact(
       planned.served->method.name,
-      [common = term.shared.snapshot(), planned](troupe::decision_tree& tree) {
+      [common = term.shared.snapshot(), waiters = term.waiters,
+       planned](troupe::decision_tree& tree) {
         return run_call(tree, *common, *planned.served, planned.call, planned.plan,
-                        planned.offer.get());
+                        planned.offer.get(), *waiters);
       },
       std::move(then));
 }

@@ -23,6 +23,8 @@ struct call_reply {
   inbox_news inbox = {};
   std::size_t assigned = 0;  ///< The tasks that the offered step has given to any worker.
   poll_answers polls = {};
+  run_checks checks = {};
+  await_answers awaits = {};
 };
 
 using call_outcome = troupe::sdk::decided<call_reply>;

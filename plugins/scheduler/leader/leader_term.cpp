@@ -20,6 +20,7 @@ loop_options loop_options_of(const troupe::sdk::option_values& options) {
 struct answered_work {
   work_done done;
   poll_answers polls = {};
+  await_answers awaits = {};
 };
 
 bool is_alert(std::string_view event) {
@@ -42,6 +43,7 @@ void leader_term::on_change(const troupe::sdk::recipe_change& event) {
     jobs_.mark_changed(std::string{change.name});
   if (change.parent == "inbox" && !change.rest.empty() && !change.rest.ends_with("/report"))
     polls_.on_inbox_change(change);
+  awaits_.on_change(change);
   loop_.on_change(change);
   advance();
 }
@@ -69,8 +71,10 @@ void leader_term::advance() {
 
 void leader_term::apply(const loop_effects& effects) {
   const auto& quarantine = loop_.quarantine();
-  if (effects.exclusions_changed)
+  if (effects.exclusions_changed) {
     term_.shared.update([&](settings& next) { next.aside = set_aside{quarantine.excluded()}; });
+    awaits_.on_quarantine(quarantine.excluded());
+  }
   term_.metrics.set_aside.set(static_cast<std::uint64_t>(quarantine.size()));
   for (const auto& warning : effects.warnings) {
     std::vector<troupe::sdk::log::field> fields{{"mount", term_.paths.root()}};
@@ -91,19 +95,21 @@ void leader_term::submit_work(work request) {
   const auto polls = polls_.begin_assigning();
   term_.transact(
       "work",
-      [common = term_.shared.snapshot(), steps = std::move(request), subject,
-       polls](troupe::decision_tree& tree) {
+      [common = term_.shared.snapshot(), steps = std::move(request), subject, polls,
+       waiters = term_.waiters](troupe::decision_tree& tree) {
         // The zxid alone stays the same as long as nothing changes.
         const auto seed = tree.next_zxid().value ^ static_cast<std::uint64_t>(tree.now().ms);
         book with{tree, *common, seed};
         KJ_DEFER(*subject = std::move(with.subject));
         answered_work result{do_work(with, steps)};
         if (result.done.assigned) result.polls = answer_polls(with, *result.done.assigned, polls);
+        result.awaits = answer_awaits(with, result.done.seen.ended_runs, *waiters);
         return result;
       },
       [this, reports, subject, polls](const troupe::sdk::decided<answered_work>& outcome) {
         if (outcome.value != nullptr) {
           polls_.end_assigning(polls, outcome.value->polls);
+          awaits_.on_runs_ended(outcome.value->done.seen.ended_runs, outcome.value->awaits);
           term_.metrics.reports.add(reports - outcome.value->done.reports_again.size());
           on_work_done(outcome.value->done);
         } else {
@@ -133,6 +139,7 @@ void leader_term::on_work_done(const work_done& done) {
 void leader_term::serve(const planned_call& planned) {
   term_.metrics.reports.add(planned.plan.reports);
   if (!planned.plan.polling_worker.empty()) return polls_.add(planned);
+  if (planned.plan.await_change) return awaits_.add(planned);
   std::optional<work> step;
   if (planned.plan.reports > 0) step = loop_.assignment_for_report();
   // A batch for one start costs more than a shared one, which only a poll's answer makes up for.
@@ -183,6 +190,7 @@ void leader_term::decide_call(const planned_call& planned) {
       advance();
       return decide_call({planned.call, planned.served, planned.plan});
     }
+    awaits_.on_runs_ended(outcome.value->seen.ended_runs, outcome.value->awaits);
     publish(outcome.value->seen);
     if (!outcome.value->waits) return term_.actor.answer(number, outcome.value->bytes);
     const auto& run = planned.plan.awaits.value();
@@ -210,7 +218,8 @@ void leader_term::end_bulk_calls(const loop_effects::bulk_outcome& outcome) {
 }
 
 bool leader_term::remove_call(std::uint64_t number) {
-  return polls_.remove(number) || gate_.remove(number) || bulk_replies_.erase(number) > 0;
+  return polls_.remove(number) || awaits_.remove(number) || gate_.remove(number) ||
+         bulk_replies_.erase(number) > 0;
 }
 
 // ---------------------------------------------------------------- monitoring
@@ -232,6 +241,7 @@ void leader_term::publish(const tally& seen) {
 
 void leader_term::add_facts(status_facts& facts) {
   facts.emplace_back("workers_polling", std::to_string(polls_.size()));
+  facts.emplace_back("runs_awaited", std::to_string(term_.waiters->run_count()));
   std::set<std::string> quarantined_jobs;
   for (const auto& scope : loop_.quarantine().listed()) {
     facts.emplace_back("set_aside", scope);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 
+#include "leader/await_table.hpp"
 #include "leader/call_gate.hpp"
 #include "leader/poll_table.hpp"
 #include "leader/surveyors.hpp"
@@ -57,11 +58,13 @@ private:
   tree_scanner scanner_{term_, loop_, [this] { advance(); }};
   call_gate gate_{term_, [this](const planned_call& planned) { serve(planned); }};
   poll_table polls_{term_};
+  await_table awaits_{term_};
   std::size_t assigning_starts_ = 0;                  ///< The starts in flight that have an offer.
   std::map<std::uint64_t, bulk_reply> bulk_replies_;  ///< By the number of the call.
   job_surveyor jobs_{term_, monitor_};
   load_surveyor load_{term_, monitor_};
   worker_surveyor workers_{term_, monitor_};
+  starvation_surveyor starvation_{term_, monitor_};
 };
 
 }  // namespace scheduler

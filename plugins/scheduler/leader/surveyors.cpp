@@ -128,4 +128,28 @@ void worker_surveyor::survey_after(const std::string& worker) {
       });
 }
 
+starvation_surveyor::starvation_surveyor(const term_context& term, job_monitor& monitor)
+    : term_(term), monitor_(monitor) {
+  survey_later();
+}
+
+void starvation_surveyor::survey_later() {
+  timer_ = term_.actor.after(worker_survey_period, [this] {
+    const auto waits = term_.waiters->handler_waits(max_surveyed_waits);
+    if (waits.empty()) return on_pass({});
+    term_.decide(
+        "starved", [waits](book& with) { return find_starved_runs(with, waits); },
+        [this](const troupe::sdk::decided<starvation>& pass) {
+          on_pass(pass.value == nullptr ? starvation{} : *pass.value);
+        });
+  });
+}
+
+void starvation_surveyor::on_pass(starvation found) {
+  const auto before = std::exchange(last_starved_, found.starved_jobs);
+  std::erase_if(found.starved_jobs, [&](const auto& job) { return !before.contains(job); });
+  monitor_.set_starvation(found.starved_jobs.empty() ? starvation{} : std::move(found));
+  survey_later();
+}
+
 }  // namespace scheduler

@@ -62,4 +62,20 @@ private:
   troupe::sdk::timer timer_;
 };
 
+/// Finds the runs whose slots are all taken by handlers that wait for runs. Two passes in a row
+/// must agree, because a handler may wait for a moment while another run is ready.
+class starvation_surveyor {
+public:
+  starvation_surveyor(const term_context& term, job_monitor& monitor);
+
+private:
+  void survey_later();
+  void on_pass(starvation found);
+
+  const term_context& term_;
+  job_monitor& monitor_;
+  std::set<std::string> last_starved_;
+  troupe::sdk::timer timer_;
+};
+
 }  // namespace scheduler

@@ -10,6 +10,7 @@
 
 #include "leader/leader_loop.hpp"
 #include "leader/shared_settings.hpp"
+#include "leader/waiter_sets.hpp"
 #include "numbers.hpp"
 
 namespace scheduler {
@@ -32,6 +33,7 @@ struct term_context {
   const numbers& metrics;
   const layout paths;
   std::shared_ptr<const void> lifetime = std::make_shared<char>();
+  std::shared_ptr<waiter_sets> waiters = std::make_shared<waiter_sets>();
 
   [[nodiscard]] troupe::monotonic_time now() const { return actor.context().ports.clock.now(); }
 

@@ -35,7 +35,8 @@ RARE_PINGS = {"broadcast.ping_interval": "1s", "broadcast.sync_limit": "5s"}
 TIMING_ROUND_TRIP_S = 0.002
 PLACES = ("at the leader", "at a follower")
 OPERATIONS = {"lock": "lock cycle", "write": "write", "read": "linearizable read",
-              "call": "recipe call", "run": "run's start to its handler"}
+              "call": "recipe call", "run": "run's start to its handler",
+              "result": "run's start to its result"}
 OPERATIONS_OF = {"Python": tuple(OPERATIONS), "kazoo": ("lock", "write", "read"),
                  "Curator": ("lock",)}
 # By the kind of the ensemble: its name, and the libraries that call it.
@@ -43,7 +44,8 @@ SERVERS = {"troupe": ("Troupe", ("Python", "kazoo")),
            "baseline": ("the baseline", ("Python", "kazoo")),
            "zookeeper": ("ZooKeeper", ("kazoo", "Curator"))}
 # Troupe's round trips at each of PLACES, as test/simulation/round_trips_test.cpp asserts them.
-ROUND_TRIPS = {"lock": (2, 4), "write": (1, 2), "read": (1, 1), "call": (1, 2), "run": (2, 4)}
+ROUND_TRIPS = {"lock": (2, 4), "write": (1, 2), "read": (1, 1), "call": (1, 2), "run": (2, 4),
+               "result": (3, 6)}
 
 
 def client_command(library: str, member: Any, folder: pathlib.Path) -> list[str]:
@@ -74,7 +76,7 @@ class Client:
 
     def seconds(self, operation: str, round_trip_s: float) -> float:
         assert self.process.stdout
-        if operation == "run":  # The worker's next poll needs this time to reach the leader.
+        if operation in ("run", "result"):  # The worker's next poll has to reach the leader.
             select.select([self.process.stdout], [], [], 0.005 + 5 * round_trip_s)
         print(operation, file=self.process.stdin, flush=True)
         if not (select.select([self.process.stdout], [], [], DEADLINE_S)[0]

@@ -28,7 +28,7 @@ def timed(**actions: Callable[[], object]) -> Operations:
     return {name: functools.partial(seconds_of, action) for name, action in actions.items()}
 
 
-def run_to_handler(client: troupe.Client, address: str) -> Callable[[], float]:
+def run_operations(client: troupe.Client, address: str) -> Operations:
     """Starts a worker with a client of its own. Its job is unique to the member."""
     name = "timed-" + address.rpartition(":")[2]
     entries: queue.SimpleQueue[float] = queue.SimpleQueue()
@@ -36,14 +36,19 @@ def run_to_handler(client: troupe.Client, address: str) -> Callable[[], float]:
     worker = troupe.connect(address).worker(jobs=[name])(lambda _: entries.put(time.monotonic()))
     threading.Thread(target=worker.run, daemon=True).start()
 
-    def measure() -> float:
+    def to_handler() -> float:
         began = time.monotonic()
         run = client.job(name).start()
         seconds = entries.get(timeout=DEADLINE_S) - began
         run.wait(timeout=DEADLINE_S)
         return seconds
 
-    return measure
+    def to_result() -> float:
+        seconds = seconds_of(lambda: client.job(name).start().result(timeout=DEADLINE_S))
+        entries.get(timeout=DEADLINE_S)
+        return seconds
+
+    return {"run": to_handler, "result": to_result}
 
 
 def library_operations(address: str) -> Operations:
@@ -55,7 +60,7 @@ def library_operations(address: str) -> Operations:
     client.put(PATH, VALUE)
     return {**timed(lock=lock, write=lambda: client.put(PATH, VALUE),
                     call=lambda: client.queue("timed").put(VALUE), read=lambda: client.get(PATH)),
-            "run": run_to_handler(client, address)}
+            **run_operations(client, address)}
 
 
 def kazoo_operations(address: str) -> Operations:

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,10 @@
 #include "core/znodes/records.hpp"
 #include "decisions/nodes/change_set.hpp"
 #include "decisions/nodes/definition_cache.hpp"
+#include "decisions/nodes/packed_index.hpp"
+#include "decisions/nodes/recent_ends.hpp"
 #include "decisions/nodes/retention_hints.hpp"
+#include "decisions/nodes/run_order.hpp"
 #include "decisions/nodes/table.hpp"
 #include "decisions/nodes/worker_logins.hpp"
 
@@ -49,6 +53,7 @@ struct settings {
   /// Changes that the next batch must know before the actor can report them. It could otherwise see
   /// the slot that a task has freed, but miss that task's urgent successor. Never null.
   std::shared_ptr<change_set> touched = std::make_shared<change_set>();
+  std::shared_ptr<recent_ends> ends = std::make_shared<recent_ends>();  ///< Never null.
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.
@@ -71,6 +76,7 @@ struct tally {
   std::size_t runs_succeeded = 0, runs_failed = 0, runs_cancelled = 0, runs_overdue = 0;
   std::size_t dropped_log_bytes = 0;  ///< Output of tasks for which there was no room.
   std::vector<notice> notices;
+  std::vector<run_name> ended_runs;  ///< For the clients that wait for them.
   std::size_t unannounced = 0;  ///< Failed runs that did not reach their `on_failure`.
 };
 
@@ -80,7 +86,10 @@ struct decision_events {
   std::deque<task_name> blocked_tasks;  ///< A repair has voided their attempts.
   std::deque<task_name> ended_tasks;
   std::deque<run_name> ended_runs;
-  std::deque<std::string> freed_jobs;  ///< A deleted run no longer counts against their limits.
+  std::deque<std::string> freed_jobs;  ///< A run no longer counts against their limits.
+  std::set<std::string> drained_jobs;  ///< They have fewer ready tasks.
+  /// Runs, by job, in which a task has changed beside one that waits for RetryLater.
+  std::set<std::pair<std::string, std::string>> deferring_runs;
 };
 
 template <class Event>
@@ -119,6 +128,8 @@ public:
   task_record* task(const task_name& name);
   pool_record* pool(std::string_view pool);
   holding_record* holding(std::string_view worker);
+  /// The index whose chunks are the children of `path`.
+  packed_index& index(const std::string& path);
   /// The record in the znode `triggers`, whose `fence` and `lost_until` apply to all jobs.
   const trigger_record& mount_trigger();
   void set_mount_trigger(trigger_record record);
@@ -127,10 +138,17 @@ public:
   [[nodiscard]] record_zxids run_zxids(std::string_view job, std::string_view run) const;
   [[nodiscard]] record_zxids task_zxids(const task_name& name) const;
 
+  [[nodiscard]] run_order order_of(const std::string& job) { return {tree_, paths(), job}; }
+  /// Of a run that this decision has read or added.
+  [[nodiscard]] std::string order_entry_of(std::string_view job, std::string_view run) const {
+    return order_entry(run_zxids(job, run).created, run);
+  }
+
   void add_job(std::string_view job, job_record record);
   void add_trigger(std::string_view job, trigger_record record);
   /// Of a job whose trigger exists.
   dropped_record& add_dropped(std::string_view job);
+  /// Also adds the run to the job's `run_order`.
   run_record& add_run(std::string_view job, std::string_view run, run_record record);
   /// Creates or replaces the run's bulk record.
   void set_bulk(std::string_view job, std::string_view run, bulk_record record);
@@ -165,6 +183,8 @@ public:
   /// Accesses that were spent on eviction, about.
   std::size_t eviction_cost = 0;
   bool has_evicted = false;
+  /// The runs that have left a backlog, and those that have changed their state in one.
+  std::size_t backlog_starts = 0, backlog_moves = 0;
   /// The failed runs that this decision has described, and about how many accesses that took.
   std::size_t announced_runs = 0, announcing_cost = 0;
   tally seen;
@@ -193,6 +213,7 @@ private:
   table<task_record> tasks_;
   table<pool_record> pools_;
   table<holding_record> holdings_;
+  std::map<std::string, packed_index> indexes_;
   std::map<std::string, std::shared_ptr<const known_job>> definitions_;
   std::vector<std::pair<std::string, std::string>> later_;
 };

@@ -52,11 +52,16 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   if (is_new_failure) ++seen.runs_failed;
   if (run.state == run_state::succeeded) ++seen.runs_succeeded;
   if (run.state == run_state::cancelled) ++seen.runs_cancelled;
+  if (run.state != run_state::cancelled)
+    with.common().ends->add(job, run.state == run_state::failed, with.elapsed());
   note_job_outcome(trigger_of(with, job), name, run);
   check_promise(with, job, name, run);
   if (is_new_failure) announce_failure(with, job, name);
   remove_active_run(with, job, name);
-  with.common().retention->add_bytes(job, small_record_bytes * (1 + run.tasks));
+  if (run.state == run_state::failed)
+    with.order_of(job).insert(run_list::failed, with.order_entry_of(job, name));
+  note_finished_run(with, job, run);
+  seen.ended_runs.push_back({job, name});
   with.events.ended_runs.push_back({job, name});
 }
 

@@ -32,9 +32,17 @@ std::uint64_t scheduler_caller::define(std::uint32_t server, const scheduler::jo
 
 std::uint64_t scheduler_caller::start(std::uint32_t server, const std::string& job,
                                       const std::string& key) {
+  return submit(server, {job, key, ""});
+}
+
+std::uint64_t scheduler_caller::submit(std::uint32_t server,
+                                       const scheduler::run_request& request) {
   return send(server, 1, scheduler::encoded<api::StartRunParams>([&](auto root) {
-                root.setJob(job);
-                root.setKey(key);
+                root.setJob(request.job);
+                root.setKey(request.key);
+                root.setPriority(request.priority);
+                root.setTenant(request.tenant);
+                root.setDelayMs(request.delay);
               }));
 }
 
@@ -109,6 +117,39 @@ std::pair<bool, std::int64_t> scheduler_caller::granted(std::uint64_t call) cons
       results_of(call), [](api::RunOnceResults::Reader root) {
         return std::pair{root.getMine(), root.getNewest()};
       });
+}
+
+std::uint64_t scheduler_caller::await_runs(std::uint32_t server, const await_params& params) {
+  const auto put_runs = [](const std::vector<std::string>& runs, auto list) {
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setJob("j");
+      list[i].setRun(runs[i]);
+    }
+  };
+  return send(server, 22, scheduler::encoded<api::AwaitRunsParams>([&](auto root) {
+                root.setWaiter(params.waiter);
+                root.setSerial(params.serial);
+                root.setReset(params.reset);
+                root.initCall().setTimeoutMs(params.timeout_ms);
+                put_runs(params.add, root.initAdd(static_cast<unsigned>(params.add.size())));
+                put_runs(params.remove,
+                         root.initRemove(static_cast<unsigned>(params.remove.size())));
+              }));
+}
+
+std::string scheduler_caller::awaited(std::uint64_t call) const {
+  const std::vector<std::string> states{"active", "succeeded", "failed", "cancelled"};
+  const auto lines = [&](api::AwaitRunsResults::Reader results) {
+    std::string text = results.getUnknownWaiter() ? "unknown waiter\n" : "";
+    for (const auto run : results.getEnded()) {
+      text += scheduler::string_of(run.getRun());
+      if (run.hasSummary()) text += " " + states.at(run.getSummary().getState());
+      if (run.hasDetails()) text += " " + scheduler::string_of(run.getDetails().getResult());
+      text += "\n";
+    }
+    return std::optional{text};
+  };
+  return scheduler::decoded<api::AwaitRunsResults>(results_of(call).view(), lines).value();
 }
 
 std::uint64_t scheduler_caller::garbage(std::uint32_t server, std::uint16_t method) {

@@ -7,14 +7,25 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <troupe/testing/sim_host.hpp>
 
 #include "core/runs/job.hpp"
 #include "core/znodes/layout.hpp"
+#include "decisions/sources/jobs.hpp"
 #include "decisions/workers/speaking.hpp"
 
 namespace scheduler_tests {
+
+/// The parameters of `await_runs`, for runs of the job "j".
+struct await_params {
+  std::vector<std::string> add = {}, remove = {};
+  std::int64_t timeout_ms = 0;
+  std::uint64_t serial = 0;
+  bool reset = false;
+  std::string waiter = "w";
+};
 
 /// Each request returns the number of its call, or zero if `server` has no scheduler now.
 class scheduler_caller {
@@ -23,6 +34,7 @@ public:
 
   std::uint64_t define(std::uint32_t server, const scheduler::job_definition& job);
   std::uint64_t start(std::uint32_t server, const std::string& job, const std::string& key);
+  std::uint64_t submit(std::uint32_t server, const scheduler::run_request& request);
   std::uint64_t enlist(std::uint32_t server, troupe::session_id session, const std::string& worker,
                        const std::string& record);
   std::uint64_t poll(std::uint32_t server, troupe::session_id session, const std::string& worker,
@@ -33,6 +45,7 @@ public:
                         std::uint16_t action, const scheduler::task_name& on);
   std::uint64_t once(std::uint32_t server, troupe::session_id session, const std::string& name,
                      std::int64_t slot);
+  std::uint64_t await_runs(std::uint32_t server, const await_params& params);
   /// Calls a method with parameters that are no Cap'n Proto message.
   std::uint64_t garbage(std::uint32_t server, std::uint16_t method);
 
@@ -40,6 +53,8 @@ public:
   [[nodiscard]] std::map<std::string, std::string> polled(std::uint64_t call) const;
   /// Returns the names of those that have details.
   [[nodiscard]] std::set<std::string> polled_with_details(std::uint64_t call) const;
+  /// Returns an answered `await_runs` as lines of "RUN STATE RESULT", without the absent parts.
+  [[nodiscard]] std::string awaited(std::uint64_t call) const;
   /// Returns the number of tasks from an answered `control`.
   [[nodiscard]] std::uint32_t controlled(std::uint64_t call) const;
   /// Returns the reply to a `report`, or nothing if the call was refused or lost.
