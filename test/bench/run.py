@@ -12,6 +12,7 @@ import time
 
 from runner import noise, page, paired, tables
 from runner.access_control import ACCESS_CONTROL
+from runner.backlog import BACKLOG
 from runner.backup import BACKUP
 from runner.catching_up import CATCHING_UP
 from runner.consumers import QUEUE_CONSUMERS
@@ -32,6 +33,7 @@ from runner.migration import MIGRATION
 from runner.native import NATIVE
 from runner.neighbours import NEIGHBOURS
 from runner.peer_delay import PEER_DELAY
+from runner.python_jobs import PYTHON_JOBS
 from runner.queues import QUEUES
 from runner.scheduler import SCHEDULER
 from runner.security import SECURITY
@@ -50,7 +52,8 @@ RESULTS = ROOT / "build" / "bench"
 PAGE = ROOT / "docs/operate/performance.md"
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
-SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES
+SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
+SINGLE |= BACKLOG
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http"}
@@ -90,6 +93,8 @@ def arguments():
                "`task-instructions` counts those of a scheduler's task; "
                "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
                "`one-slot` measures what workers gain when a report returns the next task; "
+               "`celery` compares Python's submitters and workers with Celery on Redis; "
+               "`process-workers` compares Python's workers with threads and with processes; "
                "`run-crowd` measures a start beside 3,000 active runs; "
                "`submit-paths` counts them for each way to decode a native call; "
                "`embedded` counts them for an actor's calls with and without a socket; "

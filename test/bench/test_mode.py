@@ -22,6 +22,7 @@ from run import exit_code, keep
 from runner import (catching_up, consumers, discovery, embedded, envelope, ephemerals, http_api,
                     native, page, page_figures, paired, queues, security, single, snapshots,
                     submit_paths, tables)
+from runner.backlog import backlog_costs
 from runner.cycles import cycles
 from runner.distant_join import distant_join
 from runner.ensembles import BareEnsemble, TroupeEnsemble
@@ -33,6 +34,7 @@ from runner.log_restart import restart_log
 from runner.neighbours import NEIGHBOURS
 from runner.noise import sampled
 from runner.peer_delay import peer_delay, round_trips
+from runner.python_jobs import celery, process_workers
 from runner.scheduler import scheduler
 from runner.servers import BareEpoll, BareKj, Troupe, binary
 from runner.task_crowd import task_crowd
@@ -179,6 +181,7 @@ def test_scheduler(folder):
     figures = scheduler(folder, Tiny(), ["troupe"], 2, 16, 2)
     figures += task_crowd(folder, Tiny(), ["troupe"], 20)
     figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
+    figures += celery(folder, Tiny(), ["troupe"]) + process_workers(folder, Tiny(), [], 1000)
     expect_page_rows(figures, "scheduler", "task-crowd")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
@@ -320,6 +323,7 @@ def test_envelope(folder):
     figures += distant_join(folder, Tiny(), ["troupe"], 20_000)
     figures += undo(folder, Tiny(), ["troupe"], 10_000)
     expect_page_rows(figures, "close-ephemerals", "undo", "distant-join")
+    figures += backlog_costs(folder, Tiny(), ["troupe"], 2_000)
     figures += task_logs(folder, Tiny(), ["troupe"], 200_000, 1)
     expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
 

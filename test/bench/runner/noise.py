@@ -32,3 +32,9 @@ def ratio_at_most(name: str, ours: Figure, theirs: Figure, target: float) -> Fig
     pairs = zip(ours["rounds"], theirs["rounds"], strict=True)
     ratio = sampled(name, (own / other for own, other in pairs), "times")
     return ratio | {"bound": target, "holds": ratio["value"] <= target}
+
+
+def ratio_at_least(name: str, ours: Figure, theirs: Figure, target: float) -> Figure:
+    pairs = zip(ours["rounds"], theirs["rounds"], strict=True)
+    ratio = sampled(name, (own / other for own, other in pairs), "times")
+    return ratio | {"least": target, "holds": ratio["value"] >= target}
