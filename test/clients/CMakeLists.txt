@@ -84,6 +84,7 @@ if(TARGET plugin_scheduler)
                       SPLIT default test_znodes_and_errors test_a_granted_acquire_leaves_no_lock
                             test_a_consumer_acknowledges_a_finished_message)
   troupe_process_test(clients:python_aio_http python/test_python_aio_http.py 60)
+  troupe_process_test(clients:python_awaited_runs python/test_python_awaited_runs.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)
   troupe_process_test(clients:python_failover python/test_python_failover.py 180 BUSY)
   troupe_process_test(clients:python_fork python/test_python_fork.py 120 TIER long
@@ -91,9 +92,13 @@ if(TARGET plugin_scheduler)
                             test_an_exit_leaves_locks_and_sessions_to_the_parent Asyncio)
   troupe_process_test(clients:python_helpers python/test_python_helpers.py 120
                       SPLIT integration test_a_path_prefix_behind_nginx)
+  troupe_process_test(clients:python_hints python/test_python_hints.py 60)
   troupe_process_test(clients:python_install python/test_python_install.py 120 TIER long
                       SPLIT integration test_git_url)
   troupe_process_test(clients:python_oldest python/test_python_oldest.py 900 BUSY TIER long)
+  troupe_process_test(clients:python_processes python/test_python_processes.py 180)
+  troupe_process_test(clients:python_scripts python/test_python_scripts.py 120)
+  troupe_process_test(clients:python_waits python/test_python_waits.py 120)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
@@ -116,7 +121,7 @@ endif()
 if(TARGET plugin_scheduler)
   troupe_process_test(console:routes console/test_routes.py 300)
   troupe_process_test(console:proxy console/test_proxy.py 300 BUSY TIER integration)
-  foreach(name access_page demo job_repairs recipe_pages server_pages trouble)
+  foreach(name access_page demo job_repairs recipe_pages server_pages submitted_work trouble)
     troupe_process_test(console:${name} console/test_${name}.py 300 TIER long
                         ENVIRONMENT "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>")
   endforeach()

@@ -10,7 +10,7 @@ import unittest
 from support.case import main
 
 FOLDER = pathlib.Path(__file__).resolve().parent
-SUITES = ("install", "client", "aio", "aio_http", "fork", "helpers", "worker")
+SUITES = ("install", "client", "aio", "aio_http", "fork", "helpers", "processes", "worker")
 
 
 @unittest.skipUnless(shutil.which("micromamba"), "micromamba is not installed")

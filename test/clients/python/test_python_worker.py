@@ -3,6 +3,7 @@
 
 import datetime
 import decimal
+import gc
 import logging
 import pathlib
 import queue
@@ -46,7 +47,7 @@ class Secrets(unittest.TestCase):
 
     def test_a_value_is_hidden_in_a_json_result(self):
         value = 'a"b\nü'
-        self.assertEqual(troupe._secrets.Mask([value]).apply(troupe._core.worker._encode([value])),
+        self.assertEqual(troupe._secrets.Mask([value]).apply(troupe._values.encode_value([value])),
                          b'["***"]')
 
     def test_a_name_cannot_leave_the_directory(self):
@@ -152,6 +153,66 @@ class PythonWorker(PythonCase):
         self.assertEqual(self.task("flaky")["state"], "succeeded")
         self.assertIn("ValueError: no luck", self.task("hopeless")["error"])
         self.assertIn("at most 65536", self.task("huge")["error"])
+
+    def test_rules_match_subclasses_and_any_error_can_be_permanent(self):
+        class Declined(troupe.PermanentError):
+            pass
+        errors = {"subclass": KeyError("parcel"), "nearer": IndexError("parcel"),
+                  "marked": troupe.PermanentError(OSError("no luck")), "derived": Declined("card")}
+        attempts = []
+
+        def work(task):
+            attempts.append(task.name)
+            raise errors.get(task.name) or task.json()
+        rules = [{"error_class": "LookupError", "retry": False}, {"error_class": "IndexError"}]
+        self.start(work, [{"name": name, "errors": rules, "max_attempts": 2}
+                          for name in (*errors, "json")], parameters="{")
+        self.assertEqual(self.outcome(), "failed")
+        self.assertCountEqual(attempts, [*errors, "json", "nearer"])
+        self.assertEqual([self.task(name)["error"] for name in ("subclass", "marked")],
+                         ["KeyError: 'parcel'", "OSError: no luck"])
+        self.assertIn("are not JSON", self.task("json")["error"])
+
+    def test_a_task_knows_its_run_and_can_retry_later(self):
+        def work(task):
+            if task.attempt < 3:
+                raise troupe.RetryLater(datetime.timedelta(milliseconds=1), "closed")
+            return [task.json(), task.key, task.tenant]
+        self.start(work, [{"name": "only", "max_attempts": 1}])
+        self.assertEqual(self.client.job(self.job).run("1").json(timeout=DEADLINE_S),
+                         [None, "1", ""])
+        run = self.client.job(self.job).start({"parcel": 7}, key="order:17", tenant="acme")
+        self.assertEqual(run.json(timeout=DEADLINE_S), [{"parcel": 7}, "order:17", "acme"])
+
+    def test_a_refused_report_does_not_harm_those_that_share_its_call(self):
+        proxy, together = self.proxy(), threading.Barrier(9)
+        self.client = self.connect(proxy.url)
+        proxy.rewrites[b'"retry_after_ms"'] = b'"unknown_member"'  # As for release 0.6.0.
+
+        def work(task):
+            together.wait(DEADLINE_S)
+            if task.name == "t7":
+                wait_until(lambda: len(waiting()) == 6, "six waiting reports", DEADLINE_S)
+                raise troupe.RetryLater(600)
+            return task.name
+
+        def waiting():
+            return reports._queue
+        self.start(work, [{"name": f"t{index}", "max_attempts": 1} for index in range(8)], slots=8)
+        wait_until(lambda: together.n_waiting == 8, "all tasks", DEADLINE_S)
+        reports, = (each for each in gc.get_objects()
+                    if isinstance(each, troupe._core.worker_reports.Reports)
+                    and each._registration._sessions is self.client._core._sessions)
+        proxy.answering.clear()
+        proxy.requests = []
+        together.wait(DEADLINE_S)
+        wait_until(lambda: len(waiting()) == 7, "seven waiting reports", DEADLINE_S)
+        proxy.answering.set()
+        self.assertEqual(self.outcome(), "failed")
+        self.assertIn(7, [request.count(b'"fence"') for request in proxy.requests])
+        self.assertEqual([self.task(f"t{number}")["result"] for number in range(7)],
+                         [f"t{number}" for number in range(7)])
+        self.assertRegex(self.task("t7")["error"], "feature level 7.*retry in 600 s")
 
     def test_output_and_the_traceback_reach_the_log_of_their_task(self):
         def log_of(name):

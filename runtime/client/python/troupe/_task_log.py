@@ -34,13 +34,15 @@ class TaskLog:
 
     def write(self, data: str | bytes) -> int:
         """Never waits for the network. Output that the log cannot hold replaces older output."""
-        encoded = data.encode(errors="backslashreplace") if isinstance(data, str) else data
-        with self._mutex():
-            self._append(self._stream.feed(encoded))
+        self._store(data.encode(errors="backslashreplace") if isinstance(data, str) else data)
         return len(data)
 
     def flush(self) -> None:
         """Does nothing: the worker sends the log once a second."""
+
+    def _store(self, data: bytes) -> None:
+        with self._mutex():
+            self._append(self._stream.feed(data))
 
     def _append(self, masked: bytes) -> None:
         self._written += len(masked)

@@ -138,12 +138,12 @@ class _Connection:
         self._socket.close()
 
 
-def _is_readable(link: socket.socket, timeout: float = 0) -> bool:
+def _is_readable(link: socket.socket, timeout: float | None = 0) -> bool:
     if not hasattr(select, "poll"):
         return bool(select.select([link], [], [], timeout)[0])
     poller = select.poll()  # select() refuses descriptors above 1023.
     poller.register(link, select.POLLIN)
-    return bool(poller.poll(timeout * 1000))
+    return bool(poller.poll(timeout and timeout * 1000))
 
 
 class _Event(threading.Event):
@@ -238,6 +238,12 @@ class ThreadPort:
 
     async def wait(self, event: Event, timeout: float | None) -> bool:
         return cast(threading.Event, event).wait(timeout)
+
+    async def readable(self, link: socket.socket, timeout: float | None) -> bool:
+        return _is_readable(link, timeout)
+
+    def run_main(self, work: Work[object]) -> None:
+        run(work)
 
     def mutex(self, holders: int = 1) -> _Mutex:
         return _Mutex(holders)

@@ -1,5 +1,6 @@
 """The blocking form of a scheduler worker."""
 
+import inspect
 import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
@@ -8,9 +9,11 @@ from typing import Any, cast
 from ._core import worker
 from ._core.components import Component
 from ._core.session import Sessions
+from ._hints import hinted
 from ._threads import blocking, run
 
 
+@hinted("Task")
 class Task:
     """One attempt of a task. A task can run more than once, so its effects must be idempotent.
 
@@ -61,6 +64,7 @@ class Task:
 TaskFunction = Callable[[Task], Any]
 
 
+@hinted("Worker")
 class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
@@ -68,10 +72,13 @@ class Worker:
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
                  secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
                  resources: Mapping[str, int] | None = None,
-                 load: float | Callable[[], float] = 0) -> None:
+                 load: float | Callable[[], float] = 0, processes: bool = False) -> None:
+        if processes and (inspect.iscoroutinefunction(function) or not callable(function)):
+            raise TypeError(f"the children of this worker cannot call {function!r}; pass a plain "
+                            "function, or use troupe.aio for an `async` one")
         self._function = function
         self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs,
-                                   secrets_dir, name_prefix, resources, load)
+                                   secrets_dir, name_prefix, resources, load, processes)
 
     def __call__(self, task: Task) -> Any:
         return self._function(task)

@@ -139,6 +139,12 @@ class Port(Protocol):
     async def wait(self, event: Event, timeout: float | None) -> bool:
         """Returns whether the event is set, after at most `timeout` seconds."""
 
+    async def readable(self, link: socket.socket, timeout: float | None) -> bool:
+        """Returns whether the socket has input or has ended, after at most `timeout` seconds."""
+
+    def run_main(self, work: Work[object]) -> None:
+        """Runs the work of a forked child, which has no thread or event loop of its parent."""
+
     def mutex(self, holders: int = 1) -> Mutex:
         """Returns a mutex, or a semaphore for several holders."""
 

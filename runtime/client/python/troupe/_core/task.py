@@ -3,6 +3,7 @@
 import json
 from typing import Any, Protocol
 
+from .._hints import hinted
 from .._log import log
 from .._task_errors import PermanentError
 from .._task_log import TaskLog
@@ -24,6 +25,7 @@ class InvalidParameters(PermanentError, ValueError):
     """A retry would get the same parameters."""
 
 
+@hinted("Task")
 class Task:
     """One attempt of a task. A task can run more than once, so its effects must be idempotent.
 

@@ -27,8 +27,13 @@ from .worker_timer import SharedTimer
 
 PROGRESS_INTERVAL_S = 1.0
 MAX_PROGRESS_BYTES = 1000
+STOP_AFTER_TIMEOUT_S = 1.0
+MIN_CANCEL_GRACE_S = 2.0  # A deletion has no grace. A process is killed before it counts as hung.
 NO_RETRY_LATER = ("RetryLater counts as a failure, because it needs release 0.7.0 on all members "
                   "and feature level 7")
+
+#: Calls the function. Returns the final report, or None if `Attempt.note_return` was false.
+Execute = Callable[["Attempt"], Awaitable[Json | None]]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,8 +41,7 @@ class Services:
     """What all attempts of a worker share."""
 
     registration: Registration
-    #: Calls the function. Returns the final report, or None if `note_return` was false.
-    execute: Callable[["Attempt"], Awaitable[Json | None]]
+    execute: Execute
     slots: Slots
     turns: TaskTurns
     reports: Reports
@@ -62,6 +66,7 @@ class Attempt:
         self._secret_names: list[str] = assignment.get("secrets", [])
         self._command_note = ""
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
+        self._timeout_at = math.inf  # The scheduler's timer ends no earlier.
         self._port = self._registration.port
         self._returned: Event | None = None  # None until the function has run for a while.
         # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
@@ -85,6 +90,20 @@ class Attempt:
         """Whether the loss of a session has delayed the report of the function's outcome."""
         return (self.has_work and self.progress.stage is Stage.OVER
                 and self._reported_in is not None and self._reported_in.lost)
+
+    @property
+    def is_cancelled(self) -> bool:
+        """Reads `task.cancelled` without counting as the function's own look at it."""
+        return self._cancelled.is_set() or self._is_grace_over
+
+    def overrun(self) -> str:
+        """Says why the function has had enough time to obey its cancellation, or returns ""."""
+        now, since = time.monotonic(), self.progress.cancelled_at
+        if now >= max(since, self._timeout_at) + STOP_AFTER_TIMEOUT_S:
+            return "its function still runs after the task's timeout"
+        if self.progress.is_withdrawn and now >= since + MIN_CANCEL_GRACE_S:
+            return f"its function still runs {now - since:.0f} s after its cancellation"
+        return ""
 
     def note_return(self) -> bool:
         """Records the function's end, and returns whether its outcome counts."""
@@ -124,6 +143,8 @@ class Attempt:
                 return None
             await self._services.turns.acquire(self._identity["name"], self._cancelled)
             self._reported_in = self._registration.session
+            if timeout_ms := self.task._assignment.get("timeout_ms"):
+                self._timeout_at = time.monotonic() + timeout_ms / 1000
             if not self._cancelled.is_set():
                 self._obey(await self._report(state="running"))
             return None if self._cancelled.is_set() else await self._execute(grace_s)

@@ -2,14 +2,16 @@
 
 import contextlib
 import os
+import socket
 import threading
 import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from .._errors import NodeExists, Stopped
+from .._errors import Error, NodeExists, Stopped
 from .._fork import PerProcess
+from .._hints import hinted
 from .._lifecycle import INTERRUPTIONS, Intent
 from .._values import Json
 from .components import Component
@@ -17,10 +19,12 @@ from .idling import idling
 from .runner import Runner
 from .session import Sessions
 from .task import Task as Task
-from .task_attempt import Attempt, Services
+from .task_attempt import Attempt, Execute, Services
 from .task_function import TaskFunction, call_function
 from .task_turns import TaskTurns
+from .worker_child import Child
 from .worker_load import Load, check_load
+from .worker_processes import Processes
 from .worker_registration import Registration
 from .worker_reports import Reports
 from .worker_slots import Offer, Slots, Stage
@@ -46,7 +50,7 @@ class _Attempts:
     """
 
     def __init__(self, registration: Registration, slots: Slots, runner: Runner,
-                 execute: Callable[[Attempt], Awaitable[Json | None]]) -> None:
+                 execute: Execute) -> None:
         self._registration = registration
         self._slots = slots
         self._services = Services(registration, execute, slots, TaskTurns(registration.port),
@@ -153,14 +157,29 @@ class _Attempts:
                 self._slots.note_withdrawal(attempt.progress)
 
 
+def _check_processes(processes: object, function: object) -> None:
+    if processes is not True:
+        raise TypeError(f"`processes` is True or False, not {processes!r}; `slots` sets their "
+                        "number")
+    if not callable(function):
+        raise TypeError(f"a worker needs a function, not {function!r}")
+    if not hasattr(os, "fork"):
+        raise ValueError("processes=True passes the function to its children with os.fork, which "
+                         "this platform lacks; start several workers instead")
+
+
+@hinted("Worker")
 class Worker:
     """A function that executes the scheduler's tasks. Calling the worker calls the function."""
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
                  secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
-                 resources: Mapping[str, int] | None = None, load: Load = 0) -> None:
+                 resources: Mapping[str, int] | None = None, load: Load = 0,
+                 processes: bool = False) -> None:
         check_load(load)
+        if processes:
+            _check_processes(processes, function)
         if slots < 1:
             raise ValueError(f"a worker needs at least one slot, not {slots}")
         if secrets_dir is not None and not os.path.isdir(secrets_dir):
@@ -178,21 +197,39 @@ class Worker:
         if jobs:  # A server of release 0.2.0 does not know the field.
             self._settings["jobs"] = [jobs] if isinstance(jobs, str) else list(jobs)
         self._slots = Slots(sessions.port, slots)
+        self._uses_processes = processes
+        self._prepared: Processes | None = None  # The next `run` takes them.
         self._stopping = False  # No Event: a signal handler must not take a mutex.
 
     def __call__(self, task: Task) -> Any:
         return self._function(task)
+
+    def prepare(self) -> None:
+        """Forks for the next `run`, if the worker uses processes. They see the program as it is."""
+        if self._uses_processes and (self._prepared is None or self._prepared.origin.is_inherited):
+            self._prepared = Processes(self._sessions.port, self._run_child, self.stop)
 
     async def run(self) -> None:
         """Executes tasks until `stop`.
 
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
+        self.prepare()
+        processes, self._prepared = self._prepared, None
+        try:
+            await self._serve(processes.execute if processes else self._call_function)
+        finally:
+            if processes:
+                await processes.close()
+        if processes and processes.failure:
+            raise Error(processes.failure, {"code": "failed"})
+
+    async def _serve(self, execute: Execute) -> None:
         registration = Registration(self._sessions, self._component, self._settings,
                                     self._secrets_dir, self._name_prefix, self._load)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
-            attempts = _Attempts(registration, self._slots, runner, self._call_function)
+            attempts = _Attempts(registration, self._slots, runner, execute)
             try:
                 await registration.load.start()
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
@@ -214,3 +251,7 @@ class Worker:
     async def _call_function(self, attempt: Attempt) -> Json | None:
         return await call_function(self._sessions.port, self._function, attempt.task,
                                    attempt.note_return)
+
+    def _run_child(self, channel: socket.socket) -> None:
+        Child(self._sessions, self._component, self._function, lambda: self._stopping,
+              channel).main()

@@ -79,8 +79,8 @@ class Registration:
         if session and session is not self._blocked_session and session.lost and session._blocked_s:
             self._blocked_session = session
             log.warning("the worker %s has lost its session, because this process was blocked for "
-                        "at least %.0f s, so its tasks may run again; move work that holds the "
-                        "interpreter lock or blocks the event loop to a subprocess, or raise "
+                        "at least %.0f s, so its tasks may run again; if the function holds the "
+                        "interpreter lock or blocks the event loop, pass processes=True, or raise "
                         "session_timeout", self._name, session._blocked_s)
 
     async def _register(self, session: Session, is_draining: bool) -> None:

@@ -31,6 +31,7 @@ class Progress:
     task: str
     stage: Stage = Stage.WAITING
     cancelled_at: float = math.inf
+    is_withdrawn: bool = False  # The scheduler has ended the attempt.
     is_hung: bool = False
 
 
@@ -64,6 +65,7 @@ class Slots:
 
     def note_withdrawal(self, attempt: Progress) -> None:
         """The scheduler no longer counts the slot of this cancelled attempt."""
+        attempt.is_withdrawn = True
         if attempt.stage in (Stage.STARTING, Stage.RUNNING):
             with self._mutex():
                 self._lingering.append(attempt)

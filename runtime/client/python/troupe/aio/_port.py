@@ -117,6 +117,28 @@ class AsyncioPort:
                 waiter.cancel()
         return event.is_set()
 
+    async def readable(self, link: socket.socket, timeout: float | None) -> bool:
+        def conclude(is_readable: bool) -> None:
+            if not result.done():
+                result.set_result(is_readable)
+
+        loop, descriptor = asyncio.get_running_loop(), link.fileno()
+        result: asyncio.Future[bool] = loop.create_future()
+        loop.add_reader(descriptor, conclude, True)  # The loop runs readers before timers.
+        timer = None if timeout is None else loop.call_later(timeout, conclude, False)
+        try:
+            return await result
+        finally:
+            loop.remove_reader(descriptor)
+            if timer is not None:
+                timer.cancel()
+
+    def run_main(self, work: Work[object]) -> None:
+        async def main() -> None:
+            await create_task(work, "troupe-worker-child")
+
+        asyncio.run(main())
+
     def mutex(self, holders: int = 1) -> _Mutex:
         return _Mutex(holders)
 
