@@ -19,6 +19,7 @@ type JobOptions struct {
 	Timeout      time.Duration // Limits one attempt; by default unlimited.
 	TotalTimeout time.Duration // Limits all attempts with their waits; by default unlimited.
 	MaxAttempts  int           // By default 3.
+	Backoff      time.Duration // Bounds the pause before the first retry; by default 1 s.
 	MaxActive    int           // The runs that can be active at once; by default 3,000.
 	Backlog      *int          // The runs that can wait beyond MaxActive; by default 100,000.
 
@@ -31,8 +32,8 @@ type JobOptions struct {
 // Define creates or updates the job, with the one task "main". It is safe to repeat, and needs
 // feature level 7. It returns ErrBadVersion if a file or an operator has defined the job differently.
 func (j *Job) Define(ctx context.Context, options JobOptions) error {
-	if options.Timeout < 0 || options.TotalTimeout < 0 || options.MaxAttempts < 0 || options.MaxActive < 0 ||
-		options.Backlog != nil && *options.Backlog < 0 {
+	if options.Timeout < 0 || options.TotalTimeout < 0 || options.Backoff < 0 || options.MaxAttempts < 0 ||
+		options.MaxActive < 0 || options.Backlog != nil && *options.Backlog < 0 {
 		return newError(ErrBadRequest, "the options of job %s must not be negative", j.Name)
 	}
 	_, err := j.tasks().DefineJob(ctx,
@@ -49,6 +50,9 @@ func (o JobOptions) definition(name string) *api.TasksJob {
 		TotalTimeoutMs: api.Ptr(millisecondsUp(o.TotalTimeout))}
 	if o.MaxAttempts != 0 {
 		task.MaxAttempts = api.Ptr(int64(o.MaxAttempts))
+	}
+	if o.Backoff != 0 {
+		task.BackoffMs = api.Ptr(millisecondsUp(o.Backoff))
 	}
 	job := &api.TasksJob{Name: name, Tasks: []api.TasksTask{task},
 		MaxActive: api.Ptr(int64(orDefault(o.MaxActive, definedMaxActive))),

@@ -258,6 +258,10 @@ func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ e
 	switch {
 	case !succeeded && (name == "" || ended.summary.Archived):
 		return found, r.failure(ctx, ended, name)
+	case ended.summary.Evicted:
+		return found, newError(ErrNoResult, "%v has succeeded, but has moved to the history early, because the "+
+			"scheduler was short of room; read results sooner, or raise the job's quota, max_mount_bytes or "+
+			"tree.max_bytes", r)
 	case ended.summary.Archived:
 		return found, newError(ErrNoResult, "%v has succeeded, but has moved to the history, which keeps no "+
 			"results; read them sooner, or raise the option keep_runs", r)

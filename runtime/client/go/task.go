@@ -54,13 +54,15 @@ type Task struct {
 // Parameters returns the run's input.
 func (t *Task) Parameters() ([]byte, error) { return t.parameters, t.parametersErr }
 
-// JSON decodes the run's parameters into value, as json.Unmarshal does.
+// JSON decodes the run's parameters into value, as json.Unmarshal does. If the handler returns the
+// error for parameters that do not fit, the task fails without a retry.
 func (t *Task) JSON(value any) error {
 	if t.parametersErr != nil {
 		return t.parametersErr
 	}
 	if err := json.Unmarshal(t.parameters, value); err != nil {
-		return fmt.Errorf("the parameters of run %s of job %s are not JSON for a %T: %w", t.Run, t.Job, value, err)
+		return &TaskError{Class: "InvalidParameters", Permanent: true, Err: fmt.Errorf(
+			"the parameters of run %s of job %s are not JSON for a %T: %w", t.Run, t.Job, value, err)}
 	}
 	return nil
 }

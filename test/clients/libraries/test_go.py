@@ -159,7 +159,11 @@ class Manual(PythonCase):
             job = self.client.job("deliver")
             self.assertEqual(job.start({"parcel": 3}, tenant="a").result(timeout=DEADLINE_S),
                              b"delivered parcel 3 for a")
-            self.assertEqual(job.start("no JSON").wait(timeout=DEADLINE_S), "failed")
+            invalid = job.start("no JSON")
+            self.assertEqual(invalid.wait(timeout=DEADLINE_S), "failed")
+            task = self.client.recipe("tasks").describe_task(job="deliver", run=invalid.name,
+                                                             task="main")
+            self.assertEqual(task["attempt"], 1)
 
     def check_order(self):
         with self.running("deliver"):

@@ -106,6 +106,18 @@ class JobFunctions(HandleCase):
             worker.stop()
         self.play(scenario)
 
+    def test_a_rule_matches_subclasses(self) -> None:
+        def scenario(job: Job) -> None:
+            if job.language in ("go", "cpp"):
+                return  # Their error classes are plain names.
+            job.define({"name": "main", "errors": [{"error_class": "Exception", "retry": False}]})
+            worker, key = job.work(), job.start("input")
+            worker.next("task")
+            worker.finish("no such street", fail=True)
+            job.fails("result", key, "run_failed", "no such street")
+            worker.stop()
+        self.play(scenario)
+
     def test_a_full_job_has_its_own_error(self) -> None:
         def scenario(job: Job) -> None:
             def refusal() -> tuple[str, bool]:
@@ -120,12 +132,17 @@ class JobFunctions(HandleCase):
         self.play(scenario)
 
     def test_a_cancellation_ends_a_handlers_wait(self) -> None:
+        def deadlocks() -> str:
+            findings = self.access.api().page("/health").json["ensemble_findings"]
+            return str([each for each in findings if each["name"] == "scheduler_slots_deadlocked"])
+
         def scenario(job: Job) -> None:
             define(job)
             job.start("work", "inner")
             outer = job.start(f"await {job.name} inner", priority=9)
             worker = job.work()
             self.assertEqual(worker.next("task")["data"], f"await {job.name} inner")
+            wait_until(lambda: job.name in deadlocks(), "the finding on the waiting handler")
             job.send("cancel", outer).result()
             worker.next("cancelled")
             self.assertEqual(job.send("wait", outer).result(), "cancelled")

@@ -31,10 +31,11 @@ func (c Tasks) AppendLogs(ctx context.Context, p TasksAppendLogsParams) error {
 
 // AwaitRuns: Waits until one of a client's runs has ended. The leader remembers the runs of each
 // `waiter`, a random name, so a call sends only the changes: `reset` begins with an empty set, then
-// `remove` and `add` apply, with up to 1,000 runs each. An ended run is returned until it is
-// removed. A call without a timeout returns at once, only with those of `add` that have ended, and
-// does not disturb a waiting call. After `unknown_waiter`, the call has had no effect: send all
-// runs with `reset`.
+// `remove` and `add` apply, with up to 1,000 runs each. Number the calls with `serial`: a delayed
+// call then cannot remove a run that a later one has added. An ended run is returned until it is
+// removed. A call with `reset` or without a timeout returns at once, only with those of `add` that
+// have ended, and does not disturb a waiting call. After `unknown_waiter`, the call has had no
+// effect: send all runs with `reset`.
 func (c Tasks) AwaitRuns(ctx context.Context, p TasksAwaitRunsParams) (TasksAwaitRunsResult, error) {
 	return Send[TasksAwaitRunsResult](ctx, c.Caller, c.route("await_runs", false), p)
 }
@@ -226,6 +227,7 @@ type TasksAwaitRunsParams struct {
 	Add    []TasksAwaitedRun `json:"add,omitempty"`
 	Remove []TasksAwaitedRun `json:"remove,omitempty"`
 	Reset  *bool             `json:"reset,omitempty"`
+	Serial *uint64           `json:"serial,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64  `json:"wait_ms,omitempty"`
 	Waiter string `json:"waiter"`
@@ -262,6 +264,8 @@ type TasksTaskDetails struct {
 	DependsOn []string `json:"depends_on"`
 	// The error message of the last attempt.
 	Error string `json:"error"`
+	// The classes that the task's `errors` name.
+	ErrorClasses []string `json:"error_classes"`
 	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
 	FannedOut bool `json:"fanned_out"`
 	// The input item, if the task is part of a fan-out.
@@ -294,6 +298,8 @@ type TasksRunFacts struct {
 	// The fire time.
 	DueMs   int64 `json:"due_ms"`
 	EndedMs int64 `json:"ended_ms"`
+	// It was archived within `keep_runs`, for lack of room.
+	Evicted bool `json:"evicted"`
 	// The run has no tasks yet. `due_ms` is its start time.
 	InBacklog bool `json:"in_backlog"`
 	// The job's name. It is set only in a list of runs.
@@ -552,6 +558,8 @@ type TasksJobFacts struct {
 	ActiveRuns int64 `json:"active_runs"`
 	// Absent if no run is in the backlog.
 	Backlog *TasksBacklogFacts `json:"backlog"`
+	// `define_job` with `by_program` may replace the job.
+	ByProgram bool `json:"by_program"`
 	// The newest finished run has failed.
 	Failing bool `json:"failing"`
 	// They may have run before a restore.
@@ -566,6 +574,10 @@ type TasksJobFacts struct {
 	Paused bool  `json:"paused"`
 	// A znode of the job is corrupt. Only the name is set.
 	Quarantined bool `json:"quarantined"`
+	// Likewise, the runs that have failed.
+	RecentlyFailed int64 `json:"recently_failed"`
+	// The runs that have succeeded in the last 50 to 60 seconds. A new leader counts from zero.
+	RecentlySucceeded int64 `json:"recently_succeeded"`
 	// The revision of the current definition.
 	Revision int64 `json:"revision"`
 	// The job's runs, newest first.
@@ -641,6 +653,8 @@ type TasksDescribeTaskResult struct {
 	DependsOn []string `json:"depends_on"`
 	// The error message of the last attempt.
 	Error string `json:"error"`
+	// The classes that the task's `errors` name.
+	ErrorClasses []string `json:"error_classes"`
 	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
 	FannedOut bool `json:"fanned_out"`
 	// The input item, if the task is part of a fan-out.
@@ -1033,6 +1047,7 @@ const (
 	TasksControlParamsActionResumeAll    TasksControlParamsAction = "resume_all"
 	TasksControlParamsActionStopBackfill TasksControlParamsAction = "stop_backfill"
 	TasksControlParamsActionDismissHeld  TasksControlParamsAction = "dismiss_held"
+	TasksControlParamsActionHandOver     TasksControlParamsAction = "hand_over"
 )
 
 type TasksListRunsParamsState string

@@ -31,18 +31,21 @@ class Tasks(_api.Calls[_api.CallerT]):
     @_api.method
     def await_runs(self, *, add: Sequence[AwaitedRun] | None = None,
                    remove: Sequence[AwaitedRun] | None = None, reset: bool | None = None,
-                   wait_ms: int | None = None, waiter: str) -> _api.Request[AwaitRunsResult]:
+                   serial: int | None = None, wait_ms: int | None = None,
+                   waiter: str) -> _api.Request[AwaitRunsResult]:
         """Waits until one of a client's runs has ended. The leader remembers the runs of each
         `waiter`, a random name, so a call sends only the changes: `reset` begins with an empty set,
-        then `remove` and `add` apply, with up to 1,000 runs each. An ended run is returned until it
-        is removed. A call without a timeout returns at once, only with those of `add` that have
-        ended, and does not disturb a waiting call. After `unknown_waiter`, the call has had no
-        effect: send all runs with `reset`.
+        then `remove` and `add` apply, with up to 1,000 runs each. Number the calls with `serial`: a
+        delayed call then cannot remove a run that a later one has added. An ended run is returned
+        until it is removed. A call with `reset` or without a timeout returns at once, only with
+        those of `add` that have ended, and does not disturb a waiting call. After `unknown_waiter`,
+        the call has had no effect: send all runs with `reset`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "await_runs", AwaitRunsResult, {
-            "add": add, "remove": remove, "reset": reset, "wait_ms": wait_ms, "waiter": waiter})
+            "add": add, "remove": remove, "reset": reset, "serial": serial, "wait_ms": wait_ms,
+            "waiter": waiter})
 
     @_api.method
     def backfill(self, *, force: bool | None = None, from_ms: int | None = None, job: str,
@@ -327,7 +330,7 @@ TaskRule = Literal["all_success", "all_done", "one_success", "none_failed"]
 ControlParamsAction = Literal[
     "pause_job", "resume_job", "cancel_run", "rerun", "pause_task", "resume_task", "cancel_task",
     "skip_task", "mark_success", "set_priority", "delete_job", "delete_run", "pause_all",
-    "resume_all", "stop_backfill", "dismiss_held"]
+    "resume_all", "stop_backfill", "dismiss_held", "hand_over"]
 ListRunsParamsState = Literal["active", "succeeded", "failed", "cancelled"]
 ReportState = Literal["running", "succeeded", "failed", "cancelled"]
 ReportResultReplies = Literal["accepted", "cancel", "stale", "duplicate", "invalid"]
@@ -384,6 +387,7 @@ class TaskDetails:
     """
     attempt: The attempt's number; 0 before the first attempt.
     error: The error message of the last attempt.
+    error_classes: The classes that the task's `errors` name.
     fanned_out: The task has shards or `for_each`, so only its items have results. False before
         release 0.7.0.
     item: The input item, if the task is part of a fan-out.
@@ -402,6 +406,7 @@ class TaskDetails:
     command: str
     depends_on: list[str]
     error: str
+    error_classes: list[str] = _api.empty_list()
     fanned_out: bool = False
     item: bytes
     items: int
@@ -423,6 +428,7 @@ class RunFacts:
     """
     archived: Only the run's summary is left, so it cannot be repaired.
     due_ms: The fire time.
+    evicted: It was archived within `keep_runs`, for lack of room.
     in_backlog: The run has no tasks yet. `due_ms` is its start time.
     job: The job's name. It is set only in a list of runs.
     key: The key that the run was started with, if any.
@@ -436,6 +442,7 @@ class RunFacts:
     archived: bool = False
     due_ms: int
     ended_ms: int
+    evicted: bool = False
     in_backlog: bool = False
     job: str
     key: str = ""
@@ -652,17 +659,22 @@ class DescribeJobResult:
 class JobFacts:
     """
     backlog: Absent if no run is in the backlog.
+    by_program: `define_job` with `by_program` may replace the job.
     failing: The newest finished run has failed.
     held_fire_times: They may have run before a restore.
     job_set: The set of files that `troupe tasks apply` took the job from.
     last_success_ms: The end of the newest successful run.
     next_ms: The next fire time.
     quarantined: A znode of the job is corrupt. Only the name is set.
+    recently_failed: Likewise, the runs that have failed.
+    recently_succeeded: The runs that have succeeded in the last 50 to 60 seconds. A new leader
+        counts from zero.
     revision: The revision of the current definition.
     runs: The job's runs, newest first.
     """
     active_runs: int
     backlog: BacklogFacts | None = None
+    by_program: bool = False
     failing: bool = False
     held_fire_times: int = 0
     job: str
@@ -671,6 +683,8 @@ class JobFacts:
     next_ms: int
     paused: bool
     quarantined: bool
+    recently_failed: int = 0
+    recently_succeeded: int = 0
     revision: int
     runs: list[RunFacts]
     schedule: str
@@ -741,6 +755,7 @@ class DescribeTaskResult:
     """
     attempt: The attempt's number; 0 before the first attempt.
     error: The error message of the last attempt.
+    error_classes: The classes that the task's `errors` name.
     fanned_out: The task has shards or `for_each`, so only its items have results. False before
         release 0.7.0.
     item: The input item, if the task is part of a fan-out.
@@ -759,6 +774,7 @@ class DescribeTaskResult:
     command: str
     depends_on: list[str]
     error: str
+    error_classes: list[str] = _api.empty_list()
     fanned_out: bool = False
     item: bytes
     items: int

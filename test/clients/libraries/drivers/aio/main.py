@@ -16,6 +16,17 @@ EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
 commands = {}
 
 
+def outcome(data, fail, marks):
+    """Returns or raises what a `finish` asks for."""
+    if "retry_after_ms" in marks:
+        raise troupe.RetryLater(marks["retry_after_ms"] / 1000, data)
+    if marks.get("permanent"):
+        raise troupe.PermanentError(data) from RuntimeError(data)
+    if fail:
+        raise RuntimeError(data)
+    return data
+
+
 class Command:
     """Each op is a method, whose parameters are the command's fields."""
 
@@ -41,7 +52,8 @@ class Command:
         try:
             self.emit("done", result=await getattr(self, op)(**fields))
         except troupe.Error as error:
-            self.emit("error", code=error.code, message=str(error))
+            self.emit("error", code=error.code, message=str(error),
+                      full=isinstance(error, troupe.JobFull))
         except asyncio.CancelledError:
             self.emit("done")
 
@@ -68,12 +80,25 @@ class Command:
     async def start(self, **fields):
         return (await self._start(**fields)).key
 
+    async def is_new(self, **fields):
+        return (await self._start(**fields)).is_new
+
     def _start(self, job, data, key, use_default=False, delay_ms=None, start_at_ms=None, **options):
         if delay_ms is not None:
             options["delay"] = delay_ms / 1000
         if start_at_ms is not None:
             options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
         return self.client.job(job).start(None if use_default else data, key=key or None, **options)
+
+    async def define(self, job, timeout_ms=None, **options):
+        if timeout_ms is not None:
+            options["timeout"] = timeout_ms / 1000
+        await self.client.job(job).define(**options)
+
+    async def status(self, job, key):
+        status = await self.client.job(job).run(key).status()
+        return {"state": status.state, "waiting": status.waiting,
+                "progress": status.progress.decode()}
 
     async def name(self, job, key):
         return self.client.job(job).run(key).name
@@ -114,8 +139,11 @@ class Command:
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}
 
-    async def finish(self, target, data, fail, message="", repeat=1):
-        commands[target].outcomes[message].put_nowait((data * repeat, fail))
+    async def finish(self, target, data, fail, message="", repeat=1, **marks):
+        commands[target].outcomes[message].put_nowait((data * repeat, fail, marks))
+
+    async def progress(self, target, data):
+        commands[target].attempt.progress(data)
 
     async def log(self, target, data):
         commands[target].attempt.log.write(data)
@@ -180,12 +208,14 @@ class Command:
         await self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                                stop=self.stopping, **delay, **options)
 
-    async def work(self, label, secrets_dir, load_file="", concurrency=1, effects=""):
+    async def work(self, secrets_dir, label="", job="", load_file="", concurrency=1, effects="",
+                   json=False):
         async def load():
             return float(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
 
-        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team",
-                            resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
+        @(self.client.job(job) if job else self.client).worker(
+            labels=[label] if label else [], secrets_dir=secrets_dir or None, name_prefix="team",
+            resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
         async def worker(task):
             self.attempt = task
             if task.name == "stubborn" and task.attempt == 1:
@@ -193,10 +223,13 @@ class Command:
                     await asyncio.Future()
                 return await self._handle("ignoring", data="old")
             data = (task.payload or await task.parameters()).decode()
+            if data.startswith("await "):
+                return await self._await_in_handler(data)
             is_deaf = data.startswith("deaf") and task.attempt == 1
             result = await self._handle("task", is_deaf, data=data,
                                         attempt=task.attempt, env=task.env, secrets=task.secrets,
-                                        fire_time=task.fire_time, date=task.date)
+                                        fire_time=task.fire_time, date=task.date, key=task.key,
+                                        tenant=task.tenant, input=await task.json() if json else None)
             if effects:
                 with open(effects, "a") as file:
                     file.write(f"{data}\n")
@@ -206,19 +239,25 @@ class Command:
         self.on_stop = worker.stop
         await worker.run()
 
+    async def _await_in_handler(self, data):
+        _, job, key = data.split()
+        self.emit("task", data=data)
+        try:
+            return await self.client.job(job).run(key).result()
+        except (troupe.TaskCancelled, asyncio.CancelledError):
+            self.emit("cancelled")
+            raise
+
     async def _handle(self, event, is_deaf=False, **fields):
         outcomes = self.outcomes[""] = self.outcomes[fields["data"]] = asyncio.Queue()
         self.emit(event, **fields)
         try:
-            data, fail = await outcomes.get()
+            return outcome(*await outcomes.get())
         except asyncio.CancelledError:
             self.emit("ignoring" if is_deaf else "cancelled")
             if not is_deaf:
                 raise
-            data, fail = await outcomes.get()
-        if fail:
-            raise RuntimeError(data)
-        return data
+            return outcome(*await outcomes.get())
 
     async def balance(self, service):
         with await self.client.service(service).balancer() as self.balancer:

@@ -16,6 +16,17 @@ output_mutex = threading.Lock()
 commands = {}
 
 
+def outcome(data, fail, marks):
+    """Returns or raises what a `finish` asks for."""
+    if "retry_after_ms" in marks:
+        raise troupe.RetryLater(marks["retry_after_ms"] / 1000, data)
+    if marks.get("permanent"):
+        raise troupe.PermanentError(data) from RuntimeError(data)
+    if fail:
+        raise RuntimeError(data)
+    return data
+
+
 class Command:
     """Each op is a method, whose parameters are the command's fields."""
 
@@ -41,7 +52,8 @@ class Command:
         try:
             self.emit("done", result=getattr(self, op)(**fields))
         except troupe.Error as error:
-            self.emit("error", code=error.code, message=str(error))
+            self.emit("error", code=error.code, message=str(error),
+                      full=isinstance(error, troupe.JobFull))
 
     def connect(self, servers, session_timeout_ms, timeout_ms, token, ca, **options):
         Command.client = troupe.connect(servers, session_timeout=session_timeout_ms / 1000,
@@ -66,12 +78,25 @@ class Command:
     def start(self, **fields):
         return self._start(**fields).key
 
+    def is_new(self, **fields):
+        return self._start(**fields).is_new
+
     def _start(self, job, data, key, use_default=False, delay_ms=None, start_at_ms=None, **options):
         if delay_ms is not None:
             options["delay"] = delay_ms / 1000
         if start_at_ms is not None:
             options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
         return self.client.job(job).start(None if use_default else data, key=key or None, **options)
+
+    def define(self, job, timeout_ms=None, **options):
+        if timeout_ms is not None:
+            options["timeout"] = timeout_ms / 1000
+        self.client.job(job).define(**options)
+
+    def status(self, job, key):
+        status = self.client.job(job).run(key).status()
+        return {"state": status.state, "waiting": status.waiting,
+                "progress": status.progress.decode()}
 
     def name(self, job, key):
         return self.client.job(job).run(key).name
@@ -111,8 +136,11 @@ class Command:
         return {path: znode.data.decode()
                 for path, znode in commands[target].copy.snapshot().items()}
 
-    def finish(self, target, data, fail, message="", repeat=1):
-        commands[target].outcomes[message].put((data * repeat, fail))
+    def finish(self, target, data, fail, message="", repeat=1, **marks):
+        commands[target].outcomes[message].put((data * repeat, fail, marks))
+
+    def progress(self, target, data):
+        commands[target].attempt.progress(data)
 
     def log(self, target, data):
         commands[target].attempt.log.write(data)
@@ -173,23 +201,28 @@ class Command:
         self.client.queue(queue).consume(handle, visibility=visibility_ms / 1000,
                                          stop=self.stopping, **delay, **options)
 
-    def work(self, label, secrets_dir, load_file="", concurrency=1, effects=""):
+    def work(self, secrets_dir, label="", job="", load_file="", concurrency=1, effects="",
+             json=False):
         def load():
             return float(pathlib.Path(load_file).read_bytes())
 
-        @self.client.worker(labels=[label], secrets_dir=secrets_dir or None, name_prefix="team",
-                            resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
+        @(self.client.job(job) if job else self.client).worker(
+            labels=[label] if label else [], secrets_dir=secrets_dir or None, name_prefix="team",
+            resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
         def worker(task):
             self.attempt = task
             if task.name == "stubborn" and task.attempt == 1:
                 task.cancelled.wait()
                 return self._handle(threading.Event(), "ignoring", data="old")
             data = (task.payload or task.parameters()).decode()
+            if data.startswith("await "):
+                return self._await_in_handler(data)
             is_deaf = data.startswith("deaf") and task.attempt == 1
             cancelled = threading.Event() if is_deaf else task.cancelled
             result = self._handle(cancelled, "task", data=data,
                                   attempt=task.attempt, env=task.env, secrets=task.secrets,
-                                  fire_time=task.fire_time, date=task.date)
+                                  fire_time=task.fire_time, date=task.date, key=task.key,
+                                  tenant=task.tenant, input=task.json() if json else None)
             if effects and result is not None:
                 with open(effects, "a") as file:
                     file.write(f"{data}\n")
@@ -199,21 +232,27 @@ class Command:
         self.on_stop = worker.stop
         worker.run()
 
+    def _await_in_handler(self, data):
+        _, job, key = data.split()
+        self.emit("task", data=data)
+        try:
+            return self.client.job(job).run(key).result()
+        except troupe.TaskCancelled:
+            self.emit("cancelled")
+            raise
+
     def _handle(self, cancelled, event, **fields):
         outcomes = self.outcomes[""] = self.outcomes[fields["data"]] = queue.Queue()
         self.emit(event, **fields)
         while not cancelled.is_set():
             try:
-                data, fail = outcomes.get(timeout=CHECK_INTERVAL_S)
+                return outcome(*outcomes.get(timeout=CHECK_INTERVAL_S))
             except queue.Empty:
                 continue
-            if fail:
-                raise RuntimeError(data)
-            return data
         return self.emit("cancelled")
 
-    def append(self, topic, data):
-        return self.client.topic(topic).publish(data)
+    def append(self, topic, data, dedup_id=""):
+        return self.client.topic(topic).publish(data, dedup_id=dedup_id)
 
     def subscribe(self, topic, group, latest=False, **options):
         with self.client.topic(topic).consumer(group, start="latest" if latest else "earliest",

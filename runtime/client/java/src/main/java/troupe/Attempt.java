@@ -248,7 +248,7 @@ final class Attempt implements Runnable {
       outcome = success(result == null ? new byte[0] : result);
     } catch (Throwable error) { // Even an Error ends only this attempt.
       if (mayHaveReturnedEarly()) return;
-      outcome = HandlerErrors.describe(error, task.secrets, report(ReportState.FAILED));
+      outcome = HandlerErrors.describe(error, task, report(ReportState.FAILED));
       if (outcome.retryAfterMs() == null) logFailure(error);
     } finally {
       returned.set();

@@ -14,16 +14,24 @@ final class HandlerErrors {
   private HandlerErrors() {}
 
   /** Completes the report of a failure, and returns it. */
-  static Tasks.Report describe(Throwable error, Secrets secrets, Tasks.Report report) {
+  static Tasks.Report describe(Throwable error, Task task, Tasks.Report report) {
     boolean isWrapper = error.getClass() == PermanentException.class && error.getCause() != null;
     Class<?> type = (isWrapper ? error.getCause() : error).getClass();
     String text = isWrapper && error.getMessage() != null ? error.getMessage() : error.toString();
-    report.errorClass(secrets.mask(type.getSimpleName()))
-        .output(QueueConsumer.shorten(secrets.mask(text)).getBytes(UTF_8));
+    report.errorClass(task.secrets.mask(errorClass(type, task.details)))
+        .output(QueueConsumer.shorten(task.secrets.mask(text)).getBytes(UTF_8));
     if (find(error, PermanentException.class).isPresent()) return report.retry(false);
     find(error, RetryLater.class)
         .ifPresent(later -> report.retryAfterMs(Deadline.millisUp(later.delay())));
     return report;
+  }
+
+  /** Returns the nearest superclass that the task's error rules name, or else the class itself. */
+  private static String errorClass(Class<?> type, Tasks.DescribeTaskResult details) {
+    return Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass)
+        .map(Class::getSimpleName)
+        .filter(name -> details != null && details.errorClasses().contains(name))
+        .findFirst().orElse(type.getSimpleName());
   }
 
   /** Returns the report of a RetryLater for a server before release 0.7.0. */

@@ -12,6 +12,7 @@ public final class JobOptions {
   private int maxActive = 3000; // The scheduler's limit.
   private int backlog = 100_000;
   private Integer maxAttempts;
+  private Duration backoff;
   private Duration timeout = Duration.ZERO;
   private Duration totalTimeout = Duration.ZERO;
   private BiConsumer<Tasks.Job, Tasks.Task> customizer = (job, task) -> {};
@@ -34,6 +35,12 @@ public final class JobOptions {
   /** By default 3. */
   public JobOptions maxAttempts(int value) {
     maxAttempts = value;
+    return this;
+  }
+
+  /** Bounds the pause before the first retry; by default 1 s. */
+  public JobOptions backoff(Duration value) {
+    backoff = checked("backoff", value);
     return this;
   }
 
@@ -64,6 +71,7 @@ public final class JobOptions {
     var task = new Tasks.Task().name(TASK_NAME).timeoutMs(Deadline.millisUp(timeout))
         .totalTimeoutMs(Deadline.millisUp(totalTimeout));
     if (maxAttempts != null) task.maxAttempts(maxAttempts);
+    if (backoff != null) task.backoffMs(Deadline.millisUp(backoff));
     var job = new Tasks.Job().name(name).tasks(List.of(task)).maxActive(maxActive).backlog(backlog);
     customizer.accept(job, task);
     return job;

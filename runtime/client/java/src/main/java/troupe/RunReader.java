@@ -109,6 +109,11 @@ final class RunReader {
         state == RunFactsState.FAILED || (state == RunFactsState.SUCCEEDED && wanted == null);
     EndedRun ended = needsTasks ? withTasks(reply) : reply;
     if (wanted == null || ended.summary().archived()) requireSuccess(ended, wanted);
+    if (ended.summary().evicted()) {
+      throw new TroupeException.NoResult(run + " has succeeded, but has moved to the history "
+          + "early, because the scheduler was short of room; read results sooner, or raise the "
+          + "job's quota, max_mount_bytes or tree.max_bytes");
+    }
     if (ended.summary().archived()) {
       throw new TroupeException.NoResult(run + " has succeeded, but has moved to the history, "
           + "which keeps no results; read them sooner, or raise the option keep_runs");

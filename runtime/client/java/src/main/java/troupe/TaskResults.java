@@ -18,9 +18,9 @@ final class TaskResults {
   /** The two types have the same components. */
   static DescribeTaskResult asDescribed(Tasks.TaskDetails task) {
     return new DescribeTaskResult(task.attempt(), task.command(), task.dependsOn(), task.error(),
-        task.fannedOut(), task.item(), task.items(), task.key(), task.masking(), task.parameters(),
-        task.payload(), task.progress(), task.reason(), task.result(), task.state(), task.tenant(),
-        task.workerGraceMs(), task.workerKind());
+        task.errorClasses(), task.fannedOut(), task.item(), task.items(), task.key(),
+        task.masking(), task.parameters(), task.payload(), task.progress(), task.reason(),
+        task.result(), task.state(), task.tenant(), task.workerGraceMs(), task.workerKind());
   }
 
   /** A server before 0.7.0 does not send {@code fanned_out}. */

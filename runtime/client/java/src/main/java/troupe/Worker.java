@@ -50,8 +50,8 @@ public final class Worker extends Loop {
   public interface Handler {
     /**
      * Returns the task's result, or null. An exception fails the attempt, with the simple name of
-     * its class as the error class; see also {@link RetryLater} and {@link PermanentException}. A
-     * cancellation interrupts the thread.
+     * its class, or of the nearest superclass that has an error rule, as the error class. See also
+     * {@link RetryLater} and {@link PermanentException}. A cancellation interrupts the thread.
      */
     byte[] run(Task task) throws Exception;
   }

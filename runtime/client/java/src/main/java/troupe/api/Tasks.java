@@ -33,10 +33,11 @@ public final class Tasks {
   /**
    * Waits until one of a client's runs has ended. The leader remembers the runs of each `waiter`, a
    * random name, so a call sends only the changes: `reset` begins with an empty set, then `remove`
-   * and `add` apply, with up to 1,000 runs each. An ended run is returned until it is removed. A
-   * call without a timeout returns at once, only with those of `add` that have ended, and does not
-   * disturb a waiting call. After `unknown_waiter`, the call has had no effect: send all runs with
-   * `reset`.
+   * and `add` apply, with up to 1,000 runs each. Number the calls with `serial`: a delayed call
+   * then cannot remove a run that a later one has added. An ended run is returned until it is
+   * removed. A call with `reset` or without a timeout returns at once, only with those of `add`
+   * that have ended, and does not disturb a waiting call. After `unknown_waiter`, the call has had
+   * no effect: send all runs with `reset`.
    */
   public AwaitRunsResult awaitRuns(AwaitRunsParams params) {
     return route("await_runs", false).send(caller, params, AwaitRunsResult.class);
@@ -276,11 +277,13 @@ public final class Tasks {
     private List<AwaitedRun> add;
     private List<AwaitedRun> remove;
     private Boolean reset;
+    @Json(unsigned = true) private Long serial;
     private Long waitMs;
     private String waiter;
     public AwaitRunsParams add(List<AwaitedRun> value) { add = value; return this; }
     public AwaitRunsParams remove(List<AwaitedRun> value) { remove = value; return this; }
     public AwaitRunsParams reset(boolean value) { reset = value; return this; }
+    public AwaitRunsParams serial(long value) { serial = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public AwaitRunsParams waitMs(long value) { waitMs = value; return this; }
     /** Required. */
@@ -314,6 +317,7 @@ public final class Tasks {
   /**
    * @param attempt The attempt's number; 0 before the first attempt.
    * @param error The error message of the last attempt.
+   * @param errorClasses The classes that the task's `errors` name.
    * @param fannedOut The task has shards or `for_each`, so only its items have results. False
    *   before release 0.7.0.
    * @param item The input item, if the task is part of a fan-out.
@@ -329,21 +333,22 @@ public final class Tasks {
    *   release 0.6.0.
    */
   public record TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-      boolean fannedOut, byte[] item, long items, String key, String masking, byte[] parameters,
-      byte[] payload, byte[] progress, String reason, byte[] result, String state, String tenant,
-      long workerGraceMs, String workerKind) {
+      List<String> errorClasses, boolean fannedOut, byte[] item, long items, String key,
+      String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
+      byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, false, item, items, "", masking, parameters, payload,
-          progress, reason, result, state, "", workerGraceMs, workerKind);
+      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", masking,
+          parameters, payload, progress, reason, result, state, "", workerGraceMs, workerKind);
     }
   }
 
   /**
    * @param archived Only the run's summary is left, so it cannot be repaired.
    * @param dueMs The fire time.
+   * @param evicted It was archived within `keep_runs`, for lack of room.
    * @param inBacklog The run has no tasks yet. `due_ms` is its start time.
    * @param job The job's name. It is set only in a list of runs.
    * @param key The key that the run was started with, if any.
@@ -354,27 +359,27 @@ public final class Tasks {
    * @param startedBy The user who requested the run, if any.
    * @param waiting Why an active run has to wait its turn, if it does.
    */
-  public record RunFacts(boolean archived, long dueMs, long endedMs, boolean inBacklog, String job,
-      String key, boolean overdue, long priority, String repairedBy, long revision, String run,
-      String startedBy, long startedMs, RunFactsState state, long tasks, String tenant,
-      String waiting) {
+  public record RunFacts(boolean archived, long dueMs, long endedMs, boolean evicted,
+      boolean inBacklog, String job, String key, boolean overdue, long priority, String repairedBy,
+      long revision, String run, String startedBy, long startedMs, RunFactsState state, long tasks,
+      String tenant, String waiting) {
     /** Leaves the components of later releases empty. */
     public RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
         String run, long startedMs, RunFactsState state, long tasks) {
-      this(false, dueMs, endedMs, false, job, "", overdue, 0L, "", revision, run, "", startedMs,
-          state, tasks, "", "");
+      this(false, dueMs, endedMs, false, false, job, "", overdue, 0L, "", revision, run, "",
+          startedMs, state, tasks, "", "");
     }
     /** Leaves the components of later releases empty. */
     public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
         long revision, String run, long startedMs, RunFactsState state, long tasks) {
-      this(archived, dueMs, endedMs, false, job, "", overdue, 0L, "", revision, run, "", startedMs,
-          state, tasks, "", "");
+      this(archived, dueMs, endedMs, false, false, job, "", overdue, 0L, "", revision, run, "",
+          startedMs, state, tasks, "", "");
     }
     /** Leaves the components of later releases empty. */
     public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
         String repairedBy, long revision, String run, String startedBy, long startedMs,
         RunFactsState state, long tasks, String waiting) {
-      this(archived, dueMs, endedMs, false, job, "", overdue, 0L, repairedBy, revision, run,
+      this(archived, dueMs, endedMs, false, false, job, "", overdue, 0L, repairedBy, revision, run,
           startedBy, startedMs, state, tasks, "", waiting);
     }
   }
@@ -788,38 +793,42 @@ public final class Tasks {
 
   /**
    * @param backlog Absent if no run is in the backlog.
+   * @param byProgram `define_job` with `by_program` may replace the job.
    * @param failing The newest finished run has failed.
    * @param heldFireTimes They may have run before a restore.
    * @param jobSet The set of files that `troupe tasks apply` took the job from.
    * @param lastSuccessMs The end of the newest successful run.
    * @param nextMs The next fire time.
    * @param quarantined A znode of the job is corrupt. Only the name is set.
+   * @param recentlyFailed Likewise, the runs that have failed.
+   * @param recentlySucceeded The runs that have succeeded in the last 50 to 60 seconds. A new
+   *   leader counts from zero.
    * @param revision The revision of the current definition.
    * @param runs The job's runs, newest first.
    */
-  public record JobFacts(long activeRuns, BacklogFacts backlog, boolean failing, long heldFireTimes,
-      String job, String jobSet, long lastSuccessMs, long nextMs, boolean paused,
-      boolean quarantined, long revision, List<RunFacts> runs, String schedule, long tasks,
-      String timezone) {
+  public record JobFacts(long activeRuns, BacklogFacts backlog, boolean byProgram, boolean failing,
+      long heldFireTimes, String job, String jobSet, long lastSuccessMs, long nextMs,
+      boolean paused, boolean quarantined, long recentlyFailed, long recentlySucceeded,
+      long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
     /** Leaves the components of later releases empty. */
     public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
         long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, null, false, 0L, job, "", 0L, nextMs, paused, quarantined, revision, runs,
-          schedule, tasks, timezone);
+      this(activeRuns, null, false, false, 0L, job, "", 0L, nextMs, paused, quarantined, 0L, 0L,
+          revision, runs, schedule, tasks, timezone);
     }
     /** Leaves the components of later releases empty. */
     public JobFacts(long activeRuns, boolean failing, String job, String jobSet, long lastSuccessMs,
         long nextMs, boolean paused, boolean quarantined, long revision, List<RunFacts> runs,
         String schedule, long tasks, String timezone) {
-      this(activeRuns, null, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused, quarantined,
-          revision, runs, schedule, tasks, timezone);
+      this(activeRuns, null, false, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused,
+          quarantined, 0L, 0L, revision, runs, schedule, tasks, timezone);
     }
     /** Leaves the components of later releases empty. */
     public JobFacts(long activeRuns, boolean failing, long heldFireTimes, String job, String jobSet,
         long lastSuccessMs, long nextMs, boolean paused, boolean quarantined, long revision,
         List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, null, failing, heldFireTimes, job, jobSet, lastSuccessMs, nextMs, paused,
-          quarantined, revision, runs, schedule, tasks, timezone);
+      this(activeRuns, null, false, failing, heldFireTimes, job, jobSet, lastSuccessMs, nextMs,
+          paused, quarantined, 0L, 0L, revision, runs, schedule, tasks, timezone);
     }
   }
 
@@ -880,6 +889,7 @@ public final class Tasks {
   /**
    * @param attempt The attempt's number; 0 before the first attempt.
    * @param error The error message of the last attempt.
+   * @param errorClasses The classes that the task's `errors` name.
    * @param fannedOut The task has shards or `for_each`, so only its items have results. False
    *   before release 0.7.0.
    * @param item The input item, if the task is part of a fan-out.
@@ -895,29 +905,29 @@ public final class Tasks {
    *   release 0.6.0.
    */
   public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
-      String error, boolean fannedOut, byte[] item, long items, String key, String masking,
-      byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
-      String state, String tenant, long workerGraceMs, String workerKind) {
+      String error, List<String> errorClasses, boolean fannedOut, byte[] item, long items,
+      String key, String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
+      byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
         byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, false, item, items, "", "", parameters, payload,
-          progress, reason, result, state, "", workerGraceMs, "");
+      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", "", parameters,
+          payload, progress, reason, result, state, "", workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, false, item, items, "", masking, parameters, payload,
-          progress, reason, result, state, "", workerGraceMs, "");
+      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", masking,
+          parameters, payload, progress, reason, result, state, "", workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, false, item, items, "", masking, parameters, payload,
-          progress, reason, result, state, "", workerGraceMs, workerKind);
+      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", masking,
+          parameters, payload, progress, reason, result, state, "", workerGraceMs, workerKind);
     }
   }
 
@@ -1319,7 +1329,7 @@ public final class Tasks {
 
   public enum ControlParamsAction { PAUSE_JOB, RESUME_JOB, CANCEL_RUN, RERUN, PAUSE_TASK,
     RESUME_TASK, CANCEL_TASK, SKIP_TASK, MARK_SUCCESS, SET_PRIORITY, DELETE_JOB, DELETE_RUN,
-    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, UNRECOGNIZED }
+    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, HAND_OVER, UNRECOGNIZED }
 
   public enum ListRunsParamsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
