@@ -186,6 +186,23 @@ class Blocking(ForkCase):
                 client.set(PATH, "b")
                 assert seen + [next(watch).data] == [b"a", b"b"]""")
 
+    def test_a_childs_mirror_catches_up_and_follows(self):
+        self.check("""
+            def child():
+                client.set(PATH, "b")
+                assert (mirror.get(PATH).data, mirror.stale) == (b"b", False)
+                client.set(PATH, "c")
+                wait_until(lambda: changes[-1][0].data == b"c")
+                mirror.close()
+
+            client.create(PATH, "a")
+            changes = []
+            with client.mirror(PATH, on_change=changes.append) as mirror:
+                wait_until(lambda: changes)
+                in_child(child)
+                client.set(PATH, "d")
+                wait_until(lambda: mirror.get(PATH).data == b"d")""")
+
     def test_a_handlers_child_does_not_settle_the_message(self):
         self.check("""
             def handle(message):
@@ -273,6 +290,11 @@ class Asyncio(ForkCase):
         self.run_source("async def main():\n"
                         "    async with troupe.aio.connect(URL, session_timeout=40) as client:\n"
                         + textwrap.indent(textwrap.dedent(body), " " * 8) + "\nasyncio.run(main())")
+
+    def test_a_child_must_open_its_own_mirror(self):
+        self.check("""
+            async with client.mirror(PATH) as mirror:
+                in_child(lambda: raises(troupe.Closed, mirror.snapshot))""")
 
     def test_a_child_uses_the_client_in_its_own_loop(self):
         self.check("""

@@ -7,6 +7,9 @@
 `troupe.aio` is the client for asyncio.
 """
 
+import typing as _typing
+
+from . import _hints
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._core.mirror import Mirror
@@ -47,3 +50,6 @@ __all__ = [
     "Term", "TlsError", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View",
     "Watch", "Worker", "Znode", "connect",
 ]
+
+if not _typing.TYPE_CHECKING:
+    __getattr__ = _hints.module_getattr(__name__, "module")

@@ -11,6 +11,7 @@ from ._core import client, components, locks, watch
 from ._core.mirror import Mirror, OnChange
 from ._core.terms import Term
 from ._groups import Group
+from ._hints import hinted, hinted_arguments
 from ._jobs import Job
 from ._locks import Lock
 from ._queues import Queue
@@ -26,6 +27,7 @@ from ._watch import Watch
 from ._worker import TaskFunction, Worker
 
 
+@hinted_arguments("connect")
 def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             auth: tuple[str, str] | None = None, session_timeout: float = 10,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
@@ -75,6 +77,7 @@ class Recipe:
         return call
 
 
+@hinted("Client")
 class Client:
     """Made by `connect`. Threads may share a client, which sends their writes to the tree one at a
     time. In a forked child, the client opens its own connections and sessions."""
@@ -93,7 +96,10 @@ class Client:
 
     def close(self) -> None:
         """Ends all sessions with their locks and ephemeral znodes, and all watches and helpers."""
-        run(self._sessions.core.close())
+        try:
+            run(self._core._finish_standbys())
+        finally:
+            run(self._sessions.core.close())
 
     @property
     def session(self) -> Session:
@@ -173,7 +179,8 @@ class Client:
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                name_prefix: str = "", resources: Mapping[str, int] | None = None,
-               load: float | Callable[[], float] = 0) -> Callable[[TaskFunction], Worker]:
+               load: float | Callable[[], float] = 0,
+               processes: bool = False) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
@@ -183,10 +190,13 @@ class Client:
 
         `resources` are the amounts that the worker's tasks share. The scheduler prefers workers
         with a low `load`: a number, or a function that is called every second in another thread.
+
+        With `processes`, the function runs in forked children, which see the program as it was when
+        the worker started. They use all cores, and are killed if they outlast their task.
         """
         component = self._choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions.core, component, function, slots, labels,
-                                       jobs, secrets_dir, name_prefix, resources, load)
+                                       jobs, secrets_dir, name_prefix, resources, load, processes)
 
     def job(self, name: str, *, recipe: str | None = None) -> Job:
         """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
@@ -204,9 +214,10 @@ class Client:
         """Returns a group of the component `recipe`. The first member creates it."""
         return Group(self._sessions, self._choose(recipe, components.GROUPS), name)
 
-    def config(self, *, recipe: str | None = None) -> Config:
-        """Returns the configuration values of the component `recipe`."""
-        return Config(self._sessions, self._choose(recipe, components.CONFIG))
+    @property
+    def config(self) -> Config:
+        """The configuration values. Among several components, `config(recipe=NAME)` selects one."""
+        return Config(self._sessions, self._choose(None, components.CONFIG))
 
     def service(self, name: str, *, recipe: str | None = None) -> Service:
         """Returns a service of the component `recipe`. The first registration creates it."""

@@ -67,6 +67,10 @@ class Config:
         self._sessions = sessions
         self._call = Calls(sessions.shared, component)
 
+    def __call__(self, *, recipe: str | None = None) -> "Config":
+        """Returns the values of the component `recipe`, or else these."""
+        return Config(self._sessions, recipe) if recipe else self
+
     def set(self, key: str, data: bytes | str, *, message: str = "",
             expect: int | None = None) -> int:
         """Sets a value, and returns its revision. An unchanged value adds no revision."""

@@ -1,12 +1,21 @@
 """The blocking form of the handles for jobs and runs."""
 
+import atexit
 import datetime
+import functools
+import os
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
 
 from ._core import jobs, runs
-from ._core.job_requests import Duration, Key
+from ._core.job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key
+from ._core.scheduler import Scheduler
+from ._hints import hinted
 from ._threads import blocking, run
+from ._worker import TaskFunction, Worker
 
 
+@hinted("Run")
 class Run:
     """Made by `Job.start` and `Job.run`. Timeouts are seconds, and None sets no limit."""
 
@@ -30,6 +39,34 @@ class Run:
     cancel = blocking(runs.Run.cancel)
 
 
+class JobWorker(Worker):
+    """Made by `Job.worker`."""
+
+    def __init__(self, scheduler: Scheduler, job: str, function: TaskFunction,
+                 **options: Any) -> None:
+        arguments = scheduler.sessions, scheduler.component, function
+        super().__init__(*arguments, jobs=[job], **options)
+        functools.update_wrapper(self, function, updated=())
+        self._standby = scheduler.standbys().add(
+            job, function, lambda: Worker(*arguments, jobs=[job], **options)._core)
+        if self._standby.is_in_script:
+            atexit.register(lambda: run(scheduler.standbys().finish()))
+
+    def run(self) -> None:
+        """Executes tasks until `stop` or a SIGTERM.
+
+        It replaces the background worker that a wait has started.
+        """
+        run(self._standby.finish())
+        super().run()
+
+    def stop(self) -> None:
+        """Makes the worker finish its assigned tasks, and `run` return. It is signal-safe."""
+        self._standby.stop()
+        super().stop()
+
+
+@hinted("Job")
 class Job:
     """Made by `Client.job`."""
 
@@ -39,6 +76,36 @@ class Job:
 
     def __repr__(self) -> str:
         return repr(self._core)
+
+    def define(self, *, timeout: Duration | None = None, max_attempts: int | None = None,
+               backoff: Duration | None = None, total_timeout: Duration | None = None,
+               max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG) -> "Job":
+        """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
+
+        `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
+        a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
+        before the first retry. Beyond `max_active` runs, up to `backlog` more can wait.
+
+        It raises BadVersion instead of replacing a job that a file or an operator has defined.
+        """
+        run(self._core.define(timeout=timeout, max_attempts=max_attempts, backoff=backoff,
+                              total_timeout=total_timeout, max_active=max_active, backlog=backlog))
+        return self
+
+    def worker(self, *, slots: int = 1, processes: bool = False, labels: Sequence[str] = (),
+               secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
+               resources: Mapping[str, int] | None = None,
+               load: float | Callable[[], float] = 0) -> Callable[[TaskFunction], Worker]:
+        """Returns a decorator that makes a function a worker of this job. Its `run` executes tasks.
+
+        Decorating starts nothing, so any program may import the function's module. If the function
+        is in the main script, that script's first wait for one of the job's runs starts the worker
+        in the background, until the client closes. The arguments are those of `Client.worker`.
+        """
+        return functools.partial(
+            JobWorker, self._core._scheduler, self.name, slots=slots, processes=processes,
+            labels=labels, secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources,
+            load=load)
 
     def start(self, parameters: object = None, *, key: Key | None = None,
               priority: int | None = None, allow_empty: bool = False, tenant: Key | None = None,

@@ -11,12 +11,14 @@ from types import TracebackType
 from ._core import locks
 from ._core.port import Result
 from ._fork import PerProcess
+from ._hints import hinted
 from ._threads import Parameters, blocking, run
 from ._values import Json
 
 Block = contextlib.AbstractAsyncContextManager[locks.HeldLock]
 
 
+@hinted("HeldLock")
 class HeldLock:
     """A lock or a leadership, for the duration of a `with` block."""
 
@@ -57,6 +59,7 @@ def _enter(block: Block) -> HeldLock:
         sys.set_asyncgen_hooks(*hooks)
 
 
+@hinted("Lock")
 class Lock:
     """Made by `Client.lock` and `Client.election`. Each `with` block, and each call of a decorated
     function, acquires the lock again. Threads may share the object."""

@@ -68,7 +68,7 @@ class Login:
                    if not member.uses_tls and not _is_on_this_machine(member)]
         if exposed and self._has_token:
             warnings.warn(f"the token is sent to {', '.join(exposed)} without TLS, so it can be "
-                          "read on the network; use https://", CleartextTokenWarning, stacklevel=4)
+                          "read on the network; use https://", CleartextTokenWarning, stacklevel=5)
 
     def renew(self, rejected: str | None) -> bool:
         """Reads the token file again. Returns whether there is another header than `rejected`."""

@@ -1,14 +1,18 @@
 """The blocking form of work queues."""
 
+import json
 import threading
 from collections.abc import Callable
+from typing import Any
 
 from ._core import messages, queues
+from ._hints import hinted
 from ._threads import blocking, run
 
 QueueStats = queues.QueueStats  # Pickles of release 0.2.0 name this module.
 
 
+@hinted("Message")
 class Message:
     """A message of a queue. Its methods raise Fenced once this delivery has ended."""
 
@@ -25,11 +29,16 @@ class Message:
     def __repr__(self) -> str:
         return repr(self._core)
 
+    def json(self) -> Any:
+        """Decodes the data as JSON."""
+        return json.loads(self.data)
+
     ack = blocking(messages.Message.ack)
     nack = blocking(messages.Message.nack)
     extend = blocking(messages.Message.extend)
 
 
+@hinted("Queue")
 class Queue:
     """Made by `Client.queue`. Durations are seconds."""
 

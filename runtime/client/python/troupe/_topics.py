@@ -3,17 +3,19 @@
 import collections
 import contextlib
 import dataclasses
+import json
 import os
 import socket
 import threading
 from collections.abc import Iterable, Iterator
-from typing import Literal
+from typing import Any, Literal
 
 from ._calls import Calls
 from ._core.calls import POLL_S, batch, milliseconds, polls
 from ._core.components import Component
 from ._core.runner import is_set
 from ._errors import Error, Fenced, OutcomeUnknown, SessionExpired, Stopped
+from ._hints import hinted
 from ._lifecycle import Intent
 from ._log import log
 from ._runner import Runner
@@ -36,6 +38,10 @@ class Record:
     offset: int
     data: bytes
     time_ms: int
+
+    def json(self) -> Any:
+        """Decodes the data as JSON."""
+        return json.loads(self.data)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -201,6 +207,7 @@ class Consumer:
         self._fetched.extend(page.messages)
 
 
+@hinted("Topic")
 class Topic:
     """Made by `Client.topic`. Durations are seconds."""
 
@@ -212,14 +219,15 @@ class Topic:
         self._last_read = (0, 0)  # The last page's next offset and generation.
         self._has_warned_of_reuse = False
 
-    def publish(self, data: bytes | str, *, dedup_id: str = "") -> int:
+    def publish(self, data: object, *, dedup_id: str = "") -> int:
         """Appends a message and returns its offset. A duplicate gets that of the first message.
 
-        The offset is -1 if the server no longer has it for a retry.
+        Data other than bytes and str becomes JSON. The offset is -1 if the server no longer has it
+        for a retry.
         """
         return self.publish_many([data], dedup_ids=[dedup_id])[0]
 
-    def publish_many(self, items: Iterable[bytes | str], *,
+    def publish_many(self, items: Iterable[object], *,
                      dedup_ids: Iterable[str] | None = None) -> list[int]:
         """Appends messages atomically, and returns their offsets."""
         messages = batch(items, dedup_ids)

@@ -4,7 +4,7 @@ import math
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 
-from .._values import Json, to_bytes
+from .._values import Json, encode_value
 from .components import Component, name_of
 from .session import Session
 
@@ -53,10 +53,16 @@ def polls(wait: float | None, max_poll: float = POLL_S) -> Iterator[int]:
             return
 
 
-def batch(items: Iterable[bytes | str], dedup_ids: Iterable[str] | None) -> list[Json]:
+def _message_data(value: object) -> bytes:
+    if value is None:
+        raise TypeError("a message cannot be None; pass bytes, a str, or a value for JSON")
+    return encode_value(value)
+
+
+def batch(items: Iterable[object], dedup_ids: Iterable[str] | None) -> list[Json]:
     if isinstance(items, (bytes, str)):
         raise TypeError("expected a list of messages, not a single message")
     if dedup_ids is None:
-        return [{"data": to_bytes(data)} for data in items]
-    return [{"data": to_bytes(data), "dedup_id": dedup_id}
+        return [{"data": _message_data(data)} for data in items]
+    return [{"data": _message_data(data), "dedup_id": dedup_id}
             for data, dedup_id in zip(items, dedup_ids, strict=True)]

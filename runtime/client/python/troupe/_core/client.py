@@ -66,6 +66,10 @@ class Client:
                     raise
                 await runner.pause(runner.interrupted(error))
 
+    async def _finish_standbys(self) -> None:
+        for scheduler in list(self._schedulers.values()):
+            await scheduler.standbys().finish()
+
     async def get(self, path: str) -> Znode:
         """Reads a znode's data."""
         response = await self._read(path)

@@ -1,10 +1,13 @@
 """Finds the component for a helper or a generated call (docs/use/finding-recipes.md)."""
 
+import copy
 import dataclasses
+import math
 import operator
+import time
 import urllib.parse
 
-from .._errors import Error
+from .._errors import Error, Unavailable
 from .._values import Json
 from ..api import Call
 from .transport import Request, Transport
@@ -38,6 +41,9 @@ class Components:
         self._transport = transport
         self._chosen: dict[Default, Json] = {}
         self._lock_components: list[Json] = []
+        self._searching = transport.port.mutex()
+        self._failure: Unavailable | None = None  # Of the last search, at `_failed_at`.
+        self._failed_at = -math.inf
 
     def choose(self, name: str | None, default: Default) -> "Component":
         """Sends no request. Without `name`, the first call finds the component."""
@@ -59,9 +65,28 @@ class Components:
     async def find(self, default: Default, option: str, code: str = "unknown_recipe") -> Json:
         """Returns the component with the default name, else the only one of its type. Among
         several others, it raises an error with `code`, which recommends `option`."""
+        async def search() -> Json:
+            """The list is large, so concurrent first calls share one search, and its timeout."""
+            if default in self._chosen:
+                return self._chosen[default]
+            timeout = self._transport.timeout
+            if self._failure is not None and self._failed_at > arrival:
+                if (timeout := arrival + timeout - time.monotonic()) <= 0:
+                    raise copy.copy(self._failure)
+            try:
+                return await self._search(default, option, code, timeout)
+            except Unavailable as error:
+                # A copy, because the caller may add to the message.
+                self._failure, self._failed_at = copy.copy(error), time.monotonic()
+                raise
+
         if default in self._chosen:
             return self._chosen[default]
-        candidates, is_complete = await self._candidates(default)
+        arrival = time.monotonic()
+        return await self._searching.run(search)
+
+    async def _search(self, default: Default, option: str, code: str, timeout: float) -> Json:
+        candidates, is_complete = await self._candidates(default, timeout)
         found = next((each for each in candidates if each["component"] == default.name), None)
         if found is None:
             if len(candidates) > 1:
@@ -90,9 +115,10 @@ class Components:
         mounts = " or ".join(each["mount"] for each in self._lock_components)
         raise Error(f"the lock {name!r} must be a path below {mounts}", {"code": "bad_path"})
 
-    async def _candidates(self, default: Default) -> tuple[list[Json], bool]:
+    async def _candidates(self, default: Default,
+                          timeout: float | None = None) -> tuple[list[Json], bool]:
         """Returns at least one component, and whether the list has those that are not running."""
-        listing = await self._get("/v1/recipes")
+        listing = await self._get("/v1/recipes", timeout)
         listed = listing.get("configured", listing["recipes"])
         typed = [each for each in listed if each["type"] == default.recipe_type]
         named = [each for each in listed if each["component"] == default.name]
@@ -104,8 +130,9 @@ class Components:
     async def _is_configured(self, name: str) -> bool:
         return name in (await self._get("/health/ready"))["components"]
 
-    async def _get(self, target: str) -> Json:
-        return (await self._transport.send(Request("GET", target, is_write=False))).json()
+    async def _get(self, target: str, timeout: float | None = None) -> Json:
+        request = Request("GET", target, is_write=False)
+        return (await self._transport.send(request, timeout=timeout)).json()
 
 
 @dataclasses.dataclass(frozen=True)

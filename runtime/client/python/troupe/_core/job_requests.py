@@ -12,13 +12,16 @@ from .._values import Json, encode_value
 Key = str | int | uuid.UUID
 Duration = float | datetime.timedelta
 
+MAX_ACTIVE = 3000  # The server's limit.
+DEFAULT_BACKLOG = 100_000
+LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
+
 _PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MILLISECOND = datetime.timedelta(milliseconds=1)
-_LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
 # By field, what a start needs of the servers. The newest comes first.
-_NEEDS = {"tenant": f"a tenant {_LEVEL_7}", "delay_ms": f"a delay {_LEVEL_7}",
-          "start_at_ms": f"a start time {_LEVEL_7}", "allow_empty": f"allow_empty {_LEVEL_7}",
+_NEEDS = {"tenant": f"a tenant {LEVEL_7}", "delay_ms": f"a delay {LEVEL_7}",
+          "start_at_ms": f"a start time {LEVEL_7}", "allow_empty": f"allow_empty {LEVEL_7}",
           "priority": "a priority needs release 0.6.0 on all members"}
 
 
@@ -85,6 +88,17 @@ def start_fields(parameters: object, priority: int | None, allow_empty: bool, te
     if at is not None:
         fields["start_at_ms"] = _time_ms(at)
     return fields
+
+
+def definition(name: str, max_active: int, backlog: int, max_attempts: int | None,
+               durations: dict[str, Duration | None]) -> Json:
+    """Every library must build the same job, or their programs would replace each other's."""
+    task: Json = {f"{key}_ms": duration_ms(value, key)
+                  for key, value in durations.items() if value is not None}
+    if max_attempts is not None:
+        task["max_attempts"] = max_attempts
+    return {"name": name, "max_active": max_active, "backlog": backlog,
+            "tasks": [{"name": "main", **task}]}
 
 
 def newest_need(fields: Json) -> str:

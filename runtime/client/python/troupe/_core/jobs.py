@@ -1,18 +1,51 @@
 """The handle of a job (docs/recipes/submitting-work.md)."""
 
 import datetime
+import functools
+import os
 import uuid
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Any
 
 from .._errors import Error, JobFull, OutcomeUnknown, Unavailable
+from .._hints import hinted
 from .._log import log
 from .._values import Json
 from .calls import UNSUPPORTED
 from .components import name_of
-from .job_requests import Duration, Key, newest_need, start_fields
+from .job_requests import (DEFAULT_BACKLOG, LEVEL_7, MAX_ACTIVE, Duration, Key, definition,
+                           newest_need, start_fields)
 from .runs import Run
 from .scheduler import Scheduler
+from .worker import Task, Worker
+from .worker_load import Load
+
+TaskFunction = Callable[[Task], Awaitable[Any]]
 
 
+class JobWorker(Worker):
+    """Made by `Job.worker`."""
+
+    def __init__(self, scheduler: Scheduler, job: str, function: TaskFunction,
+                 **options: Any) -> None:
+        arguments = scheduler.sessions, scheduler.component, function
+        super().__init__(*arguments, jobs=[job], **options)
+        functools.update_wrapper(self, function, updated=())
+        self._standby = scheduler.standbys().add(
+            job, function, lambda: Worker(*arguments, jobs=[job], **options))
+
+    async def run(self) -> None:
+        """Executes tasks until `stop`. It replaces the background worker that a wait started."""
+        await self._standby.finish()
+        await super().run()
+
+    def stop(self) -> None:
+        """Makes the worker finish its assigned tasks, and `run` return."""
+        self._standby.stop()
+        super().stop()
+
+
+@hinted("Job")
 class Job:
     """Made by `Client.job`."""
 
@@ -22,6 +55,44 @@ class Job:
 
     def __repr__(self) -> str:
         return f"job {self.name}"
+
+    async def define(self, *, timeout: Duration | None = None, max_attempts: int | None = None,
+                     backoff: Duration | None = None, total_timeout: Duration | None = None,
+                     max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG) -> "Job":
+        """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
+
+        `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
+        a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
+        before the first retry. Beyond `max_active` runs, up to `backlog` more can wait.
+
+        It raises BadVersion instead of replacing a job that a file or an operator has defined.
+        """
+        job = definition(self.name, max_active, backlog, max_attempts,
+                         {"timeout": timeout, "backoff": backoff, "total_timeout": total_timeout})
+        try:
+            await self._scheduler.sessions.call_repeatable(
+                await name_of(self._scheduler.component), "define_job",
+                {"job": job, "by_program": True})
+        except Error as error:
+            if error.code not in UNSUPPORTED:
+                raise
+            raise Error(f"{self} was not defined, because `define` {LEVEL_7}; upgrade them, or "
+                        f"use a job file ({error})", {"code": "unimplemented"}) from error
+        return self
+
+    def worker(self, *, slots: int = 1, processes: bool = False, labels: Sequence[str] = (),
+               secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
+               resources: Mapping[str, int] | None = None,
+               load: Load = 0) -> Callable[[TaskFunction], Worker]:
+        """Returns a decorator that makes a function a worker of this job. Its `run` executes tasks.
+
+        Decorating starts nothing, so any program may import the function's module. If the function
+        is in the main script, that script's first wait for one of the job's runs starts the worker
+        in the background, until the client closes. The arguments are those of `Client.worker`.
+        """
+        return functools.partial(
+            JobWorker, self._scheduler, self.name, slots=slots, processes=processes, labels=labels,
+            secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources, load=load)
 
     async def start(self, parameters: object = None, *, key: Key | None = None,
                     priority: int | None = None, allow_empty: bool = False,
@@ -40,7 +111,7 @@ class Job:
         run = self.run(uuid.uuid4().hex if key is None else key)
         fields = start_fields(parameters, priority, allow_empty, tenant, delay, at)
         reply = await self._request_start(run, {"job": self.name, "key": run.key, **fields})
-        run.is_new = key is None or not reply.get("reused_key", not reply["started"])
+        run.is_new = key is None or reply["started"]
         if parameters is not None and reply.get("used_default"):
             log.warning("the parameters are empty, so %s has the job's default parameters; pass "
                         "allow_empty=True for an empty value, or None for the default", run)

@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 from .._errors import Error, LockLost, LockTimeout, OutcomeUnknown, SessionExpired, Stopped
 from .._fork import PerProcess
+from .._hints import hinted
 from .._log import log
 from .._signals import CHECK_INTERVAL_S
 from .._values import Json, to_bytes
@@ -89,6 +90,7 @@ async def _shows_loss(session: Session, release: Response, token: int) -> bool:
     return not session._transport.seen.has_epoch_after(token)
 
 
+@hinted("HeldLock")
 class HeldLock:
     """A lock or a leadership, for the duration of a `with` block.
 

@@ -1,11 +1,16 @@
 """A message of a work queue."""
 
+import json
+from typing import Any
+
+from .._hints import hinted
 from .._values import Json, bytes_in
 from .calls import Calls, milliseconds
 
 MAX_BATCH = 500  # The server's limit for the messages or receipts of one call.
 
 
+@hinted("Message")
 class Message:
     """A message of a queue. Its methods raise Fenced once this delivery has ended."""
 
@@ -22,6 +27,10 @@ class Message:
 
     def __repr__(self) -> str:
         return f"<troupe.Message {self.id}, {len(self.data)} bytes>"
+
+    def json(self) -> Any:
+        """Decodes the data as JSON."""
+        return json.loads(self.data)
 
     async def ack(self) -> None:
         """Deletes the message, because it was handled."""

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 
 from .._errors import Error, OutcomeUnknown
 from .._fork import Origin
+from .._hints import hinted
 from .._log import log
 from .._values import Json
 from .calls import Calls, batch, milliseconds, polls
@@ -42,6 +43,7 @@ class Unclaimed:
     message: Message
 
 
+@hinted("Queue")
 class Queue:
     """Made by `Client.queue`. Durations are seconds."""
 
@@ -54,16 +56,17 @@ class Queue:
         self._unclaimed = unclaimed  # All queues of the client share it.
         self._call = Calls(sessions.shared, component, queue=name)
 
-    async def put(self, data: bytes | str, *, priority: int | None = None, delay: float = 0,
+    async def put(self, data: object, *, priority: int | None = None, delay: float = 0,
                   ttl: float | None = None, group: str = "", dedup_id: str = "") -> str:
         """Adds a message and returns its id. A duplicate gets the id of the first message.
 
-        The id is empty if the server no longer has it for a retry.
+        Data other than bytes and str becomes JSON. The id is empty if the server no longer has it
+        for a retry.
         """
         return (await self.put_many([data], priority=priority, delay=delay, ttl=ttl, group=group,
                                     dedup_ids=[dedup_id]))[0]
 
-    async def put_many(self, items: Iterable[bytes | str], *, priority: int | None = None,
+    async def put_many(self, items: Iterable[object], *, priority: int | None = None,
                        delay: float = 0, ttl: float | None = None, group: str = "",
                        dedup_ids: Iterable[str] | None = None) -> list[str]:
         """Adds up to 500 messages atomically, and returns their ids."""

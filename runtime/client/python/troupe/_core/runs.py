@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .._errors import NoNode, NoResult, RunCancelled, RunFailed, RunTimeout, TaskCancelled
+from .._hints import hinted
 from .._lifecycle import INTERRUPTIONS, Intent, Outage
 from .._log import log
 from .._values import Json, bytes_in
@@ -52,6 +53,7 @@ def _status_of(described: Json) -> RunStatus:
                      bytes_in(described, "progress"))
 
 
+@hinted("Run")
 class Run:
     """Made by `Job.start` and `Job.run`. Timeouts are seconds, and None sets no limit."""
 
@@ -62,6 +64,7 @@ class Run:
         #: Whether the `start` that returned this handle has created the run.
         self.is_new = False
         self._scheduler = scheduler
+        scheduler.standbys().has_used_runs = True
 
     def __repr__(self) -> str:
         key = f" (key {self.key!r})" if self.name.startswith("h-") else ""
@@ -168,6 +171,7 @@ class _EndWait:
         task = current_task()
         self._waiting_task = task.assignment if task else ""
         self._is_interrupted = _watch_for_cancellation(task.cancelled if task else None)
+        self._scheduler.standbys().wake(run.job)
 
     async def ended(self) -> Json:
         """Returns the run's `summary`, with its `tasks` or perhaps its final task's `details`."""
@@ -266,6 +270,8 @@ class _ResultReader:
 
     async def finished_task(self, name: str | None) -> tuple[str, Json]:
         """Waits for the run's end. Returns the task's name and details, or raises why it cannot."""
+        if name and not isinstance(name, str):
+            raise TypeError(f"the first argument names a task; pass a timeout as timeout={name!r}")
         ended = await self._wait.ended()
         details = ended.get("details")
         if details and details["state"] == "succeeded" and (name or ended["task"]) == ended["task"]:

@@ -6,6 +6,7 @@ from .components import Component
 from .reads import Reads
 from .run_monitor import RunMonitor
 from .session import Sessions
+from .standby import Standbys
 from .transport import Transport
 
 
@@ -18,3 +19,4 @@ class Scheduler:
         self.call = Calls(sessions.shared, component)
         self.reads = Reads(transport, component)
         self.monitor = PerProcess(lambda: RunMonitor(transport, sessions, self.reads))
+        self.standbys = PerProcess(lambda: Standbys(sessions.port))

@@ -7,6 +7,9 @@
 Its exceptions and values, such as `troupe.NoNode` and `troupe.Stat`, are those of `troupe`.
 """
 
+import typing as _typing
+
+from .. import _hints
 from .._core.jobs import Job
 from .._core.locks import HeldLock
 from .._core.messages import Message
@@ -21,3 +24,6 @@ from ._client import Client, Recipe, connect
 
 __all__ = ["Client", "HeldLock", "Job", "Message", "Mirror", "Queue", "Recipe", "Run", "Service",
            "Session", "Task", "Watch", "Worker", "connect"]
+
+if not _typing.TYPE_CHECKING:
+    __getattr__ = _hints.module_getattr(__name__, "aio", "module")

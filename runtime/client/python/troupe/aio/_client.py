@@ -17,9 +17,11 @@ from .._core.watch import Watch
 from .._core.worker import Task, Worker
 from .._core.worker_load import Load
 from .._fork import Origin
+from .._hints import hinted, hinted_arguments
 from .._lifecycle import Limits
 from .._tls import File
 from .._values import Json, to_bytes
+from ._lock import lock_block
 from ._port import AsyncioPort, settle
 
 MAX_SPARE_SESSIONS = 4
@@ -45,6 +47,7 @@ class Opening(Generic[Resource]):
         await self._resource.__aexit__(*details)
 
 
+@hinted_arguments("connect")
 def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             auth: tuple[str, str] | None = None, session_timeout: float = 10,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
@@ -72,6 +75,7 @@ class Recipe:
         return lambda **parameters: self._client._call(self._component, method, parameters)
 
 
+@hinted("aio.Client", "Client")
 class Client(client.Client):
     """Made by `connect`. The tasks of one event loop may share a client. In a forked child, the
     client opens its own connections and sessions, in the child's event loop."""
@@ -110,8 +114,11 @@ class Client(client.Client):
         if self._origin.is_inherited and not self._port.jobs():
             await self._sessions.close()  # A child that leaves its parent's block has no loop.
             return
-        if self._closing is None:
-            self._closing = asyncio.create_task(close_in_order(asyncio.current_task()))
+        try:
+            await self._finish_standbys()
+        finally:
+            if self._closing is None:
+                self._closing = asyncio.create_task(close_in_order(asyncio.current_task()))
         await asyncio.shield(self._closing)
 
     async def session(self) -> Session:
@@ -131,7 +138,7 @@ class Client(client.Client):
         """
         return Opening(Mirror(self._transport, self._sessions, path, on_change)._start)
 
-    @contextlib.asynccontextmanager
+    @lock_block
     async def lock(self, name: str, *, timeout: float | None = None,
                    kind: Literal["exclusive", "read", "write"] = "exclusive",
                    data: bytes | str = b"",
@@ -146,7 +153,7 @@ class Client(client.Client):
         async with self._hold(claim) as held:
             yield held
 
-    @contextlib.asynccontextmanager
+    @lock_block
     async def semaphore(self, name: str, permits: int, *, count: int = 1,
                         timeout: float | None = None, data: bytes | str = b"",
                         on_lost: Callable[[], object] | None = None) -> AsyncIterator[HeldLock]:
@@ -171,7 +178,7 @@ class Client(client.Client):
             else:
                 await own.close()
 
-    @contextlib.asynccontextmanager
+    @lock_block
     async def election(self, name: str, value: bytes | str = b"", *, timeout: float | None = None,
                        on_lost: Callable[[], object] | None = None) -> AsyncIterator[HeldLock]:
         """Leads an election during one `async with` block. Unlike `lock`, it raises no LockLost.
@@ -189,7 +196,7 @@ class Client(client.Client):
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                name_prefix: str = "", resources: Mapping[str, int] | None = None,
-               load: Load = 0) -> Callable[[TaskFunction], Worker]:
+               load: Load = 0, processes: bool = False) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. The function gets a
@@ -201,10 +208,13 @@ class Client(client.Client):
         `resources` are the amounts that the worker's tasks share. The scheduler prefers workers
         with a low `load`: a number, or a function that is called every second. A function that
         waits must be `async`.
+
+        With `processes`, the function runs in forked children, which see the program as it was when
+        the worker started. They use all cores, and are killed if they outlast their task.
         """
         component = self._components.choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions, component, function, slots, labels, jobs,
-                                       secrets_dir, name_prefix, resources, load)
+                                       secrets_dir, name_prefix, resources, load, processes)
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

@@ -1,0 +1,117 @@
+"""Lets a script that defines a job's worker, and then waits for a run, execute that run itself.
+
+The worker starts at the wait, and not at its decorator, because the script may not yet have defined
+all that the function uses. A module that is only imported never starts its workers.
+"""
+
+import dataclasses
+import sys
+import threading
+from collections.abc import Callable
+
+from .._errors import Closed
+from .._fork import Origin
+from .._log import log
+from .own_job import current_task
+from .port import Event, Port
+from .worker import Worker
+
+QUIET_DRAIN_S = 2.0  # A longer wait for the worker's tasks is logged.
+
+
+@dataclasses.dataclass
+class _Background:
+    worker: Worker
+    ended: Event
+
+
+class Standby:
+    """The background form of one decorated function. It starts at most once."""
+
+    def __init__(self, port: Port, function: object, make_worker: Callable[[], Worker]) -> None:
+        self.name: str = getattr(function, "__name__", "")
+        self.is_in_script = getattr(function, "__module__", None) == "__main__"
+        self._port = port
+        self._make_worker = make_worker
+        self._origin = Origin()
+        self._may_start = True
+        self._background: _Background | None = None
+
+    @property
+    def is_unused(self) -> bool:
+        return self._may_start
+
+    def start(self) -> None:
+        if self._may_start:
+            self._may_start = False
+            worker = self._make_worker()
+            worker.prepare()
+            self._background = _Background(worker, self._port.event())
+            self._port.spawn(self._serve(self._background), "troupe-worker")
+
+    def stop(self) -> None:
+        """A signal handler may call it."""
+        self._may_start = False
+        if self._background is not None:
+            self._background.worker.stop()
+
+    async def finish(self) -> None:
+        """Stops the worker, and waits for its tasks, unless the caller may be one of them."""
+        self.stop()
+        if self._background is None or self._origin.is_inherited or current_task() is not None:
+            return
+        if not await self._port.wait(self._background.ended, QUIET_DRAIN_S):
+            log.warning("waiting for the worker %s to finish its tasks", self.name)
+            await self._port.wait(self._background.ended, None)
+
+    async def _serve(self, background: _Background) -> None:
+        try:
+            await background.worker.run()
+        except Closed:
+            pass
+        except Exception:
+            log.exception("the worker %s has failed", self.name)
+        finally:
+            background.ended.set()
+
+
+class Standbys:
+    """The workers that one process's main script has defined for the jobs of one scheduler."""
+
+    def __init__(self, port: Port) -> None:
+        self._port = port
+        self._mutex = threading.Lock()
+        self._by_job: dict[str, list[Standby]] = {}
+        self.has_used_runs = False  # The script may just be a client this time.
+
+    def add(self, job: str, function: object, make_worker: Callable[[], Worker]) -> Standby:
+        """A function replaces an earlier one of its name, as when a notebook repeats a cell."""
+        standby = Standby(self._port, function, make_worker)
+        if standby.is_in_script:
+            with self._mutex:
+                for earlier in self._by_job.setdefault(job, []):
+                    if earlier.name == standby.name:
+                        earlier.stop()
+                self._by_job[job].append(standby)
+        return standby
+
+    def wake(self, job: str) -> None:
+        """A process that executes a task has already chosen which workers to run."""
+        if job in self._by_job and current_task() is None:
+            with self._mutex:
+                for standby in self._by_job[job]:
+                    standby.start()
+
+    async def finish(self) -> None:
+        """Runs when the client closes or the script ends."""
+        with self._mutex:
+            standbys = [standby for each in self._by_job.values() for standby in each]
+        has_failed = sys.exc_info()[0] is not None or hasattr(sys, "last_value")
+        if (standbys and all(standby.is_unused for standby in standbys)
+                and not self.has_used_runs and not has_failed):
+            log.warning("the worker %s has never run; call %s.run() to execute tasks",
+                        standbys[0].name, standbys[0].name)
+        for standby in standbys:
+            standby.stop()
+        for standby in standbys:
+            await standby.finish()

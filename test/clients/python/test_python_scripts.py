@@ -1,0 +1,114 @@
+#!/usr/bin/python3
+"""When the worker of `Job.worker` starts and stops, in whole programs."""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import textwrap
+
+from support.case import main
+from support.python_package import DEADLINE_S, PACKAGE, PythonCase
+from support.secure import environment
+
+PROLOGUE = """\
+import asyncio, os, sys, threading, troupe, troupe.aio
+client = troupe.connect(sys.argv[1])
+"""
+WORKER = """
+job = client.job(sys.argv[2]).define()
+
+@job.worker()
+def work(task):
+    return later(task.json())
+"""
+
+
+class Scripts(PythonCase):
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name: str, *parts: str) -> None:
+        (self.folder / name).write_text(PROLOGUE + "".join(map(textwrap.dedent, parts)))
+
+    def execute(self, *parts: str) -> tuple[str, str]:
+        """Returns the script's output and its errors. It must leave no worker behind."""
+        self.write("script.py", *parts)
+        done = subprocess.run(
+            [sys.executable, "-B", "script.py", self.url, self._testMethodName[:60]], text=True,
+            cwd=self.folder, env=environment({"PYTHONPATH": str(PACKAGE)}), capture_output=True,
+            timeout=2 * DEADLINE_S, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(self.client.recipe("tasks").list_workers()["workers"], [])
+        return done.stdout, done.stderr
+
+    def test_a_script_executes_the_run_that_it_waits_for(self) -> None:
+        self.assertEqual(self.execute("""
+            deliver = client.job("deliver").define(timeout=300, max_attempts=5)
+
+            @deliver.worker(slots=8, processes=True)
+            def drive(task):
+                parcel = task.json()
+                if closed(parcel):
+                    raise troupe.RetryLater(0.01)
+                return {"driver": "north"}
+
+            def closed(parcel):
+                return not os.path.exists("open") and open("open", "w")
+
+            run = deliver.start({"parcel": 7}, key="order:17", tenant="acme", delay=0.01)
+            print(run.is_new, run.status().state)
+            print(run.json(timeout=30))
+            """), ("True active\n{'driver': 'north'}\n", ""))
+
+    def test_an_asyncio_script_does_so_too(self) -> None:
+        self.assertEqual(self.execute("""
+            async def main():
+                async with troupe.aio.connect(sys.argv[1]) as client:
+                    job = await client.job(sys.argv[2]).define(timeout=300, max_attempts=5)
+
+                    @job.worker(slots=8)
+                    async def drive(task):
+                        return {"driver": await task.json()}
+
+                    run = await job.start([7], key="order:17", tenant="acme", delay=0.01)
+                    print(run.is_new, (await run.status()).state)
+                    print(await run.json(timeout=30))
+
+            asyncio.run(main())
+            """), ("True active\n{'driver': [7]}\n", ""))
+
+    def test_no_task_starts_before_the_script_is_ready(self) -> None:
+        self.assertEqual(self.execute(WORKER, """
+            run = job.start(1)
+            print(client.recipe("tasks").list_workers()["workers"], work.__name__)
+            later = lambda number: number + 1
+            print(run.json())
+            later = lambda number: work.stop() or number + 2
+            run = job.start(1)
+            """, """
+            threading.Thread(target=run.wait).start()
+            work.run()
+            print(run.json())
+            """), ("[] work\n2\n3\n", ""))
+
+    def test_an_imported_worker_never_starts(self) -> None:
+        self.write("module.py", WORKER)
+        self.assertEqual(self.execute("""
+            import module
+            try:
+                module.job.start(1).wait(timeout=0.5)
+            except troupe.RunTimeout as error:
+                print("waits for a worker" in str(error))
+            """), ("True\n", ""))
+
+    def test_a_worker_that_never_runs_is_reported(self) -> None:
+        self.assertEqual(self.execute(WORKER),
+                         ("", "the worker work has never run; call work.run() to execute tasks\n"))
+        self.assertEqual(self.execute(WORKER, "job.start(1)"), ("", ""))
+
+
+if __name__ == "__main__":
+    main()
