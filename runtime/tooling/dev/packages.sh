@@ -53,7 +53,7 @@ client_packages=(
 integration_packages=(
   "${test_packages[@]}" "${client_packages[@]}" python3-pytest libfaketime
   chromium chromium-driver python3-selenium bind9-dnsutils haproxy nginx prometheus unbound
-  krb5-{user,kdc,admin-server} libsasl2-modules-gssapi-mit python3-kerberos tinyproxy-bin
+  krb5-{user,kdc,admin-server} libsasl2-modules-gssapi-mit python3-kerberos tinyproxy-bin gunicorn
 )
 lint_packages=(
   "${cpp_test_packages[@]}" "${java_packages[@]}" git golang-go shellcheck
