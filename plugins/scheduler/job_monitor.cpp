@@ -127,13 +127,13 @@ void job_monitor::show(job_entry& entry) {
 }
 
 void job_monitor::show_backlog(job_entry& entry) {
-  hide_backlog(entry);
   const auto& backlog = entry.health.backlog;
-  if (backlog.size() == 0) return;
+  if (backlog.size() == 0) return hide_backlog(entry);
+  decltype(entry.backlog_series) current;
   const auto labels = labels_of_job(entry.health);
   const auto set = [&](const char* name, const char* help, const auto& series, double value) {
     metrics_->gauge(name, help, series).set(value);
-    entry.backlog_series.emplace_back(name, series);
+    std::erase(entry.backlog_series, current.emplace_back(name, series));
   };
   set("scheduler_job_backlog_runs", "The runs in the job's backlog. Absent if there are none.",
       labels, backlog.size());
@@ -150,6 +150,8 @@ void job_monitor::show_backlog(job_entry& entry) {
     set("scheduler_job_backlog_tenant_runs",
         "The runs of the five largest tenants in the job's backlog.", of_tenant, runs);
   }
+  hide_backlog(entry);  // Only the outdated series are left there.
+  entry.backlog_series = std::move(current);
 }
 
 void job_monitor::hide_backlog(job_entry& entry) {
@@ -261,7 +263,8 @@ void job_monitor::add_backlog_findings(
   add_job_finding(facts,
                   {"scheduler_backlog_restored", "jobs whose restored backlog may have run already",
                    "pause the job, and cancel the runs that must not repeat; `troupe tasks runs "
-                   "JOB --backlog` lists them. This finding ends after an hour"},
+                   "JOB --backlog` lists them. This finding lasts for an hour, and until they have "
+                   "started"},
                   "has a restored backlog, which may have run already", restored);
 }
 

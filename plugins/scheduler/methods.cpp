@@ -133,10 +133,7 @@ void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
   results.setBegun(reply.begun);
   results.setReusedKey(reply.reused_key);
   results.setUsedDefault(reply.used_default);
-  const auto waiting = in.with.run(job, reply.run) == nullptr
-                           ? backlog_summary(in.with, job, reply.run)
-                           : std::nullopt;
-  results.setWaiting(text_of(waiting ? waiting->waiting : waiting_reason(in.with, job, reply.run)));
+  results.setWaiting(text_of(why_start_waits(in.with, job, reply.run)));
 }
 
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,

@@ -86,12 +86,14 @@ interface Scheduler {
   # Returns all assignments of the worker, as soon as their names differ from `known`, one of them
   # is cancelled, or the wait times out. A new one may have the `details` of its task.
 
-  report @8 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, reports :List(Report))
+  report @8 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, reports :List(Report),
+             startNext :UInt32 $Recipe.addedIn(7))
          -> (hearings :List(Hearing) $Recipe.jsonName("replies"),
              next :List(NextTask) $Recipe.addedIn(6)) $Recipe.needsSession;
   # Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
   # For a worker with the feature `next-task`, a call that ends an attempt may also assign tasks.
-  # It returns them in `next`, and a waiting `poll` does not end for them.
+  # It returns them in `next`, and a waiting `poll` does not end for them. The worker promises to start
+  # `start_next` of them at once, so this call may also count as their report `running`.
 
   listRuns @9 (job :Text, state :UInt8 = 255 $Recipe.jsonEnum(.runStates),
                fromMs :Int64 $Recipe.timestamp,
@@ -414,6 +416,7 @@ struct NextTask {
   assignment @0 :Assignment;
   details @1 :TaskDetails;
   # What `describe_task` returns, without `payload` and `item`. If this is absent, call that method.
+  started @2 :Bool $Recipe.addedIn(7);  # The task is running, and needs no report `running`.
 }
 
 struct Variable {
@@ -619,7 +622,7 @@ struct BacklogRecord {
   held @2 :UInt32;
   overtook @3 :Bool;            # The run that left last was ahead only through waiting.
   dismissesHeld @4 :Bool;       # The runs from `heldFrom` to `heldUntil` are cancelled, not released.
-  lastTurn @5 :Data;            # The priority and the tenant that had the last turn.
+  lastTurn @5 :Data;            # For each priority, the tenant that had the last turn.
   sequence @6 :UInt64;          # The last number that a run or a turn has got.
   heldFrom @7 :Int64;           # The start times of the held runs that an operator has decided on.
   heldUntil @8 :Int64;

@@ -37,6 +37,7 @@ troupe::result<report_text> report_param(wire::Report::Reader from) {
   report.log = string_of(from.getLog());
   report.note = string_of(from.getNote());
   report.retry = from.getRetry();
+  report.retry_after = from.getRetryAfterMs();
   return report;
 }
 
@@ -48,7 +49,8 @@ bool takes_next_tasks(book& with, const std::string& worker) {
 }
 
 /// Moves this worker's share of the call's batch into the reply, so its poll goes on waiting.
-void put_next_tasks(call_context& in, const std::string& worker,
+/// Starts up to `starts` tasks, but no retry, which may have to wait for its earlier attempt.
+void put_next_tasks(call_context& in, const std::string& worker, std::uint32_t starts,
                     wire::Scheduler::ReportResults::Builder results) {
   const auto share = in.assigned.value().receivers.extract(worker);
   if (share.empty()) return;
@@ -59,6 +61,12 @@ void put_next_tasks(call_context& in, const std::string& worker,
     const auto stored = in.with.tree().node(in.with.paths().assignment(worker, names[i])).value();
     put_assignment(in.inbox.next.emplace_back(entry_of(names[i])), std::string{stored.data.view()},
                    next[i].initAssignment());
+    if (const auto* task = starts > 0 ? in.with.task(names[i]) : nullptr;
+        task != nullptr && task->attempt == 1) {
+      --starts;
+      const claim by{worker, task->attempt, task->fence};
+      next[i].setStarted(begin(in.with, names[i], by) == hearing::accepted);
+    }
     details.add(names[i], in.call.who, next[i]);
   }
 }
@@ -141,7 +149,7 @@ void serve_report(call_context& in, wire::Scheduler::ReportParams::Reader params
   }
   if (in.offer == nullptr || in.inbox.ended.empty() || !takes_next_tasks(in.with, worker)) return;
   in.assign();
-  if (in.assigned) put_next_tasks(in, worker, results);
+  if (in.assigned) put_next_tasks(in, worker, params.getStartNext(), results);
 }
 
 void serve_append_logs(call_context& in, wire::Scheduler::AppendLogsParams::Reader params,

@@ -207,6 +207,7 @@ void put(const job_definition& job, wire::Job::Builder root) {
   // These are spare bits of version 3.
   root.setUniqueKeys(job.unique_keys);
   root.setStrictSecrets(job.strict_secrets);
+  root.setBacklog(job.overlap.backlog);
   put_v4_keys(job, root);
 }
 
@@ -224,6 +225,7 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
   job.misfire.start_deadline = root.getStartDeadlineMs();
   job.overlap.most_active = root.getMostActive();
   job.overlap.most_queued = root.getMostQueued();
+  job.overlap.backlog = root.getBacklog();
   job.grace = root.getGraceMs();
   job.cancel_grace = root.getCancelGraceMs();
   job.days_kept = root.getDaysKept();

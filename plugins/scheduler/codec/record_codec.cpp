@@ -7,6 +7,7 @@
 
 #include <troupe/base/ids.hpp>
 
+#include "codec/backlog_codec.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/record_sizes.hpp"
 
@@ -72,13 +73,19 @@ troupe::blob encode(const trigger_record& record) {
     const bool is_newest =
         record.catching_up || record.backfill != backfill_options{} || record.stopping_until != 0;
     const bool has_level_6 = record.active_count() > record.active.size() || !record.stops.empty();
-    const auto [words, pointers] = has_level_6   ? std::pair{16U, 8U}
+    const bool has_incidents = record.incidents != job_incidents{};
+    const bool has_level_7 = record.deferred != 0 || record.backlog != backlog_record{};
+    const auto [words, pointers] = has_incidents ? std::pair{19U, 8U}
+                                   : has_level_6 ? std::pair{16U, 8U}
                                    : is_restored ? std::pair{15U, 7U}
                                    : is_newest   ? std::pair{14U, 6U}
                                    : is_extended ? std::pair{13U, 5U}
                                                  : std::pair{5U, 4U};
-    const bool has_incidents = record.incidents != job_incidents{};
-    auto root = init_record<wire::TriggerRecord>(pointer, has_incidents, words, pointers);
+    auto root = init_record<wire::TriggerRecord>(pointer, has_level_7, words, pointers);
+    if (has_level_7) {
+      root.setDeferred(record.deferred);
+      put(record.backlog, root.initBacklog());
+    }
     if (has_incidents) put_incidents(record.incidents, root);
     if (has_level_6) put_index_and_stops(record, root);
     root.setLast(record.last);
@@ -148,6 +155,8 @@ bool decode(std::string_view bytes, trigger_record& to) {
     for (const auto stop : root.getStops())
       to.stops.push_back({string_of(stop.getJob()), string_of(stop.getAttempt()), stop.getUntil()});
     to.incidents = {root.getOverdueAt(), root.getUnannouncedAt(), root.getReplacedRuns()};
+    to.deferred = root.getDeferred();
+    to.backlog = backlog_of(root.getBacklog());
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();
     to.backfill = {root.getBackfillNow(), root.getBackfillForce(),
@@ -212,12 +221,18 @@ troupe::blob encode(const run_record& record) {
     const bool is_newest = record.waiting || record.overlaps || record.handles_failure ||
                            record.released != 0 || !record.started_by.empty() ||
                            !record.repaired_by.empty();
-    const bool has_level_7 = !record.key.empty();
+    const bool has_level_7 = !record.key.empty() || !record.tenant.empty() ||
+                             record.priority != no_priority || record.deferred_tasks != 0;
     const auto [words, pointers] = is_newest     ? std::pair{9U, 3U}
                                    : is_extended ? std::pair{8U, 1U}
                                                  : std::pair{6U, 1U};
     auto root = init_record<wire::RunRecord>(pointer, has_level_7, words, pointers);
-    if (has_level_7) root.setKey(text_of(record.key));
+    if (has_level_7) {
+      root.setKey(text_of(record.key));
+      root.setTenant(text_of(record.tenant));
+      root.setPriority(static_cast<std::int8_t>(record.priority));
+      root.setDeferredTasks(record.deferred_tasks);
+    }
     if (is_newest) {
       root.setWaiting(record.waiting);
       root.setOverlaps(record.overlaps);
@@ -270,24 +285,10 @@ bool decode(std::string_view bytes, run_record& to) {
     to.started_by = string_of(root.getStartedBy());
     to.repaired_by = string_of(root.getRepairedBy());
     to.key = string_of(root.getKey());
+    to.tenant = string_of(root.getTenant());
+    to.priority = std::int32_t{root.getPriority()};
+    to.deferred_tasks = root.getDeferredTasks();
     return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
-  });
-}
-
-troupe::blob encode(const rerun_record& record) {
-  return encoded<wire::RerunRecord>([&](wire::RerunRecord::Builder root) {
-    root.setAfter(text_of(record.after));
-    root.setRequested(record.requested);
-    root.setLatest(record.latest);
-    root.setUser(text_of(record.user));
-  });
-}
-
-bool decode(std::string_view bytes, rerun_record& to) {
-  return read_into<wire::RerunRecord>(bytes, [&](wire::RerunRecord::Reader root) {
-    to = {string_of(root.getAfter()), root.getRequested(), root.getLatest(),
-          string_of(root.getUser())};
-    return true;
   });
 }
 
@@ -439,6 +440,7 @@ troupe::blob encode(const task_record& record) {
     root.setExpanded(record.expanded);
     root.setBehind(record.behind);
     root.setStale(record.stale);
+    root.setDeferred(record.deferred);
     root.setItem(data_of(record.item));
     root.setProgress(data_of(record.progress));
     root.setResult(data_of(record.result));
@@ -467,6 +469,7 @@ bool decode(std::string_view bytes, task_record& to) {
     to.expanded = root.getExpanded();
     to.behind = root.getBehind();
     to.stale = root.getStale();
+    to.deferred = root.getDeferred();
     to.item = string_of(root.getItem());
     to.progress = string_of(root.getProgress());
     to.result = string_of(root.getResult());

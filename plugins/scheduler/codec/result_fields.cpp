@@ -12,6 +12,17 @@ std::string state_name(std::string_view upper_case) {
   return name;
 }
 
+void put_backlog(const backlog_status& backlog, wire::BacklogFacts::Builder to) {
+  to.setRuns(backlog.size());
+  to.setScheduled(backlog.scheduled);
+  to.setOldestMs(backlog.oldest);
+  auto tenants = to.initTenants(list_size(backlog.tenants));
+  for (unsigned i = 0; i < tenants.size(); ++i) {
+    tenants[i].setName(text_of(backlog.tenants[i].first));
+    tenants[i].setAmount(backlog.tenants[i].second);
+  }
+}
+
 }  // namespace
 
 void put_fields(const assignment_text& assignment, wire::Assignment::Builder to) {
@@ -82,6 +93,9 @@ void put_fields(const run_facts& run, wire::RunFacts::Builder to) {
   to.setWaiting(text_of(run.waiting));
   to.setStartedBy(text_of(run.started_by));
   to.setRepairedBy(text_of(run.repaired_by));
+  to.setTenant(text_of(run.tenant));
+  to.setPriority(run.priority);
+  to.setInBacklog(run.in_backlog);
   to.setKey(text_of(run.key));
   to.setEvicted(run.is_evicted());
 }
@@ -103,6 +117,7 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
       worker_kind_name(needed_kind(task.definition.command, task.definition.needs.labels)));
   to.setItems(record.items);
   to.setFannedOut(task.fanned_out);
+  to.setTenant(text_of(task.tenant));
   const auto& rules = task.definition.retry.errors;
   auto classes = to.initErrorClasses(list_size(rules));
   for (unsigned i = 0; i < classes.size(); ++i)
@@ -127,6 +142,7 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setLastSuccessMs(job.last_success);
   to.setJobSet(text_of(job.job_set));
   to.setHeldFireTimes(job.held_fire_times);
+  if (job.backlog.size() > 0) put_backlog(job.backlog, to.initBacklog());
   to.setRecentlySucceeded(job.recent.succeeded);
   to.setRecentlyFailed(job.recent.failed);
   to.setByProgram(job.by_program);

@@ -6,6 +6,7 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
@@ -42,6 +43,24 @@ std::string hang_problem_of(book& with, const std::string& worker) try {
   return {};  // The worker's quarantine is a finding of its own.
 }
 
+void survey_backlog(book& with, const std::string& job, job_health& health) {
+  const auto& backlog = health.backlog = status_of_backlog(with, job);
+  if (backlog.held > 0) {
+    health.held += (health.held.empty() ? "" : ", and ") + std::to_string(backlog.held) +
+                   (backlog.held == 1 ? " run" : " runs") + " with a start time";
+  }
+  const auto& rules = newest_definition(with, job).overlap;
+  const auto& trigger = trigger_of(with, job);
+  const auto is_near = [](std::size_t runs, std::size_t limit) { return runs * 10 >= limit * 9; };
+  const auto unfinished = backlog.in_line + trigger.active_count() - trigger.deferred;
+  health.is_backlog_full = is_near(backlog.size(), max_backlog) ||
+                           (rules.backlog > 0 && backlog.in_line > 0 &&
+                            is_near(unfinished, rules.most_active + rules.backlog));
+  // A backlog is refused once less than a quarter of its size is free.
+  const auto bytes = static_cast<std::size_t>(trigger.backlog.bytes / 3);
+  if (bytes > 0 && !with.tree().has_room(health.path, bytes)) health.is_backlog_full = true;
+}
+
 job_health health_of_job(book& with, const std::string& job) {
   const auto* const record = with.job(job);
   const auto* const trigger = with.trigger(job);
@@ -55,6 +74,7 @@ job_health health_of_job(book& with, const std::string& job) {
       with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
   health.is_retention_cut_short = is_retention_cut_short(with, job);
   health.held = held_range(*trigger);
+  if (trigger->backlog.sequence != 0) survey_backlog(with, job, health);
   const auto& incidents = trigger->incidents;
   health.is_overdue = is_recent_incident(with, incidents.overdue_at) ||
                       (incidents.overdue_at != 0 && has_overdue_run(with, job));

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -24,6 +25,8 @@ struct job_health {
   bool is_unannounced = false;  ///< In the last hour, a failure has not reached its `on_failure`.
   bool is_always_replaced = false;
   instant last_lost = 0;  ///< Like `last_missed`, for the fire times of a restore's lost interval.
+  backlog_status backlog = {};
+  bool is_backlog_full = false;  ///< It has nine tenths of the runs that it may have.
 };
 
 struct job_survey {

@@ -85,7 +85,7 @@ mount_change::mount_change(const layout& paths, const std::string& changed, trou
 }
 
 leader_loop::leader_loop(layout paths, const loop_options& options)
-    : paths_(std::move(paths)), options_(options), backlog_(default_request(options)) {}
+    : paths_(std::move(paths)), options_(options), steps_(default_request(options)) {}
 
 // ---------------------------------------------------------------- transitions
 
@@ -103,7 +103,7 @@ void leader_loop::become_isolating() {
 }
 
 void leader_loop::become_paused(time_point now) {
-  TROUPE_CHECK(!backlog_.empty(), "a pause keeps the steps that have failed");
+  TROUPE_CHECK(!steps_.empty(), "a pause keeps the steps that have failed");
   state_ = loop_state::paused;
   single_steps_left_ = 0;
   due_.resume = now + loop_pause;
@@ -135,12 +135,12 @@ void leader_loop::on_change(const mount_change& change) {
   if (const auto step = step_for_change(change)) add(*step);
   const bool is_bucket = change.parent == "timers" && change.rest.empty() && !change.deleted;
   if (is_bucket || change.parent == "workers") add({step_kind::timers});
-  if (backlog_.feed().note(change.parent, change.name, change.rest, change.created, change.deleted))
+  if (steps_.feed().note(change.parent, change.name, change.rest, change.created, change.deleted))
     add({step_kind::assign});
 }
 
 void leader_loop::on_policy_change() {
-  backlog_.feed().note_policy_change();
+  steps_.feed().note_policy_change();
   add({step_kind::assign});  // A worker may have gained the permission for waiting tasks.
 }
 
@@ -172,8 +172,8 @@ troupe::monotonic_time leader_loop::deadline() const {
 std::optional<step_batch> leader_loop::next_decision() {
   check_invariants();
   if (state_ == loop_state::starting || state_ == loop_state::paused) return std::nullopt;
-  if (in_flight_ || backlog_.empty()) return std::nullopt;
-  in_flight_ = backlog_.take(state_ == loop_state::isolating);
+  if (in_flight_ || steps_.empty()) return std::nullopt;
+  in_flight_ = steps_.take(state_ == loop_state::isolating);
   in_flight_->request.up = uptime_;
   return in_flight_;
 }
@@ -181,7 +181,7 @@ std::optional<step_batch> leader_loop::next_decision() {
 std::optional<work> leader_loop::assignment_for_report() {
   if (state_ != loop_state::batching || quarantine_.excluded().contains(paths_.folder("ready")))
     return std::nullopt;
-  auto batch = backlog_.feed().request_for_call();
+  auto batch = steps_.feed().request_for_call();
   if (!batch) return std::nullopt;
   auto request = default_request(options_);
   request.assign = true;
@@ -202,7 +202,7 @@ step_batch leader_loop::finish_decision() {
 
 void leader_loop::on_committed(const work_done& done, time_point now) {
   const auto request = finish_decision().request;
-  backlog_.add_remainder(request, done);
+  steps_.add_remainder(request, done);
   uptime_ = done.up;
   if (request.bulk && done.bulk_runs.empty())
     effects_.bulk_ended = loop_effects::bulk_outcome{*request.bulk};
@@ -218,7 +218,7 @@ void leader_loop::on_committed(const work_done& done, time_point now) {
     is_saturated_ = done.assigned->stuck > 0 && done.assigned->full == done.assigned->workers;
   }
   if (state_ == loop_state::isolating) {
-    if (--single_steps_left_ == 0 || backlog_.empty()) become_batching();
+    if (--single_steps_left_ == 0 || steps_.empty()) become_batching();
   } else if (quarantine_.deadline() == no_deadline) {
     complaints_.clear();  // No retry is planned.
   }
@@ -231,7 +231,7 @@ void leader_loop::on_failed(const decision_failure& failure, time_point now) {
   const auto& first = batch.steps.front();
   if (failed_for_all(failure)) {
     complain("scheduler_work_failed", failure.reason);
-    backlog_.restore(batch);
+    steps_.restore(batch);
     become_paused(now);
   } else if (first.kind == step_kind::bulk) {
     bulk_failed(first, failure, now);
@@ -250,10 +250,10 @@ void leader_loop::small_steps_failed(const step_batch& batch, const decision_fai
                                      time_point now) {
   const bool was_alone = state_ == loop_state::isolating;
   if (was_alone) become_batching();
-  if (quarantine_object(failure, was_alone, now)) return backlog_.restore(batch);
+  if (quarantine_object(failure, was_alone, now)) return steps_.restore(batch);
   if (was_alone) return quarantine_step(batch.steps.front(), failure, now);
   complain("scheduler_work_failed", failure.reason);
-  backlog_.restore(batch);
+  steps_.restore(batch);
   become_isolating();
 }
 

@@ -10,8 +10,8 @@
 
 #include <troupe/base/decision.hpp>
 
-#include "leader/backlog.hpp"
 #include "leader/quarantine.hpp"
+#include "leader/step_queue.hpp"
 
 namespace scheduler {
 
@@ -25,7 +25,7 @@ enum class loop_state : std::uint8_t {
   /// The small steps that arrived during one decision share the next one.
   batching,
   /// A batch has failed for an unknown step, so each decision has only one. This ends when a step
-  /// fails, when the backlog is empty, or after `max_single_steps`.
+  /// fails, when the queue is empty, or after `max_single_steps`.
   isolating,
   /// The server refuses decisions whatever their steps. None is in flight until the pause ends.
   paused,
@@ -75,7 +75,7 @@ struct loop_effects {
 /// Lives for one term. After each input, the owner applies `take_effects`, submits `next_decision`
 /// and sets its timer to `deadline`.
 ///
-/// At most one decision is in flight. A small step stays in the backlog, in flight or in the
+/// At most one decision is in flight. A small step stays in the queue, in flight or in the
 /// quarantine until it has committed. A failed large step may instead wait for its next period.
 class leader_loop {
 public:
@@ -85,7 +85,7 @@ public:
 
   leader_loop(layout paths, const loop_options& options);
 
-  void add(const loop_step& step) { backlog_.add(step); }
+  void add(const loop_step& step) { steps_.add(step); }
   void on_change(const mount_change& change);
   void on_policy_change();
   /// The tree has been read.
@@ -110,7 +110,7 @@ public:
   [[nodiscard]] troupe::monotonic_time deadline() const;
 
   [[nodiscard]] loop_state state() const noexcept { return state_; }
-  [[nodiscard]] const backlog& pending() const noexcept { return backlog_; }
+  [[nodiscard]] const step_queue& pending() const noexcept { return steps_; }
   [[nodiscard]] const scope_quarantine& quarantine() const noexcept { return quarantine_; }
 
 private:
@@ -139,7 +139,7 @@ private:
   loop_state state_ = loop_state::starting;
   std::optional<step_batch> in_flight_;
   std::size_t single_steps_left_ = 0;  ///< Positive exactly while isolating.
-  backlog backlog_;
+  step_queue steps_;
   scope_quarantine quarantine_;
   struct {
     time_point resume = no_deadline;  ///< Set exactly while paused.

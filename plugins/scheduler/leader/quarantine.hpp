@@ -9,7 +9,7 @@
 
 #include <troupe/base/time.hpp>
 
-#include "leader/backlog.hpp"
+#include "leader/step_queue.hpp"
 
 namespace scheduler {
 

@@ -9,8 +9,10 @@
 #include <sstream>
 
 #include "codec/asked_codec.hpp"
+#include "codec/backlog_codec.hpp"
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "codec/rerun_codec.hpp"
 
 using namespace scheduler;
 
@@ -133,6 +135,12 @@ job_definition job_with_unique_keys() {
   return job;
 }
 
+job_definition job_with_backlog() {
+  auto job = sample_job();
+  job.overlap.backlog = 100'000;
+  return job;
+}
+
 job_definition job_with_worker_keys() {
   auto job = job_with_inputs();
   auto& task = job.tasks.front();
@@ -149,6 +157,7 @@ const std::set<std::string> outgrown = {"run-1", "task-1", "holding-1", "holding
 template <class F>
 void for_each_record(F f) {
   f("job-1", job_record{3, true, false, {"weekly"}});
+  f("job-2", job_record{3, true, false, {"weekly"}, true});
   f("trigger-1", trigger_record{1, 2, {"k-1"}, {3}, 4, 5, 6, "/timer", {"k-2"}});
   f("dropped-1", dropped_record{{{1, 2, 3, drop_reason::forbidden, "k-1"}}});
   run_record run{3, 1, 2, 4, run_state::failed, run_cause::upstream, 5, 5, 1, 1};
@@ -161,6 +170,10 @@ void for_each_record(F f) {
   run.started_by = "ops";
   run.repaired_by = "admin";
   f("run-3", run);
+  auto keyed = run;
+  keyed.key = "order:17";
+  f("run-key-1", keyed);
+  f("rerun-1", rerun_record{"0000000100000002.k-1", 3, true, "ops"});
   trigger_record delayed;
   delayed.catching_up = true;
   delayed.backfill = {true, true, "ops"};
@@ -176,6 +189,20 @@ void for_each_record(F f) {
   f("trigger-5", delayed);
   delayed.incidents = {16, 17, 18};
   f("trigger-6", delayed);
+  delayed.deferred = 19;
+  delayed.backlog = {1, 2, 3, 4, 5, "9acme", true, {6, 7, true}, 8, 9, 10};
+  f("trigger-7", delayed);
+  f("backlog-run-1",
+    backlog_run{"", backlog_state::held, 1, true, 2, 3, 4, "acme", "input", "ops", "a:1", true});
+  f("backlog-chunk-1", index_entries{{"a", ""}, {"b", "k-1"}});
+  run_record deferring{3, 1, 2};
+  deferring.tenant = "acme";
+  deferring.priority = 0;
+  deferring.deferred_tasks = 1;
+  f("run-5", deferring);
+  auto deferred = fuller_task();
+  deferred.deferred = true;
+  f("task-5", deferred);
   f("dropped-3",
     dropped_record{{{1, 2, 3, drop_reason::missed, "", false, false, 0, false, "", true, true}}});
   f("dropped-2",
@@ -230,6 +257,7 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   CHECK(encode(job_without_result()).view() == without_result);
   CHECK(decode_job(file("definition-7")) == job_with_unique_keys());
   CHECK(decode_job(file("definition-8")) == job_with_worker_keys());
+  CHECK(decode_job(file("definition-9")) == job_with_backlog());
   CHECK(decode_job(file("definition-6")) == job_with_inputs());
   CHECK(decode_job(encode(job_with_inputs()).view()) == job_with_inputs());
   trigger_record stepped;
@@ -264,6 +292,7 @@ TEST_CASE("freeze what is not frozen yet", "[.freeze]") {
   write("definition-5", encode(job_without_result()));
   write("definition-7", encode(job_with_unique_keys()));
   write("definition-8", encode(job_with_worker_keys()));
+  write("definition-9", encode(job_with_backlog()));
   write("class-2", encode(fuller_class));
   write("class-3", encode(overtaken_class));
   write("asked-1", encode(sample_answers));

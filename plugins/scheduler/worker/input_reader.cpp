@@ -61,6 +61,7 @@ public:
         .then([this, run](const std::string& bytes) {
           const auto record = record_from<run_record>(run, bytes);
           inputs_.key = key_of_run(task_.run, record.key);
+          inputs_.tenant = record.tenant;
           return read_definition(record.revision);
         })
         .then([this] { return std::move(inputs_); });

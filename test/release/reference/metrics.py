@@ -20,7 +20,8 @@ REGISTRATION = re.compile(r'\b(?:counter|gauge|histogram)\(\s*"([a-z0-9_]+)"')
 # Every series of a component or histogram has these labels.
 COMMON_LABELS = {"component", "type", "plugin", "le"}
 # The values of these labels depend on the deployment, the calls or the build.
-OPEN_LABELS = {"mount", "method", "server", "version", "caf", "capnp", "job_name", "quota"}
+OPEN_LABELS = {"mount", "method", "server", "version", "caf", "capnp", "job_name", "quota",
+               "tenant"}
 
 
 @dataclass
@@ -59,8 +60,11 @@ def scrape_single_server(all_options: str) -> Any:
         run_troupe("quota-set", "/troupe/queues/example", "--hard-bytes", "100000",
                    "--hard-nodes", "1000", "--server", native)
         run_troupe("tasks", "define", "-", "--server", native,
-                   stdin="name: example\ntasks: [ { name: only, command: date } ]\n")
-        servers.wait_until(lambda: "scheduler_job_failing" in Http(http_port).metrics(),
+                   stdin="name: example\nmax_active: 1\nbacklog: 1\n"
+                         "tasks: [ { name: only, command: date } ]\n")
+        for key in "ab":
+            run_troupe("tasks", "run", "example", "--key", key, "--tenant", "t", "--server", native)
+        servers.wait_until(lambda: "scheduler_job_backlog_runs" in Http(http_port).metrics(),
                            "the job's series")
         return Http(http_port).metrics()
 

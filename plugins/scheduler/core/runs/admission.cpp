@@ -17,12 +17,33 @@ bool is_delayed(const job_load& load, const admission_request& request) {
   return (load.catching_up && !request.is_overrun) || load.is_stopping || load.executes_backfill;
 }
 
+bool uses_backlog(const overlap_rules& rules, const job_load& load) {
+  return rules.backlog > 0 || load.in_line > 0;
+}
+
+bool may_leave_backlog(const overlap_rules& rules, const job_load& load,
+                       const admission_request& request) {
+  return load.counted() < rules.most_active && !request.is_saturated &&
+         (rules.policy == overlap_policy::allow || load.is_idle());
+}
+
+admission start_or_join_backlog(const overlap_rules& rules, const job_load& load,
+                                const admission_request& request) {
+  if (load.counted() + load.in_line >= std::size_t{rules.most_active} + rules.backlog)
+    return admission::refuse;
+  return load.in_line == 0 && may_leave_backlog(rules, load, request) ? admission::start
+                                                                      : admission::backlog;
+}
+
 admission apply_overlap(const overlap_rules& rules, const job_load& load,
                         const admission_request& request) {
   const bool is_fire_time = request.source == run_source::fire_time;
   if (rules.policy == overlap_policy::allow) {
-    if (load.active < rules.most_active) return admission::start;
-    return is_fire_time ? admission::drop : admission::hold;
+    if (load.counted() < rules.most_active) return admission::start;
+    if (!is_fire_time) return admission::hold;
+    // A backlog keeps the job at its limit, so the fire time waits for the next free place.
+    return uses_backlog(rules, load) && load.queued < rules.most_queued ? admission::enqueue
+                                                                        : admission::drop;
   }
   if (load.is_idle()) return admission::start;
   if (rules.policy != overlap_policy::queue && !is_delayed(load, request))
@@ -35,7 +56,7 @@ admission apply_overlap(const overlap_rules& rules, const job_load& load,
 admission choose_admission(const overlap_rules& rules, const job_load& load,
                            const admission_request& request) {
   const bool may_overlap = rules.policy == overlap_policy::allow || request.now;
-  const bool is_at_limit = load.active >= rules.most_active;
+  const bool is_at_limit = load.counted() >= rules.most_active;
   const auto in_turn = [&](admission if_it_cannot_wait) {
     if (may_overlap || load.is_idle()) return admission::start;
     return load.can_wait ? admission::wait : if_it_cannot_wait;
@@ -48,7 +69,13 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
     return apply_overlap(rules, load, request);
   case run_source::failure:
     return is_at_limit ? admission::hold : in_turn(admission::hold);
+  case run_source::backlog_run:
+    return request.now || may_leave_backlog(rules, load, request) ? admission::start
+                                                                  : admission::hold;
   case run_source::manual:
+    if (request.is_scheduled) return admission::backlog;
+    if (!request.now && uses_backlog(rules, load))
+      return start_or_join_backlog(rules, load, request);
     return is_at_limit ? admission::refuse : in_turn(admission::start);
   case run_source::backfill:
     if (load.backfills >=
@@ -93,6 +120,7 @@ admission_result admit(const overlap_rules& rules, const job_load& load,
                    (verdict != admission::drop && verdict != admission::replace),
                "a run that has to wait its turn is dropped, or replaces another");
   TROUPE_CHECK(verdict != admission::wait || load.can_wait, "a run waits below feature level 5");
+  TROUPE_CHECK(!request.is_scheduled || verdict == admission::backlog, "a run would start early");
   return {verdict, next_catching_up(rules, load, request, verdict)};
 }
 

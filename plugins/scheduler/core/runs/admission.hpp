@@ -1,6 +1,7 @@
 /// Decides what becomes of a request for a run, from any source.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -18,8 +19,12 @@ enum class run_source : std::uint8_t {
   repair,       ///< A repair of a finished run.
   queued_time,  ///< A fire time that got `enqueue`, and is first in line.
   waiting_run,  ///< A run that got `wait`, and is first in line.
+  backlog_run,  ///< The run whose turn it is in the backlog.
   none,         ///< No source has a request that could start. The verdict is `hold`.
 };
+
+/// So many runs that only wait for RetryLater do not count against `max_active`.
+inline constexpr std::size_t max_deferred_runs = 4'000;
 
 /// A job's unfinished runs and queued fire times.
 struct job_load {
@@ -32,7 +37,13 @@ struct job_load {
   bool can_wait = true;      ///< False while a leader of release 0.4 could strand a waiting run.
   bool is_stopping = false;  ///< Workers may still run the tasks of a deleted run.
   bool executes_backfill = false;  ///< A backfill's run has the turn.
+  std::size_t deferred = 0;        ///< The executing runs that only wait for RetryLater.
+  std::size_t in_line = 0;         ///< The runs in the backlog that wait for their turn.
 
+  /// The runs that `max_active` limits.
+  [[nodiscard]] std::size_t counted() const noexcept {
+    return active - std::min({deferred, active, max_deferred_runs});
+  }
   [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
   [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }
 };
@@ -45,6 +56,7 @@ enum class admission : std::uint8_t {
   replace,  ///< The caller cancels the runs that `replace` does not spare, and asks again.
   drop,     ///< The request starts no run, and `explain` names it.
   refuse,   ///< The caller gets an error.
+  backlog,  ///< The run joins the job's backlog.
 };
 
 struct admission_request {
@@ -55,6 +67,8 @@ struct admission_request {
   /// A run outside a backfill has outlasted the whole period before this fire time. The job then
   /// overlaps by itself, and its queue would never drain.
   bool is_overrun = false;
+  bool is_scheduled = false;  ///< The run has a start time that has not come.
+  bool is_saturated = false;  ///< The job has enough ready tasks, or as many runs as it may have.
 };
 
 struct admission_result {

@@ -123,6 +123,7 @@ std::string problem_of(const job_definition& job) {
       job.overlap.most_queued > 100) {
     return "max_active must be 1 to 3000, and max_queued 0 to 100";
   }
+  if (job.overlap.backlog > max_backlog) return "backlog is above the limit of 1000000; lower it";
   if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660; lower it";
   if (job.follows.size() > most_followed) {
     return "it follows more than " + std::to_string(most_followed) + " jobs; remove some";

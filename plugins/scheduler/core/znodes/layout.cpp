@@ -9,6 +9,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/text.hpp>
+#include <troupe/base/znode_path.hpp>
 
 #include "core/runs/job.hpp"
 
@@ -161,6 +162,14 @@ std::string layout::events(std::string_view job) const { return joined({root_, "
 std::string layout::once(std::string_view name) const { return joined({root_, "once", name}); }
 
 std::string layout::history(std::string_view job) const { return joined({root_, "history", job}); }
+
+std::string layout::backlog(std::string_view job) const {
+  return joined({troupe::private_znodes::data_child(root_, backlogs_znode), job});
+}
+
+std::string layout::backlog_run(std::string_view job, std::string_view run) const {
+  return joined({backlog(job), "runs", run});
+}
 
 timer_owner owner_of(std::string_view entry) {
   timer_owner owner;

@@ -8,7 +8,7 @@
 ///           /triggers/<job>/executing/<run>  an index of active runs, if max_active exceeds 100
 ///           /triggers/<job>/waiting/<run>    the same; its data is the run's ticket
 ///           /triggers/<job>/line/<ticket>    the waiting runs in the order of their arrival
-///           /triggers/<job>/started/<entry>  all runs outside the history, by start (run_order.hpp)
+///           /triggers/<job>/started/<entry>  the runs outside the history, by start
 ///           /triggers/<job>/failed/<entry>   those of them that have failed
 ///           /triggers/<job>/keys/<run>       the history's folders that have a keyed run
 ///           /triggers/<job>/rerun            the progress of `rerun_failed`
@@ -30,6 +30,8 @@
 ///           /asked/<session>                 ephemeral; answers to calls that may be made again
 ///                                            (persistent for calls without a session)
 ///           /.sdk/logs, /.sdk/logs-by-age    the output of attempts; closed to clients
+///           /.sdk/data/backlog/<job>/runs/<run>     a run in the backlog; closed to clients
+///           /.sdk/data/backlog/<job>/index/<chunk>  the orders of these runs
 #pragma once
 
 #include <cstdint>
@@ -85,6 +87,9 @@ inline constexpr std::string_view all_tasks = "~all";
 /// The name of a run's `bulk_record`.
 inline constexpr std::string_view bulk_znode = "~bulk";
 
+/// The name of the parent of all backlogs, among the mount's private data.
+inline constexpr std::string_view backlogs_znode = "backlog";
+
 /// The paths below a root, which is the mount of the recipe.
 class layout {
 public:
@@ -107,6 +112,8 @@ public:
   [[nodiscard]] std::string events(std::string_view job) const;
   [[nodiscard]] std::string once(std::string_view name) const;
   [[nodiscard]] std::string history(std::string_view job) const;
+  [[nodiscard]] std::string backlog(std::string_view job) const;
+  [[nodiscard]] std::string backlog_run(std::string_view job, std::string_view run) const;
 
 private:
   std::string root_;

@@ -58,6 +58,54 @@ struct job_incidents {
   bool operator==(const job_incidents&) const = default;
 };
 
+inline constexpr std::size_t max_tenant_bytes = 64;
+
+/// The numbers are stored.
+enum class backlog_state : std::uint8_t {
+  scheduled,  ///< Its start time has not come.
+  in_line,    ///< It waits for its turn.
+  held,       ///< It may have run in a restore's lost interval, and waits for an operator.
+};
+
+/// A run in a job's backlog, which has no tasks yet. Needs level 7.
+struct backlog_run {
+  std::string run = {};  ///< The name of the record's znode.
+  backlog_state state = backlog_state::in_line;
+  instant time = 0;      ///< Its start time. In line, the elapsed time since which it has waited.
+  bool is_date = false;  ///< `time` is calendar time.
+  std::uint64_t sequence = 0;           ///< The order of submission.
+  std::int32_t priority = no_priority;  ///< Replaces the priorities of its tasks.
+  std::int32_t rank = least_priority;   ///< The priority at which it waits.
+  std::string tenant = {}, parameters = {}, user = {};
+  std::string key = {};      ///< Empty unless the run's name is a hash.
+  bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
+  bool operator==(const backlog_run&) const = default;
+};
+
+/// An operator's decision on the held runs with a start time in a range. It may need several
+/// transactions.
+struct held_decision {
+  instant from = 0, until = 0;  ///< Both are 0 if there is none.
+  bool dismisses = false;       ///< The runs are cancelled. Otherwise they join the line.
+  bool operator==(const held_decision&) const = default;
+};
+
+/// The part of a job's trigger that describes its backlog.
+struct backlog_record {
+  std::uint32_t in_line = 0, scheduled = 0, held = 0;
+  std::uint64_t bytes = 0;     ///< The approximate size of all runs.
+  std::uint64_t sequence = 0;  ///< The last number that a run or a turn has got.
+  std::string last_turn = {};  ///< Of each priority, the lane that had the last turn.
+  bool overtook = false;       ///< The run that left last was ahead only through waiting.
+  held_decision decided = {};
+  std::uint32_t restore_epoch = 0;  ///< The epoch of the mount's fence at the last change.
+  std::uint32_t restored = 0;       ///< The runs that were in line at the last restore.
+  instant restored_at = 0;          ///< Elapsed time.
+
+  [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
+  bool operator==(const backlog_record&) const = default;
+};
+
 /// triggers/<job>: when it is due, and which of its runs are not over.
 struct trigger_record {
   instant last = 0;                 ///< the newest instant that was dealt with
@@ -88,6 +136,8 @@ struct trigger_record {
   std::uint32_t indexed_executing = 0, indexed_waiting = 0;
   std::vector<unconfirmed_stop> stops = {};  ///< Only in the parent znode.
   job_incidents incidents = {};
+  std::uint32_t deferred = 0;  ///< The indexed runs that only wait for RetryLater. Needs level 7.
+  backlog_record backlog = {};  ///< Needs level 7.
 
   [[nodiscard]] std::size_t active_count() const noexcept {
     return active.size() + indexed_executing + indexed_waiting;
@@ -124,6 +174,9 @@ struct run_record {
   instant released = 0;          ///< When it last stopped waiting, in elapsed time.
   std::string started_by = {}, repaired_by = {};  ///< Users; empty without a login.
   std::string key = {};  ///< Only if the run's name is the hash of its key. Needs level 7.
+  std::string tenant = {};
+  std::int32_t priority = no_priority;  ///< The priority that the run was started with.
+  std::uint32_t deferred_tasks = 0;
   bool operator==(const run_record&) const = default;
 };
 
@@ -212,6 +265,7 @@ struct task_record {
   bool behind = false;
   /// A repair repeats the inputs of its current attempt, or of the items of this ended group.
   bool stale = false;
+  bool deferred = false;  ///< It is in RETRY_WAIT because of RetryLater. Needs level 7.
   bool operator==(const task_record&) const = default;
 };
 inline constexpr std::size_t most_result = 64 * 1024;  ///< bytes

@@ -207,7 +207,8 @@ std::string write_report(const report_text& what) {
          field("error-class", in_one_line(what.error_class)) + field("items", items) +
          (what.log.empty() ? "" : field("log", in_one_line(what.log))) +
          optional_field("note", in_one_line(what.note)) + (what.retry ? "" : field("retry", "no")) +
-         "\n" + bodies + what.body;
+         (what.retry_after < 0 ? "" : field("retry-after-ms", what.retry_after)) + "\n" + bodies +
+         what.body;
 }
 
 troupe::result<report_text> read_report(std::string_view text) {
@@ -231,6 +232,8 @@ troupe::result<report_text> read_report(std::string_view text) {
   what.log = fields->text("log");
   what.note = fields->text("note");
   if (!fields->boolean("retry", what.retry)) return invalid_field(*fields, "retry", "yes or no");
+  if (!fields->number("retry-after-ms", what.retry_after) || what.retry_after < -1)
+    return invalid_field(*fields, "retry-after-ms", "a number of milliseconds");
   auto body = fields->body();
   for (const auto length : split_list(fields->text("items"))) {
     std::uint64_t bytes = 0;

@@ -46,6 +46,7 @@ struct report_text {
   std::string log = {};  ///< where the worker keeps its log of this attempt, if it says so
   bool retry = true;     ///< False for a failure that another attempt would repeat.
   std::string note = {};  ///< What the worker has changed or ended, for `explain`.
+  duration retry_after = -1;  ///< Of failed: from 0 on, the task is repeated without an attempt.
   bool operator==(const report_text&) const = default;
 };
 std::string write_report(const report_text& what);

@@ -4,10 +4,14 @@
 #include <array>
 #include <charconv>
 #include <cstdio>
+#include <ranges>
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/znode_path.hpp>
 
+#include "decisions/archive/key_index.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -18,44 +22,62 @@ constexpr std::size_t max_archive_search = 3'000;  // accesses
 constexpr std::size_t day_name_length = 8;
 constexpr std::string_view key_until_field = " key_until=";
 
+/// The folders whose names sort after `after`, and not after `last`.
+struct folder_range {
+  // '~' sorts after every suffix.
+  explicit folder_range(archive_days days)
+      : after(days.since <= 0 ? std::string{} : day_of(days.since - one_day) + "~"),
+        last((days.until == 0 ? std::string{} : day_of(days.until)) + "~") {}
+
+  std::string after, last;
+};
+
 /// Calls `visit` with the names of the folders in order, until it returns true. A listing costs as
 /// much as its limit, so the pages start small.
-void visit_archive_folders(book& with, const std::string& job, archive_days days, auto visit) {
-  // '~' sorts after every suffix.
-  auto after = days.since <= 0 ? std::string{} : day_of(days.since - one_day) + "~";
-  const auto last = (days.until == 0 ? std::string{} : day_of(days.until)) + "~";
+void visit_archive_folders(book& with, const std::string& job, folder_range range, auto visit) {
   for (std::size_t limit = 2;; limit = std::min<std::size_t>(2 * limit, 64)) {
-    const auto page = with.tree().children_after(with.paths().history(job), after, limit);
+    const auto page = with.tree().children_after(with.paths().history(job), range.after, limit);
     with.looked_back += 1 + limit;
     for (const auto& name : page)
-      if (name > last || visit(name)) return;
+      if (name > range.last || visit(name)) return;
     if (page.size() < limit) return;
-    after = page.back();
+    range.after = page.back();
   }
 }
 
-/// Returns the day's last folder, or a new one after it: 20261122, 20261122-0001 and so on. A
-/// later run of a key is therefore never in an earlier folder.
+/// 20261122, 20261122-0001 and so on. After 20261122-9999 comes 20261122-9999-000001.
+std::string next_archive_folder(const std::string& name) {
+  const auto day = name.substr(0, day_name_length);
+  const auto last_short_name = day + "-9999";
+  const bool is_long = name.starts_with(last_short_name);
+  const auto& stem = is_long ? last_short_name : day;
+  unsigned number = 0;
+  if (name.size() > stem.size())
+    std::from_chars(name.data() + stem.size() + 1, name.data() + name.size(), number);
+  std::array<char, 16> suffix{};
+  std::snprintf(suffix.data(), suffix.size(), "-%0*u", is_long ? 6 : 4, number + 1);
+  return stem + suffix.data();
+}
+
+/// Returns the day's last folder, or a new one after it. A later run of a key is therefore never in
+/// an earlier folder.
 std::string open_archive_folder(book& with, const std::string& job, instant ended,
                                 const std::string& run) {
   const auto history = with.paths().history(job) + "/";
   auto name = day_of(ended);
-  visit_archive_folders(with, job, {ended, ended}, [&](const std::string& folder) {
+  folder_range range{{ended, ended}};
+  auto& newest = with.common().retention->of(job).newest_folder;
+  if (newest.starts_with(name) && with.tree().node(history + newest)) range.after = name = newest;
+  visit_archive_folders(with, job, std::move(range), [&](const std::string& folder) {
     name = folder;
     return false;
   });
-  if (const auto last = with.tree().node(history + name)) {
-    if (last->stat.num_children < max_runs_per_folder ||
-        with.tree().node(history + name + "/" + run))
-      return name;
-    unsigned number = 0;
-    if (name.size() > day_name_length)
-      std::from_chars(name.data() + day_name_length + 1, name.data() + name.size(), number);
-    std::array<char, 16> suffix{};
-    std::snprintf(suffix.data(), suffix.size(), "-%04u", number + 1);
-    name = day_of(ended) + suffix.data();
-  }
-  create_node(with.tree(), history + name, {});
+  const auto last = with.tree().node(history + name);
+  const bool is_full = last && last->stat.num_children >= max_runs_per_folder &&
+                       !with.tree().node(history + name + "/" + run);
+  if (is_full) name = next_archive_folder(name);
+  if (is_full || !last) create_node(with.tree(), history + name, {});
+  newest = name;
   return name;
 }
 
@@ -90,17 +112,27 @@ std::optional<archived_run> find_archived(book& with, const std::string& job,
     return found.has_value();
   };
   if (const auto due = due_of(run)) {  // It has one run, which has usually ended on the same day.
-    visit_archive_folders(with, job, {*due, days.until}, probe);
+    visit_archive_folders(with, job, folder_range{{*due, days.until}}, probe);
     return found;
   }
-  std::vector<std::string> folders;
-  visit_archive_folders(with, job, days, [&](const std::string& folder) {
-    folders.push_back(folder);
-    return false;
-  });
-  while (!folders.empty() && !probe(folders.back()))
-    folders.pop_back();
+  const folder_range range{days};
+  auto folders = key_index{with, job}.find(run);
+  if (!folders) {
+    folders.emplace();
+    visit_archive_folders(with, job, range, [&](const std::string& folder) {
+      folders->push_back(folder);
+      return false;
+    });
+  }
+  for (const auto& folder : *folders | std::views::reverse)
+    if (folder > range.after && folder <= range.last && probe(folder)) break;
   return found;
+}
+
+void remove_archived(book& with, const std::string& job, const archived_run& archived) {
+  must(with.tree().remove(archived.path, troupe::any_version), "remove", archived.path);
+  const std::string folder{troupe::base_name(troupe::parent_path(archived.path))};
+  key_index{with, job}.erase(archived.run, folder);
 }
 
 bool may_look_back(const book& with, std::size_t reserve) {
@@ -133,10 +165,13 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
   const auto path = with.paths().run(job, run);
   for (const auto& child : with.tree().children(path))
     remove_finished_task(with, {job, run, child});
-  must(with.tree().remove(path, troupe::any_version), "remove", path);
+  with.order_of(job).remove_run(run);
   with.forget_run(job, run);
   create_archive_of_job(with, job);
+  key_index keys{with, job};
+  keys.open();
   const auto folder = open_archive_folder(with, job, ended, run);
+  keys.insert(run, folder);
   const auto entry = with.paths().history(job) + "/" + folder + "/" + run;
   if (with.tree().node(entry)) {  // An earlier run of the key.
     must(with.tree().set_data(entry, troupe::blob{text}, troupe::any_version), "write", entry);
@@ -178,6 +213,9 @@ std::optional<archived_run> archived_key_holder(book& with, const std::string& j
 bool is_name_taken(book& with, const std::string& job, const std::string& run) {
   if (current_run(with, job, run) != nullptr) return true;
   if (due_of(run)) return find_archived(with, job, run, {0, with.now() + one_day}).has_value();
+  const auto* trigger = with.trigger(job);
+  if (trigger != nullptr && trigger->backlog.size() > 0 && find_in_backlog(with, job, run))
+    return true;
   return archived_key_holder(with, job, run).has_value();
 }
 

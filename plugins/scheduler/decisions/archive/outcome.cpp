@@ -36,16 +36,6 @@ std::string quoted_field(const std::string& key, const std::string& value, outco
   return " " + key + "=\"" + shown + "\"" + (adds_blanks ? " " + key + "_blanks=" + blanks : "");
 }
 
-run_outcome begin_outcome(const run_facts& run) {
-  return {.summary = run,
-          .text = "run " + run.run + " " +
-                  std::string{run_state_words.at(static_cast<std::size_t>(run.state))} +
-                  " due=" + std::to_string(run.due) + " begun=" + std::to_string(run.begun) +
-                  " ended=" + std::to_string(run.ended) +
-                  " revision=" + std::to_string(run.revision) +
-                  " tasks=" + std::to_string(run.tasks) + (run.overdue ? " overdue=1\n" : "\n")};
-}
-
 std::string task_lines(const task_outcome& task, outcome_form form) {
   auto text = "task " + task.name + " " + std::string{to_string(task.state)} + " " +
               std::string{to_string(task.why)} + " ready=" + std::to_string(task.first_ready) +
@@ -82,7 +72,10 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
     outcome.text.insert(outcome.text.size() - 1,
                         quoted_field("started_by", record->started_by, form) +
                             quoted_field("repaired_by", record->repaired_by, form) +
-                            quoted_field("key", record->key, form));
+                            quoted_field("key", record->key, form) +
+                            quoted_field("tenant", record->tenant, form));
+    if (record->priority != no_priority)
+      outcome.text.insert(outcome.text.size() - 1, " priority=" + std::to_string(record->priority));
   }
   const auto names = tasks_of(with, job, run);
   auto name = names.begin();
@@ -141,6 +134,16 @@ Enum stored_enum(const std::string& word, std::size_t count) {
 
 }  // namespace
 
+run_outcome begin_outcome(const run_facts& run) {
+  return {.summary = run,
+          .text = "run " + run.run + " " +
+                  std::string{run_state_words.at(static_cast<std::size_t>(run.state))} +
+                  " due=" + std::to_string(run.due) + " begun=" + std::to_string(run.begun) +
+                  " ended=" + std::to_string(run.ended) +
+                  " revision=" + std::to_string(run.revision) +
+                  " tasks=" + std::to_string(run.tasks) + (run.overdue ? " overdue=1\n" : "\n")};
+}
+
 std::optional<run_facts> facts_in(std::string_view outcome) {
   if (!outcome.starts_with("run ")) return std::nullopt;
   auto line = std::move(parse_explanation(outcome.substr(0, outcome.find('\n'))).front());
@@ -156,6 +159,9 @@ std::optional<run_facts> facts_in(std::string_view outcome) {
   run.started_by = stored_text(line, "started_by");
   run.repaired_by = stored_text(line, "repaired_by");
   run.key = key_of_run(run.run, stored_text(line, "key"));
+  run.tenant = stored_text(line, "tenant");
+  if (line.field("priority") != nullptr)
+    run.priority = stored_number<std::int32_t>(line, "priority");
   run.key_until = stored_number(line, "key_until");
   return run;
 }
@@ -176,6 +182,8 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
   summary.started_by = run.started_by;
   summary.repaired_by = run.repaired_by;
   summary.key = key_of_run(name, run.key);
+  summary.tenant = run.tenant;
+  summary.priority = run.priority;
   return summary;
 }
 

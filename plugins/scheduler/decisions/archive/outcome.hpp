@@ -20,7 +20,9 @@ struct run_facts {
   bool archived = false;       ///< The run is in the history.
   std::string waiting = {};    ///< Why the run has to wait its turn, if it does.
   std::string started_by = {}, repaired_by = {};
-  std::string key = {};
+  std::string key = {}, tenant = {};
+  std::int32_t priority = no_priority;  ///< The priority that the run was started with.
+  bool in_backlog = false;              ///< The run has no tasks yet.
   instant key_until = 0;  ///< Of a run that was evicted: the end of `keep_runs`, in elapsed time.
 
   [[nodiscard]] bool is_evicted() const noexcept { return key_until != 0; }
@@ -41,6 +43,9 @@ struct run_outcome {
   std::vector<task_outcome> tasks = {};   ///< The tasks that fit into `text`.
   std::string text = {};
 };
+
+/// Describes a run without its tasks.
+run_outcome begin_outcome(const run_facts& run);
 
 /// Shortens an outcome in the history to the line of the run.
 std::string without_tasks(std::string_view stored);

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/backlog_runs.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/sources/jobs.hpp"
 #include "decisions/sources/triggers.hpp"
@@ -20,6 +22,7 @@ task_record& existing(book& with, const task_name& name) {
   refuse_during_bulk(with, name.job, name.run);
   auto* task = with.task(name);
   if (task == nullptr) {
+    refuse_if_in_backlog(with, name.job, name.run);
     refuse(error_code::no_node,
            "there is no task " + entry_of(name) +
                ", or its run has moved to the history; `troupe tasks explain` lists the tasks");
@@ -150,6 +153,7 @@ void cancel_task(book& with, const task_name& name) {
 
 void cancel_all(book& with, const std::string& job, const std::string& run) {
   if (with.run(job, run) == nullptr) {
+    if (cancel_in_backlog(with, job, run)) return;
     refuse(error_code::no_node,
            "there is no run " + run +
                ", or it has moved to the history; `troupe tasks runs` lists the runs");

@@ -4,6 +4,7 @@
 
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
+#include "decisions/calls/backlog_report.hpp"
 #include "decisions/calls/queries.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -62,6 +63,8 @@ std::string why_none(book& with, const std::string& job, instant due) {
   if (series != nullptr) return why_dropped(*series);
   if (std::count(trigger.queued.begin(), trigger.queued.end(), due) > 0) {
     if (trigger.catching_up) return "it waits its turn, because a backfill has delayed the job";
+    if (definition.overlap.policy == overlap_policy::allow)
+      return "it takes the next free place below max_active";
     return "it waits until no other run is active (overlap: queue)";
   }
   if (due > trigger.last) return why_not_yet(with, job, due);
@@ -106,6 +109,7 @@ std::string explain_job(book& with, const std::string& job) {
               " queued=" + std::to_string(trigger.queued.size()) +
               (trigger.backfill_from == 0 ? "" : " backfill=" + run_of(trigger.backfill_from)) +
               "\n";
+  text += explain_backlog(with, job);
   if (!trigger.held.empty()) text += "no run " + held_range(trigger) + ": " + why_held + "\n";
   if (const auto* dropped = with.dropped(job))
     for (auto one = dropped->ranges.rbegin(); one != dropped->ranges.rend(); ++one)
@@ -116,6 +120,7 @@ std::string explain_job(book& with, const std::string& job) {
 run_outcome load_outcome(book& with, const std::string& job, const std::string& run) {
   if (run.empty()) return {.text = explain_job(with, job)};
   if (with.run(job, run)) return current_outcome(with, job, run);
+  if (const auto waiting = backlog_summary(with, job, run)) return begin_outcome(*waiting);
   if (const auto archived = find_archived(with, job, run))
     return decode_history(archived->node.data.view());
   if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};

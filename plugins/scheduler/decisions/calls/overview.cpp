@@ -74,8 +74,12 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
     status.failing = trigger->failing;
     status.last_success = trigger->last_success;
     status.held_fire_times = static_cast<std::uint32_t>(trigger->held.size());
+    status.held_fire_times += trigger->backlog.held;
+    status.backlog = status_of_backlog(with, job);
   }
   status.job_set = definition.job_set;
+  status.recent = with.common().ends->of(job, with.elapsed());
+  status.by_program = record.by_program;
   return status;
 }
 

@@ -7,6 +7,7 @@
 
 #include "decisions/archive/outcome.hpp"
 #include "decisions/calls/queries.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -24,6 +25,9 @@ struct job_status {
   instant last_success = 0;
   std::string job_set = {};
   std::uint32_t held_fire_times = 0;
+  end_counts recent = {};
+  bool by_program = false;
+  backlog_status backlog = {};
 };
 
 struct job_page {

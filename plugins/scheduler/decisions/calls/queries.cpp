@@ -1,10 +1,17 @@
 #include "decisions/calls/queries.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <map>
+#include <ranges>
 
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/record_codec.hpp"
+#include "decisions/archive/archive.hpp"
+#include "decisions/calls/backlog_report.hpp"
+#include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/sources/jobs.hpp"
 
@@ -15,13 +22,13 @@ using troupe::error_code;
 namespace {
 
 constexpr std::size_t max_runs_scanned = 2'000;
-constexpr std::size_t most_runs_of_page = 1'000;
+constexpr std::size_t most_runs_of_page = 1'000, names_per_listing = 128;
 /// What a page may have listed, about, when it begins another job: with the names of all jobs, but
 /// so much in any case that it gets on.
 constexpr std::size_t max_runs_listed = 9'000, least_listed = 1'000;
 
 /// Where a page stands: "<job>/r/<run>" among the runs that are there, "<job>/h/<day>/<run>" in the
-/// history.
+/// history. With `newest_first`, <run> is an entry by time.
 struct page_cursor {
   std::string job;
   bool history = false;
@@ -46,12 +53,26 @@ bool fits(const run_query& query, const run_facts& run) {
          run.due <= query.until;
 }
 
+/// A run is in the history of the day when it ended; clocks may differ a little.
+std::string first_day_of(book& with, const run_query& query) {
+  return day_of(std::max(one_day, std::min(query.from, with.now())) - one_day);
+}
+
+run_page list_runs_in_backlog(book& with, const run_query& query) {
+  with.tree().require_level(troupe::feature_level::v0_7, "a list of the backlog");
+  if (query.job.empty())
+    refuse(error_code::bad_arguments, "a list of the backlog needs a job; name one");
+  if (with.job(query.job)->deleted) return {};
+  const auto limit = std::clamp<std::size_t>(query.limit, 1, most_runs_of_page);
+  auto page = list_backlog_summaries(with, query.job, query.after, limit);
+  std::erase_if(page.runs, [&](const run_facts& run) { return !fits(query, run); });
+  return {std::move(page.runs), std::move(page.next)};
+}
+
 class lister {
 public:
   lister(book& with, const run_query& query)
-      : with_(with), query_(query),
-        // A run is in the history of the day when it ended; clocks may differ a little.
-        first_day_(day_of(std::max(one_day, std::min(query.from, with.now())) - one_day)) {}
+      : with_(with), query_(query), first_day_(first_day_of(with, query)) {}
 
   run_page list() {
     const auto from = place_of(query_.after);
@@ -90,14 +111,35 @@ private:
     return list(job, job == from.job ? from : page_cursor{});
   }
 
+  /// The most names of the job's runs that a page lists.
   std::size_t runs_of(const std::string& job) {
-    const auto facts = with_.tree().node(with_.paths().runs(job));
-    return facts ? static_cast<std::size_t>(facts->stat.num_children) : 0;
+    return std::min(children_count(with_.tree(), with_.paths().runs(job)), most_runs_of_job);
+  }
+
+  /// Returns the sorted names of a large job's active or failed runs, for a query of those.
+  std::optional<std::vector<std::string>> indexed_names(const std::string& job) {
+    const bool is_active = query_.state == run_state::active;
+    if ((!is_active && query_.state != run_state::failed) || runs_of(job) <= max_runs_scanned)
+      return std::nullopt;
+    auto order = with_.order_of(job);
+    if (!order.is_complete() || with_.aside().has_job(with_.paths(), job) ||
+        (!is_active && order.size(run_list::failed) > most_runs_of_job))
+      return std::nullopt;
+    auto names =
+        is_active ? active_runs(with_, job) : order.after(run_list::failed, {}, most_runs_of_job);
+    if (!is_active) std::ranges::transform(names, names.begin(), run_in_entry);
+    std::ranges::sort(names);
+    return names;
   }
 
   /// False if the page is full.
   bool list(const std::string& job, const page_cursor& from) {
-    if (!from.history && !walk(job, "/r/", with_.paths().runs(job), from.run)) return false;
+    if (!from.history) {
+      const auto runs = with_.paths().runs(job);
+      const auto names = indexed_names(job);
+      if (!(names ? read(job, "/r/", runs, *names, from.run) : walk(job, "/r/", runs, from.run)))
+        return false;
+    }
     listed_ += 3;
     if (query_.skip_history) return true;
     const auto history = with_.paths().history(job);
@@ -115,8 +157,17 @@ private:
 
   /// The same for the runs of a job in one folder, after one of them.
   bool walk(const std::string& job, const std::string& where, const std::string& folder,
-            const std::string& after) {
-    const auto names = with_.tree().children(folder);
+            std::string after) {
+    for (;;) {
+      const auto names = with_.tree().children_after(folder, after, names_per_listing);
+      if (!read(job, where, folder, names, after)) return false;
+      if (names.size() < names_per_listing) return true;
+      after = names.back();
+    }
+  }
+
+  bool read(const std::string& job, const std::string& where, const std::string& folder,
+            const std::vector<std::string>& names, const std::string& after) {
     listed_ += names.size();
     for (auto name = std::upper_bound(names.begin(), names.end(), after); name != names.end();
          ++name) {
@@ -142,6 +193,125 @@ private:
   std::size_t looked_at_ = 0, listed_ = 0, jobs_passed_ = 0, max_listed_ = max_runs_listed;
 };
 
+/// Lists one job's runs by time. Each function returns false if the page is full.
+class newest_first_lister {
+public:
+  newest_first_lister(book& with, const run_query& query)
+      : with_(with), query_(query), job_(query.job), from_(place_of(query.after)),
+        limit_(std::min(query.limit, most_runs_of_page)) {}
+
+  run_page list() {
+    page_.next = query_.after.empty() ? job_ + "/r/" : query_.after;
+    const bool skips_history = query_.skip_history || query_.state == run_state::active;
+    if ((from_.history || list_recent()) && (skips_history || list_history())) page_.next.clear();
+    return std::move(page_);
+  }
+
+private:
+  bool list_recent() {
+    require_run_order(with_, job_);
+    for (auto cursor = from_.run;;) {
+      const auto wanted = std::max(limit_ + 1 - page_.runs.size(), names_per_listing / 4);
+      const auto entries = entries_before(cursor, wanted);
+      for (const auto& entry : entries) {
+        if (page_.runs.size() >= limit_) return false;
+        ++accesses_;
+        add(read_run(with_, with_.paths().runs(job_), run_in_entry(entry), false), "/r/" + entry);
+      }
+      if (entries.size() < wanted) return true;
+      if (accesses_ >= max_runs_scanned) return false;
+      cursor = entries.back();
+    }
+  }
+
+  std::vector<std::string> entries_before(const std::string& cursor, std::size_t count) {
+    // A few active runs may be far apart in the index.
+    if (query_.state != run_state::active ||
+        trigger_of(with_, job_).active_count() > max_runs_scanned) {
+      const auto list = query_.state == run_state::failed ? run_list::failed : run_list::started;
+      return with_.order_of(job_).before(list, cursor, count, accesses_);
+    }
+    std::vector<std::string> entries;
+    for (const auto& run : active_runs(with_, job_)) {
+      accesses_ += 2;
+      const auto node = with_.tree().node(with_.paths().run(job_, run));
+      auto entry = node ? order_entry(node->stat.czxid, run) : std::string{};
+      if (node && (cursor.empty() || entry < cursor)) entries.push_back(std::move(entry));
+    }
+    std::ranges::sort(entries, std::greater<>{});
+    entries.resize(std::min(entries.size(), count));
+    return entries;
+  }
+
+  bool list_history() {
+    const auto history = with_.paths().history(job_);
+    const auto folders = with_.tree().children(history);
+    const auto first_day = first_day_of(with_, query_);
+    const auto spent_before = accesses_;
+    for (const auto& folder : folders | std::views::reverse) {
+      if (folder < first_day) break;
+      if (from_.history && folder > from_.day) continue;
+      if (page_.runs.size() >= limit_ || accesses_ >= spent_before + 2 * max_runs_scanned)
+        return false;
+      if (!list_folder(history + "/" + folder, folder)) return false;
+    }
+    return true;
+  }
+
+  bool list_folder(const std::string& path, const std::string& folder) {
+    std::map<std::string, run_facts, std::greater<>> runs;
+    for (const auto& name : with_.tree().children(path)) {
+      accesses_ += 2;
+      if (auto run = read_run(with_, path, name, true))
+        runs.emplace(order_entry({static_cast<std::uint64_t>(run->begun)}, name), std::move(*run));
+    }
+    const bool is_begun = from_.history && folder == from_.day;
+    const auto first = is_begun ? runs.upper_bound(from_.run) : runs.begin();
+    for (auto run = first; run != runs.end(); ++run) {
+      if (page_.runs.size() >= limit_) return false;
+      add(std::move(run->second), "/h/" + folder + "/" + run->first);
+    }
+    return true;
+  }
+
+  void add(std::optional<run_facts> run, const std::string& place) {
+    page_.next = job_ + place;
+    if (!run || !fits(query_, *run)) return;
+    run->job = job_;
+    page_.runs.push_back(std::move(*run));
+  }
+
+  book& with_;
+  const run_query& query_;
+  const std::string& job_;
+  const page_cursor from_;
+  const std::size_t limit_;
+  run_page page_;
+  std::size_t accesses_ = 0;
+};
+
+/// Returns the newest runs outside the history, or nothing if the job's index is incomplete.
+std::optional<std::vector<run_facts>> newest_indexed_runs(book& with, const std::string& job,
+                                                          std::size_t count,
+                                                          std::size_t& accesses) {
+  auto order = with.order_of(job);
+  if (!order.is_complete()) return std::nullopt;
+  std::vector<run_facts> runs;
+  const auto max_accesses = accesses + 2 * max_runs_scanned;
+  for (std::string cursor; runs.size() < count && accesses < max_accesses;) {
+    const auto entries = order.before(run_list::started, cursor, count, accesses);
+    accesses += entries.size();
+    for (const auto& entry : entries) {
+      auto run = read_run(with, with.paths().runs(job), run_in_entry(entry), false);
+      // A run from a clock that was ahead must not hide the runs that came after it.
+      if (run && std::max(run->begun, run->due) <= with.now()) runs.push_back(std::move(*run));
+    }
+    if (entries.size() < count) break;
+    cursor = entries.back();
+  }
+  return runs;
+}
+
 }  // namespace
 
 std::optional<run_facts> read_run(book& with, const std::string& folder, const std::string& name,
@@ -163,7 +333,12 @@ run_page list_runs(book& with, const run_query& query) {
     refuse(error_code::no_node,
            "there is no job " + query.job + "; `troupe tasks jobs` lists the jobs");
   }
-  return lister{with, query}.list();
+  if (query.backlog) return list_runs_in_backlog(with, query);
+  if (!query.newest_first) return lister{with, query}.list();
+  with.tree().require_level(troupe::feature_level::v0_7, "a list with `newest_first`");
+  if (query.job.empty())
+    refuse(error_code::bad_arguments, "`newest_first` lists the runs of one job; name the job");
+  return newest_first_lister{with, query}.list();
 }
 
 std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size_t count,
@@ -184,11 +359,18 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
       if (run && run->begun <= with.now()) runs.push_back(std::move(*run));
     }
   };
-  add(with.paths().runs(job), true);
-  // A failed run stays out of the history for longer, so the history may have newer runs.
-  const auto failed = std::count_if(
-      runs.begin(), runs.end(), [](const auto& run) { return run.state == run_state::failed; });
-  const auto wanted = count + static_cast<std::size_t>(failed);
+  if (auto indexed = newest_indexed_runs(with, job, count, accesses))
+    runs = std::move(*indexed);
+  else
+    add(with.paths().runs(job), true);
+  // A failed or active run stays out of the history for longer, so the history may have newer runs.
+  const auto evicted_at = runs.empty() ? 0 : evictions_of(with, job).at + with.clock_offset();
+  const auto archived_until = std::max(with.now() - with.common().keep_runs, evicted_at);
+  const auto overtaken = std::ranges::count_if(runs, [&](const run_facts& run) {
+    return run.begun <= archived_until &&
+           (run.state == run_state::failed || run.state == run_state::active);
+  });
+  const auto wanted = count + static_cast<std::size_t>(overtaken);
   if (runs.size() < wanted) {
     const auto history = with.paths().history(job);
     const auto days = with.tree().children(history);

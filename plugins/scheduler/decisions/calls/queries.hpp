@@ -20,6 +20,8 @@ struct run_query {
   std::string after;  ///< `run_page::next` of the page before
   troupe::identities caller = {};  ///< The list omits the jobs that it may not read.
   bool skip_history = false;
+  bool backlog = false;  ///< Lists the runs in the job's backlog instead.
+  bool newest_first = false;  ///< It needs a job, and level 7.
 };
 
 struct run_page {
@@ -29,7 +31,8 @@ struct run_page {
 
 /// Runs that are still there, in the order of their names, then the history, newest day first; job
 /// by job. One page looks at some thousand nodes, so it may have fewer runs than wanted, and not be
-/// the last.
+/// the last. With `newest_first`, the runs outside the history and those of each of its folders are
+/// in the order of their starts.
 run_page list_runs(book& with, const run_query& query);
 
 /// Reads the run `name` in a job's folder of runs, or in a folder of its history. Returns nothing

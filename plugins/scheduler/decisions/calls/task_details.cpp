@@ -2,6 +2,7 @@
 
 #include "core/runs/job_inputs.hpp"
 #include "decisions/archive/archive.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 
 namespace scheduler {
 namespace {
@@ -26,6 +27,7 @@ void refuse_if_archived(book& with, const task_name& name) {
 task_details details_of(book& with, const task_name& name, const troupe::identities& caller) {
   const auto* const run = with.run(name.job, name.run);
   const auto* const task = run == nullptr ? nullptr : with.task(name);
+  if (run == nullptr) refuse_if_in_backlog(with, name.job, name.run);
   if (run == nullptr) refuse_if_archived(with, name);
   if (task == nullptr)
     refuse(troupe::error_code::no_node, "there is no task " + name.task + " in the run " +
@@ -46,6 +48,7 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   details.fanned_out = name.task == details.definition.name &&
                        (details.definition.shards > 0 || !details.definition.each_of.empty());
   details.key = key_of_run(name.run, run->key);
+  details.tenant = run->tenant;
   return details;
 }
 

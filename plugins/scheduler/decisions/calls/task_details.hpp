@@ -16,8 +16,8 @@ struct task_details {
   duration worker_grace = 0;  ///< Of the run's revision of the job.
   /// Empty below level 5, where a later leader might refuse the report's note on the masking.
   std::optional<masking> allowed = {};
-  bool fanned_out = false;  ///< Also before the task has items.
-  std::string key = {};     ///< Of the run.
+  bool fanned_out = false;            ///< Also before the task has items.
+  std::string key = {}, tenant = {};  ///< Of the run.
 };
 
 /// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.

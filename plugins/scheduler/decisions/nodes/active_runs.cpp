@@ -64,9 +64,15 @@ std::string line_ticket(troupe::zxid issued, std::uint32_t position, const std::
   return order.data() + run;
 }
 
-void index_as_executing(book& with, const std::string& job, const std::string& run) {
-  run_index{with, job, "executing"}.insert(run);
-  ++trigger_of(with, job).indexed_executing;
+/// The data of a deferred run's entry among the executing ones.
+constexpr const char* deferred_mark = "deferred";
+
+void index_as_executing(book& with, const std::string& job, const std::string& run,
+                        bool is_deferred = false) {
+  run_index{with, job, "executing"}.insert(run, is_deferred ? deferred_mark : "");
+  auto& trigger = trigger_of(with, job);
+  ++trigger.indexed_executing;
+  if (is_deferred) ++trigger.deferred;
 }
 
 /// Returns false if the index does not have the run as a waiting one.
@@ -123,8 +129,18 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
 void remove_active_run(book& with, const std::string& job, const std::string& run) {
   auto& trigger = trigger_of(with, job);
   if (std::erase(trigger.active, run) > 0 || leave_line(with, job, run)) return;
-  if (trigger.indexed_executing > 0 && run_index{with, job, "executing"}.erase(run))
-    --trigger.indexed_executing;
+  if (trigger.indexed_executing == 0) return;
+  const auto mark = run_index{with, job, "executing"}.erase(run);
+  if (mark) --trigger.indexed_executing;
+  if (mark == deferred_mark && trigger.deferred > 0) --trigger.deferred;
+}
+
+bool set_deferred(book& with, const std::string& job, const std::string& run, bool is_deferred) {
+  const auto entry = with.tree().node(with.paths().trigger(job) + "/executing/" + run);
+  if (is_deferred == (entry && entry->data.view() == deferred_mark)) return false;
+  remove_active_run(with, job, run);
+  index_as_executing(with, job, run, is_deferred);
+  return true;
 }
 
 void note_released(book& with, const std::string& job, const std::string& run) {
@@ -161,6 +177,8 @@ job_line line_of_job(book& with, const std::string& job) {
   load.max_backfills = trigger.backfill_active;
   load.is_stopping = stopping_until(with, job) > with.elapsed();
   load.catching_up = trigger.catching_up;
+  load.deferred = trigger.deferred;
+  load.in_line = trigger.backlog.in_line;
   load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);

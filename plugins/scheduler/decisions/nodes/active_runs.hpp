@@ -22,6 +22,10 @@ void remove_active_run(book& with, const std::string& job, const std::string& ru
 /// Notes that a run has stopped waiting.
 void note_released(book& with, const std::string& job, const std::string& run);
 
+/// Notes whether an executing run only waits for RetryLater. Such a run moves into the index for
+/// good, because thousands may continue at once. Returns false if nothing has changed.
+bool set_deferred(book& with, const std::string& job, const std::string& run, bool is_deferred);
+
 /// The listed runs, and up to `max_indexed` of the executing and of the waiting runs in the index.
 /// Adds the cost of reading those to `book::looked_back`.
 std::vector<std::string> active_runs(book& with, const std::string& job,

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/base/znode_path.hpp>
 
 namespace scheduler {
 
@@ -60,6 +61,9 @@ std::optional<std::string> scope_of(const layout& paths, std::string_view path) 
     if (owner.run) return paths.run(owner.run->job, owner.run->run);
     return owner.job ? std::optional{paths.job(*owner.job)} : std::nullopt;
   }
+  if (parts.size() > 3 && parts[0] == troupe::private_znodes::root_name &&
+      path.starts_with(paths.backlog(parts[3])))
+    return paths.job(parts[3]);
   if (parts[0] == "inbox") return paths.inbox(parts[1]);
   if (parts[0] == "pools") return paths.pool(parts[1]);
   if (parts[0] == "ready") return paths.folder("ready") + "/" + std::string{parts[1]};

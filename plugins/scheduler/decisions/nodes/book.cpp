@@ -39,6 +39,10 @@ holding_record* book::holding(std::string_view worker) {
   return holdings_.find(tree_, paths().inbox(worker));
 }
 
+packed_index& book::index(const std::string& path) {
+  return indexes_.try_emplace(path, tree_, path, copied).first->second;
+}
+
 const trigger_record& book::mount_trigger() {
   if (mount_trigger_) return *mount_trigger_;
   const auto parent = tree_.node(paths().folder("triggers"));
@@ -75,6 +79,12 @@ dropped_record& book::add_dropped(std::string_view job) {
 }
 
 run_record& book::add_run(std::string_view job, std::string_view run, run_record record) {
+  auto order = order_of(std::string{job});
+  const auto entry = order_entry(tree_.next_zxid(), run);
+  if (!order.insert(run_list::started, entry)) {
+    triggers_.commit(tree_);  // This decision has added the trigger.
+    order.insert(run_list::started, entry);
+  }
   return runs_.add(paths().run(job, run), std::move(record));
 }
 
@@ -161,6 +171,8 @@ void book::commit() {
   runs_.commit(tree_);
   bulks_.commit(tree_);
   tasks_.commit(tree_);
+  for (auto& [path, chunks] : indexes_)
+    chunks.commit();
   for (auto& [path, data] : later_)
     create_node(tree_, path, troupe::blob{data});
   later_.clear();

@@ -61,9 +61,28 @@ bool all_are_paused(book& with) {
 }
 
 bool is_full(book& with, const std::string& job) {
-  if (with.tree().is_quota_full(with.paths().job(job))) return true;
-  const auto facts = with.tree().node(with.paths().runs(job));
-  return facts && static_cast<std::size_t>(facts->stat.num_children) >= most_runs_of_job;
+  return with.tree().is_quota_full(with.paths().job(job)) || has_too_many_runs(with, job);
+}
+
+bool has_too_many_runs(book& with, const std::string& job) {
+  if (!with.tree().has_level(troupe::feature_level::v0_7))
+    return children_count(with.tree(), with.paths().runs(job)) >= most_runs_of_job;
+  const auto* trigger = with.trigger(job);
+  return trigger != nullptr && trigger->active_count() >= most_runs_of_job;
+}
+
+void require_run_order(book& with, const std::string& job) {
+  constexpr std::size_t max_adopted_runs = 1'000;
+  auto order = with.order_of(job);
+  if (order.is_complete()) return;
+  for (const auto& run : with.tree().children_after(with.paths().runs(job), {}, max_adopted_runs))
+    order.adopt(run);
+  if (order.is_complete()) return;
+  with.common().retention->crowded_jobs.insert(job);
+  refuse(troupe::error_code::not_empty,
+         "the runs of job \"" + job +
+             "\" are being indexed after an upgrade; try again in some seconds, and check that the "
+             "tree, the mount and the job's quota have room");
 }
 
 void require_quota(book& with, const std::string& job) {

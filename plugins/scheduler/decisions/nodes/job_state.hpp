@@ -23,10 +23,16 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job);
 /// Whether all jobs are paused (control.hpp).
 bool all_are_paused(book& with);
 
-/// Runs of a job that are not in the history. Then it begins no more, until some are.
+/// A job with so many active runs begins no more. Below level 7, its finished runs count too.
 inline constexpr std::size_t most_runs_of_job = 8'000;
 
+bool has_too_many_runs(book& with, const std::string& job);
+/// The same, or a hard quota of the job is full.
 bool is_full(book& with, const std::string& job);
+
+/// Completes the `run_order` of a job whose runs began below level 7. If they are too many for one
+/// decision, it refuses, and requests a compaction.
+void require_run_order(book& with, const std::string& job);
 
 /// Refuses the decision if a hard quota of the job is full. `is_full` then holds too.
 void require_quota(book& with, const std::string& job);

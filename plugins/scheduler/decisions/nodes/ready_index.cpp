@@ -146,6 +146,35 @@ void list_first(book& with, waiting_class& which, std::size_t most) {
   }
 }
 
+namespace {
+
+std::size_t count_in_class(book& with, const std::string& path, std::size_t enough) {
+  std::size_t count = 0;
+  for (const auto& priority : with.tree().children(path)) {
+    const auto list = std::string{path}.append("/").append(priority);
+    for (const auto& chunk : with.tree().children_after(list, {}, enough - count)) {
+      const auto node = with.tree().node(std::string{list}.append("/").append(chunk));
+      count += static_cast<std::size_t>(node.value().stat.num_children);
+      if (count >= enough) return count;
+    }
+  }
+  return count;
+}
+
+}  // namespace
+
+std::size_t count_ready(book& with, const std::string& job, std::size_t enough) {
+  const auto parent = with.paths().folder("ready"), prefix = job + ".";
+  std::size_t count = 0;
+  for (auto after = prefix; count < enough;) {
+    const auto next = with.tree().children_after(parent, after, 1);
+    if (next.empty() || !next.front().starts_with(prefix)) break;
+    after = next.front();
+    count += count_in_class(with, std::string{parent}.append("/").append(after), enough - count);
+  }
+  return count;
+}
+
 queue_age queue_age_after(book& with, std::string_view after) {
   queue_age found;
   const auto folder = with.paths().folder("ready");

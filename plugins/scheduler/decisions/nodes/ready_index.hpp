@@ -49,6 +49,9 @@ waiting_class look_into(book& with, const std::string& path);
 /// Lists at most `most` of its tasks per priority.
 void list_first(book& with, waiting_class& which, std::size_t most);
 
+/// Counts the job's ready tasks, but stops at `enough` or more.
+std::size_t count_ready(book& with, const std::string& job, std::size_t enough);
+
 /// How long tasks have waited, of all classes after `after`, or of as many as one decision can look
 /// at.
 struct queue_age {

@@ -10,7 +10,9 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -70,7 +72,7 @@ bool replace_runs(book& with, const std::string& job) {
 run_cause cause_of(run_source source) {
   TROUPE_CHECK(source != run_source::repair && source != run_source::waiting_run,
                "an existing run is offered as a new one");
-  if (source == run_source::manual) return run_cause::request;
+  if (source == run_source::manual || source == run_source::backlog_run) return run_cause::request;
   if (source == run_source::backfill) return run_cause::backfill;
   if (source == run_source::follows) return run_cause::upstream;
   const bool is_event = source == run_source::event || source == run_source::failure;
@@ -98,6 +100,7 @@ void create_tasks(book& with, const std::string& job, const run_offer& offer,
 /// Beside thousands of active runs, the limit could be reached before the periodic compaction.
 void request_compaction_if_crowded(book& with, const std::string& job) {
   constexpr std::size_t margin = 600;
+  if (with.tree().has_level(troupe::feature_level::v0_7)) return;
   const auto runs = with.tree().node(with.paths().runs(job));
   if (runs && std::cmp_greater(runs->stat.num_children, most_runs_of_job - margin))
     with.common().retention->crowded_jobs.insert(job);
@@ -117,7 +120,10 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   run.started_by = offer.user;
   if (!offer.run.starts_with("k-")) run.key = offer.key;
   with.begun_tasks += tasks_at_first(definition);
-  with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
+  run.tenant = offer.tenant;
+  if (with.tree().has_level(troupe::feature_level::v0_7)) run.priority = offer.priority;
+  if (offer.request.source != run_source::backlog_run)
+    with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
   add_active_run(with, job, offer.run);
   const auto parameters =
       offer.parameters.empty() && !offer.allow_empty ? definition.parameters : offer.parameters;
@@ -127,6 +133,56 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   }
   arm_promise(with, job, offer.run, run);
   create_tasks(with, job, offer, definition);
+}
+
+/// The priority at which a run waits in the backlog.
+std::int32_t rank_of(const job_definition& definition, const run_offer& offer) {
+  if (offer.priority != no_priority) return offer.priority;
+  return std::ranges::max_element(definition.tasks, {}, &task_definition::priority)->priority;
+}
+
+/// A backlog leaves a fifth of its room free, so that its runs can leave at full speed.
+void require_room_in_backlog(book& with, const std::string& job, std::size_t run_bytes) {
+  const auto& backlog = trigger_of(with, job).backlog;
+  const auto refuse_run = [&](const char* reason) {
+    refuse(troupe::error_code::quota_exceeded, "job \"" + job + "\" has " +
+                                                   std::to_string(backlog.size()) +
+                                                   " runs in its backlog, which " + reason);
+  };
+  if (backlog.size() >= max_backlog)
+    refuse_run("is the limit; try again when some have started, or spread them over several jobs");
+  if (backlog.size() == 0) return;
+  const auto bytes = run_bytes + static_cast<std::size_t>(backlog.bytes / 4);
+  if (with.tree().has_room(with.paths().job(job), bytes)) return;
+  enforce_budget(with, job, bytes);
+  if (with.tree().has_room(with.paths().job(job), bytes)) return;
+  refuse_run("is all that its room allows; try again when some have started, or raise the job's "
+             "quota (see `troupe quota`), max_mount_bytes or tree.max_bytes");
+}
+
+void join_backlog(book& with, const std::string& job, const run_offer& offer) {
+  backlog_run run{offer.run};
+  run.state = offer.request.is_scheduled ? backlog_state::scheduled : backlog_state::in_line;
+  run.is_date = offer.request.is_scheduled && offer.delay == 0;
+  run.time = run.is_date ? offer.start_at : with.elapsed() + offer.delay;
+  run.priority = offer.priority;
+  run.rank = rank_of(newest_definition(with, job), offer);
+  run.tenant = offer.tenant;
+  run.parameters = offer.parameters;
+  run.user = offer.user;
+  if (!offer.run.starts_with("k-")) run.key = offer.key;
+  run.allow_empty = offer.allow_empty;
+  require_room_in_backlog(with, job, size_in_backlog(run));
+  vacate_key(with, job, offer.run);
+  add_to_backlog(with, job, std::move(run));
+}
+
+/// Ready tasks that are quarantined never start, so they must not block the backlog.
+bool has_quarantined_tasks(book& with, const std::string& job) {
+  return std::ranges::any_of(with.aside().scopes(), [&](const std::string& scope) {
+    return scope.starts_with(with.paths().runs(job) + "/") ||
+           scope.starts_with(with.paths().folder("ready") + "/" + job + ".");
+  });
 }
 
 void note_overlap(book& with, const std::string& job, const run_offer& offer,
@@ -200,11 +256,12 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer) 
     apply_admission(with, job, line, offer.request);
     if (verdict == admission::drop) note_overlap(with, job, offer, line);
     if (verdict == admission::enqueue) trigger_of(with, job).queued.push_back(offer.due);
+    if (verdict == admission::backlog) join_backlog(with, job, offer);
     return verdict;
   }
-  // The tree itself refuses a call for which it has no room.
-  const auto room =
-      offer.request.source == run_source::manual ? run_room::fits : room_for_run(with, job);
+  // The tree itself refuses a call for which it has no room, and the backlog has its own rule.
+  const auto room = cause_of(offer.request.source) == run_cause::request ? run_room::fits
+                                                                         : room_for_run(with, job);
   if (room == run_room::later) return admission::hold;
   if (room == run_room::none) return miss_for_lack_of_room(with, job, offer);
   auto request = offer.request;
@@ -216,7 +273,20 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer) 
   }
   const auto applied = apply_admission(with, job, line, request);
   create_run(with, job, offer, applied == admission::wait);
+  if (request.source == run_source::manual && !request.now && line.rules.backlog > 0)
+    note_turn(with, job, rank_of(newest_definition(with, job), offer), offer.tenant);
   return applied;
+}
+
+admission_request backlog_request(book& with, const std::string& job, run_source source,
+                                  std::size_t free_slots) {
+  const auto enough = ready_tasks_ahead + free_slots;
+  admission_request request{source};
+  request.is_saturated =
+      has_too_many_runs(with, job) ||
+      (newest_definition(with, job).overlap.backlog > 0 && !has_quarantined_tasks(with, job) &&
+       count_ready(with, job, enough) >= enough);
+  return request;
 }
 
 bool would_hold(book& with, const std::string& job, const admission_request& request) {

@@ -19,11 +19,21 @@ struct run_offer {
   std::int32_t priority = no_priority;
   bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
   std::string key = {};      ///< It is stored only if `run` is its hash.
+  std::string tenant = {};
+  duration delay = 0;    ///< With `request.is_scheduled`, one of these two is set.
+  instant start_at = 0;  ///< Calendar time.
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is
 /// no room for the run yet, the verdict is `hold`.
 admission offer_run(book& with, const std::string& job, const run_offer& offer);
+
+/// A run leaves the backlog while its job has fewer ready tasks beyond the free slots.
+inline constexpr std::size_t ready_tasks_ahead = 4;
+
+/// Returns the request of a manual run or of the backlog, with `is_saturated`.
+admission_request backlog_request(book& with, const std::string& job, run_source source,
+                                  std::size_t free_slots);
 
 /// Whether `admit` would leave such a request with its source.
 bool would_hold(book& with, const std::string& job, const admission_request& request);

@@ -5,10 +5,12 @@
 
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
+#include "decisions/runs/start_times.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/stopping.hpp"
 
@@ -82,7 +84,7 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   if (has_more_logs) return true;
   if (known) arm(with, timer_of(job, run), 0, with.run(job, run)->timer);
   with.drop_bulk(job, run);
-  remove_node(with, path);
+  with.order_of(job).remove_run(run);
   with.forget_run(job, run);
   if (auto* trigger = with.trigger(job)) {
     remove_active_run(with, job, run);
@@ -92,9 +94,19 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   return false;
 }
 
+/// Returns false if the run is not in the backlog.
+bool delete_from_backlog(book& with, const std::string& job, const std::string& run) {
+  if (!find_in_backlog(with, job, run)) return false;
+  if (with.job(job)->deleted) return true;  // The index may be gone, and the run follows it.
+  admit_due_runs(with, job);
+  remove_from_backlog(with, job, find_in_backlog(with, job, run).value());
+  with.seen.ended_runs.push_back({job, run});
+  return true;
+}
+
 /// Removes leaves below `path`, and `path` itself when nothing is below it. True if there is more.
 bool remove_below(book& with, const std::string& path, std::size_t& left) {
-  for (const auto& child : with.tree().children(path)) {
+  for (const auto& child : with.tree().children_after(path, {}, left + 1)) {
     if (left == 0 || remove_below(with, path + "/" + child, left)) return true;
   }
   if (!with.tree().node(path)) return false;
@@ -108,9 +120,9 @@ bool remove_below(book& with, const std::string& path, std::size_t& left) {
 
 bool delete_some(book& with, const std::string& job, std::size_t most) {
   std::size_t removed = 0;
-  // The names of all runs and those of a large run's tasks do not fit one decision together.
+  constexpr std::size_t page_runs = 32;
   for (;;) {
-    const auto runs = with.tree().sample_children(with.paths().runs(job));
+    const auto runs = with.tree().children_after(with.paths().runs(job), {}, page_runs);
     if (runs.empty()) break;
     for (const auto& run : runs) {
       const auto facts = with.tree().node(with.paths().run(job, run));
@@ -122,7 +134,7 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
   bequeath_fence(with, job);
   forget_failure_action(with, job);
   auto left = most - std::min(removed, most);
-  if (remove_logs(with, job, left)) return true;
+  if (delete_backlog(with, job, left) || remove_logs(with, job, left)) return true;
   for (const auto& path : {with.paths().history(job), with.paths().runs(job),
                            with.paths().events(job), with.paths().trigger(job)})
     if (remove_below(with, path, left)) return true;
@@ -136,12 +148,13 @@ void delete_run(book& with, const std::string& job, const std::string& run) {
     if (continue_deleting_run(with, job, run)) with.set_bulk(job, run, {bulk_phase::remove});
     return;
   }
+  if (delete_from_backlog(with, job, run)) return;
   const auto archived = find_archived(with, job, run);
   if (!archived) {
     refuse(error_code::no_node,
            "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
   }
-  remove_node(with, archived->path);
+  remove_archived(with, job, *archived);
   if (auto* trigger = with.trigger(job); trigger != nullptr && trigger->newest_finished == run)
     trigger->failing = false;
   // Compaction deletes any further segments.

@@ -9,6 +9,7 @@
 #include <troupe/base/check.hpp>
 
 #include "core/runs/repair_plan.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
@@ -58,6 +59,7 @@ task_survey survey_task(book& with, const task_name& name, const task_record& re
 run_record& repairable_run(book& with, const std::string& job, const std::string& run) {
   auto* record = with.run(job, run);
   if (record == nullptr) {
+    refuse_if_in_backlog(with, job, run);
     refuse(troupe::error_code::no_node,
            "there is no run " + run +
                ", or it has moved to the history; `troupe tasks runs` lists the runs");
@@ -118,6 +120,22 @@ public:
       request.root_step = repair_step::all;
     }
     plan(request);
+  }
+
+  void plan_rerun(const rerun_options& options) {
+    if (options.latest) use_latest();
+    if (options.task.empty()) return plan_unsuccessful();
+    with_.tree().require_level(troupe::feature_level::v0_4, "rerunning a single task");
+    plan_from({job_, run_name_, options.task});
+  }
+
+  /// Begins the planned rerun, and returns the number of tasks that it repeats.
+  std::size_t rerun(const rerun_options& options) {
+    const auto repeated = count();
+    if (repeated > 0) start(options);
+    if (options.now) release_run(with_, job_, run_name_);
+    if (repeated > 0) continue_bulk(with_, job_, run_name_);
+    return repeated;
   }
 
   void plan_resolution(const task_name& name, task_state to) {
@@ -291,18 +309,21 @@ void repeat_premature_tasks(book& with, const task_name& input) {
 std::size_t rerun(book& with, const std::string& job, const std::string& run,
                   const rerun_options& options) {
   run_repair repair{with, job, run};
-  if (options.latest) repair.use_latest();
-  if (options.task.empty()) {
-    repair.plan_unsuccessful();
-  } else {
-    with.tree().require_level(troupe::feature_level::v0_4, "rerunning a single task");
-    repair.plan_from({job, run, options.task});
+  repair.plan_rerun(options);
+  return repair.rerun(options);
+}
+
+std::optional<std::string> try_rerun(book& with, const std::string& job, const std::string& run,
+                                     const rerun_options& options) {
+  with.commit();  // A refused write must end the decision.
+  std::optional<run_repair> repair;
+  try {
+    repair.emplace(with, job, run).plan_rerun(options);
+  } catch (const troupe::decision_refused& refusal) {
+    return refusal.what();
   }
-  const auto count = repair.count();
-  if (count > 0) repair.start(options);
-  if (options.now) release_run(with, job, run);
-  if (count > 0) continue_bulk(with, job, run);
-  return count;
+  repair->rerun(options);
+  return std::nullopt;
 }
 
 void resolve_dead_task(book& with, const task_name& name, task_state to,

@@ -5,7 +5,7 @@
 
 namespace scheduler {
 
-/// Handles all of `book::events`. Call it after each step of a decision that has several.
+/// Handles `book::events`, but for the backlogs. Call it after each step of a decision.
 void handle_events(book& with);
 
 /// Handles the events, and writes the changed records. Every decision that writes ends with it.

@@ -8,10 +8,13 @@
 #include "codec/record_codec.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
+#include "decisions/runs/start_times.hpp"
 #include "decisions/sources/following.hpp"
 #include "decisions/sources/triggers.hpp"
 
@@ -39,6 +42,47 @@ void check_key(book& with, const std::string& key) {
   }
   with.tree().require_level(troupe::feature_level::v0_7,
                             "a key that is not 1 to 64 of the characters a-z A-Z 0-9 _ -");
+}
+
+void check_backlog_options(book& with, const run_request& request) {
+  if (!request.tenant.empty())
+    with.tree().require_level(troupe::feature_level::v0_7, "a run with a tenant");
+  if (request.tenant.size() > max_tenant_bytes || !troupe::is_utf8(request.tenant) ||
+      request.tenant.find('\0') != std::string::npos) {
+    refuse(error_code::bad_arguments, "the tenant is invalid; use UTF-8 text of at most " +
+                                          std::to_string(max_tenant_bytes) + " bytes");
+  }
+  if (request.delay == 0 && request.start_at == 0) return;
+  with.tree().require_level(troupe::feature_level::v0_7, "a run with a start time");
+  if (request.now || (request.delay != 0 && request.start_at != 0))
+    refuse(error_code::bad_arguments, "give only one of a delay, a start time and `now`");
+  if (request.delay < 0 || request.delay > max_duration || request.start_at < 0 ||
+      request.start_at > with.now() + max_duration) {
+    refuse(error_code::bad_arguments,
+           "the delay or start time is negative, or over ten years ahead; both are milliseconds");
+  }
+}
+
+[[noreturn]] void refuse_at_limit(book& with, const run_request& request) {
+  const auto& rules = newest_definition(with, request.job).overlap;
+  const auto job = "job \"" + request.job + "\" has ";
+  if (rules.backlog > 0 && !request.now) {
+    refuse(error_code::quota_exceeded,
+           job + "reached its limit of " + std::to_string(rules.most_active + rules.backlog) +
+               " unfinished runs (max_active " + std::to_string(rules.most_active) +
+               " and backlog " + std::to_string(rules.backlog) +
+               "); try again when some have ended, add workers" +
+               (rules.backlog < max_backlog ? ", or raise `backlog`, up to 1000000" : ""));
+  }
+  std::string cure;
+  if (rules.most_active < max_active_limit)
+    cure = ", or raise the limit, up to " + std::to_string(max_active_limit);
+  if (rules.backlog == 0 && with.tree().has_level(troupe::feature_level::v0_7))
+    cure += ", or give the job a `backlog`";
+  refuse(error_code::quota_exceeded,
+         job + "reached its limit of " + std::to_string(rules.most_active) +
+             (rules.most_active == 1 ? " active run" : " active runs") +
+             " (max_active); try again when fewer runs are active" + cure);
 }
 
 void make_job(book& with, const std::string& job) {
@@ -89,6 +133,8 @@ void check_definition(book& with, const job_definition& job,
     with.tree().require_level(troupe::feature_level::v0_5, "the job key `" + key + "`");
   if (job.overlap.most_active > max_listed_runs)
     with.tree().require_level(troupe::feature_level::v0_6, "a `max_active` above 100");
+  if (job.overlap.backlog > 0)
+    with.tree().require_level(troupe::feature_level::v0_7, "the job key `backlog`");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
@@ -127,6 +173,7 @@ run_reply request_run(book& with, const run_request& request) {
   const auto& definition = newest_definition(with, request.job);
   const auto run = run_of_key(request.key);
   check_key(with, request.key);
+  check_backlog_options(with, request);
   if (request.priority != no_priority) check_priority(request.priority);
   if (request.allow_empty)
     with.tree().require_level(troupe::feature_level::v0_7, "a run with `allow_empty`");
@@ -140,6 +187,12 @@ run_reply request_run(book& with, const run_request& request) {
     if (request.now) release_run(with, request.job, run);
     return {run, false};
   }
+  const auto& backlog = trigger_of(with, request.job).backlog;
+  if (backlog.size() > 0 && !with.job(request.job)->deleted &&
+      find_in_backlog(with, request.job, run)) {
+    if (request.now) start_from_backlog_now(with, request.job, run);
+    return {run, false};
+  }
   const auto archived = find_archived(with, request.job, run);
   if (archived && holds_key(with, request.job, *archived)) return {run, false};
   const bool reuses_key = archived || with.run(request.job, run) != nullptr;
@@ -149,27 +202,27 @@ run_reply request_run(book& with, const run_request& request) {
   }
   evict_for_run(with, request.job, bytes_for_run(with, request.job) + request.parameters.size());
   require_quota(with, request.job);
-  if (is_full(with, request.job)) {
+  admit_due_runs(with, request.job);
+  auto wanted = backlog_request(with, request.job, run_source::manual, 0);
+  wanted.now = request.now;
+  wanted.is_scheduled = request.delay > 0 || request.start_at > with.now();
+  const bool may_join = wanted.is_scheduled || (definition.overlap.backlog > 0 && !request.now);
+  if (!may_join && is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
                                            std::to_string(most_runs_of_job) +
                                            " runs, which is the limit; try again in a minute, when "
                                            "ended runs have moved to the history");
   }
-  run_offer offer{{run_source::manual, request.now}, run, with.now(),
-                  request.parameters, request.user, request.priority, request.allow_empty};
+  run_offer offer{wanted, run, with.now(), request.parameters, request.user, request.priority};
+  offer.allow_empty = request.allow_empty;
   offer.key = request.key;
+  offer.tenant = request.tenant;
+  offer.delay = request.delay;
+  offer.start_at = request.start_at;
   const bool uses_default =
       request.parameters.empty() && !request.allow_empty && !definition.parameters.empty();
-  if (offer_run(with, request.job, offer) == admission::refuse) {
-    refuse(error_code::quota_exceeded,
-           "job \"" + request.job + "\" has reached its limit of " +
-               std::to_string(definition.overlap.most_active) +
-               (definition.overlap.most_active == 1 ? " active run" : " active runs") +
-               " (max_active); try again when fewer runs are active" +
-               (definition.overlap.most_active < max_active_limit
-                    ? ", or raise the limit, up to " + std::to_string(max_active_limit)
-                    : ""));
-  }
+  if (offer_run(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
+  if (backlog.size() > 0) with.events.backlog_jobs.insert(request.job);
   settle(with);
   return {run, true, reuses_key, uses_default};
 }

@@ -37,6 +37,9 @@ struct run_request {
   std::string user = {};
   std::int32_t priority = no_priority;  ///< Replaces the priorities of all tasks.
   bool allow_empty = false;             ///< The job's parameters do not replace empty ones.
+  std::string tenant = {};              ///< Tenants take turns in the backlog.
+  duration delay = 0;                   ///< The run starts no earlier than this elapsed time,
+  instant start_at = 0;                 ///< or than this date. At most one of them is set.
 };
 
 /// Returns the run's name, and whether this began it.

@@ -8,12 +8,16 @@
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/failure_event.hpp"
+#include "decisions/runs/rerun_failed.hpp"
+#include "decisions/runs/start_times.hpp"
 #include "decisions/sources/stepping.hpp"
 
 namespace scheduler {
@@ -245,6 +249,7 @@ bool has_admissible_request(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from != 0 && !would_hold(with, job, backfill_request(trigger))) return true;
   if (!trigger.following.empty() && !would_hold(with, job, {run_source::follows})) return true;
+  if (can_rerun_failed(with, job)) return true;
   const auto folder = with.paths().events(job);
   const auto events = with.tree().node(folder);
   if (!events || events->stat.num_children == 0) return false;
@@ -259,13 +264,30 @@ bool waits_for_room(book& with, const std::string& job) {
   return has_admissible_request(with, job) && !run_fits_tree(with, job);
 }
 
+bool has_prior_request(book& with, const std::string& job) {
+  // A request that lacks room must not keep the backlog from freeing some.
+  return (can_advance_line(with, job) || has_admissible_request(with, job)) &&
+         !is_full(with, job) && run_fits_tree(with, job);
+}
+
+void decide_held_runs(book& with, const std::string& job, const held_decision& decision) {
+  auto& decided = trigger_of(with, job).backlog.decided;
+  if (decided.until != 0 && decided != decision) {
+    refuse(error_code::node_exists, "held runs of job \"" + job +
+                                        "\" are being released or dismissed; try again shortly");
+  }
+  decided = decision;
+  apply_held_decision(with, job);
+  with.events.freed_jobs.push_back(job);
+}
+
 void arm_trigger(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
   // The schedule begins now, so earlier steps do not affect it.
   if (trigger.last == with.now()) trigger.gaps.clock_offset = with.clock_offset();
   const auto* record = with.job(job);
   if (record->paused || record->deleted) {
-    return arm(with, timer_of(job), 0, trigger.timer);
+    return arm(with, timer_of(job), backlog_alarm(with, job), trigger.timer);
   }
   const auto& definition = newest_definition(with, job);
   const auto when = schedule_of(with, definition);
@@ -285,7 +307,10 @@ void arm_trigger(book& with, const std::string& job) {
   }
   if (at != 0 && is_full(with, job)) at = std::max(at, with.now() + look_again);
   if (at != 0 && all_are_paused(with)) at = std::max(at, with.now() + look_at_paused);
-  arm(with, timer_of(job), at == 0 ? 0 : at - with.clock_offset(), trigger.timer);
+  if (at != 0) at -= with.clock_offset();
+  if (const auto alarm = backlog_alarm(with, job); alarm != 0)
+    at = at == 0 ? alarm : std::min(at, alarm);
+  arm(with, timer_of(job), at, trigger.timer);
 }
 
 bool is_off_schedule(book& with, const std::string& job) {
@@ -302,6 +327,10 @@ void fire(book& with, const std::string& job) {
   if (record == nullptr || record->revision == 0) return;
   const auto step = follow_steps(with, job);
   const bool is_on = !record->paused && !record->deleted;
+  if (!record->deleted) {
+    admit_due_runs(with, job);
+    apply_held_decision(with, job);
+  }
   if (is_on && !all_are_paused(with)) {
     const auto& definition = newest_definition(with, job);
     advance_line(with, job);
@@ -309,6 +338,12 @@ void fire(book& with, const std::string& job) {
     offer_followed_runs(with, job, definition);
     offer_events(with, job);
     offer_backfill(with, job, definition);
+    continue_rerun_failed(with, job);
+    // The job has caught up before a run of the backlog takes the turn.
+    if (trigger_of(with, job).catching_up && !has_admissible_request(with, job))
+      note_request(with, job, {run_source::none});
+    if (trigger_of(with, job).backlog.in_line > 0 && !has_prior_request(with, job))
+      release_from_backlog(with, job, 0, reserve_use::allowed);
   } else if (auto& trigger = trigger_of(with, job);
              is_on && trigger.next != 0 && trigger.next <= with.now()) {
     // The mount may be resumed before the timer rings again, so later fire times are not missed.
@@ -350,6 +385,12 @@ void backfill(book& with, const std::string& job, instant from, instant until,
               std::uint32_t at_a_time, const backfill_options& options) {
   const auto& definition = newest_definition(with, job);
   auto& trigger = trigger_of(with, job);
+  if (trigger.backlog.held > 0 && !with.job(job)->deleted && from > 0 && until >= from) {
+    if (const auto first = first_held_run(with, job, from); first && first->time <= until) {
+      decide_held_runs(with, job, {from, until, false});
+      if (definition.schedule.empty()) return;
+    }
+  }
   if (definition.schedule.empty() || from <= 0 || until < from || from > with.now() ||
       at_a_time == 0) {
     refuse(error_code::bad_arguments,

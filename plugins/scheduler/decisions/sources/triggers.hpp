@@ -18,6 +18,12 @@ void fire(book& with, const std::string& job);
 /// Whether an event, a followed run or a backfill is pending because its run does not fit the tree.
 bool waits_for_room(book& with, const std::string& job);
 
+/// Whether another source takes the job's next free place before the backlog.
+bool has_prior_request(book& with, const std::string& job);
+
+/// Begins to release or to cancel the job's held runs. Refuses while an earlier decision goes on.
+void decide_held_runs(book& with, const std::string& job, const held_decision& decision);
+
 /// Arms a job's trigger for its next instant, or for now if something waits that could begin.
 void arm_trigger(book& with, const std::string& job);
 

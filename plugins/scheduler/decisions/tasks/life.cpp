@@ -1,6 +1,7 @@
 #include "decisions/tasks/life.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 
@@ -185,7 +186,14 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
                std::string{to_string(why)} + "). " + advice_for(from, why));
   }
   if (is_over(to)) check_promise(with, name, task);
-  if (from == task_state::ready) remove_ready(with, task);
+  if (from == task_state::ready) {
+    remove_ready(with, task);
+    with.events.drained_jobs.insert(name.job);
+  }
+  if (auto* run = with.run(name.job, name.run); run != nullptr && run->deferred_tasks > 0) {
+    if (std::exchange(task.deferred, false)) --run->deferred_tasks;
+    with.events.deferring_runs.emplace(name.job, name.run);
+  }
   if (is_held(from) && !is_held(to)) release(with, name, task, why);
   if (task.stale && !is_held(to) && to != task_state::failed) {
     task.stale = false;
@@ -267,6 +275,20 @@ void hand_over(book& with, const task_name& name, task_record& task, const std::
                const std::string& explanation) {
   requeue_unstarted(with, name, task);
   if (task.state == task_state::ready) hand_out(with, name, task, worker, explanation);
+}
+
+void defer_task(book& with, const task_name& name, task_record& task, duration wait) {
+  TROUPE_CHECK(task.state == task_state::failed && wait >= 0, "RetryLater ends an attempt");
+  ++task.forgiven;
+  task.until = with.elapsed() + std::min(wait, max_duration);
+  const auto total = with.definition(name, task).limits.schedule_to_close;
+  if (total > 0 && task.until >= task.first_ready + total)
+    return move(with, name, task, task_state::dead, reason::schedule_to_close_timeout);
+  move(with, name, task, task_state::retry_wait, reason::will_retry);
+  if (task.state != task_state::retry_wait) return;  // It was stale.
+  task.deferred = true;
+  ++with.run(name.job, name.run)->deferred_tasks;
+  with.events.deferring_runs.emplace(name.job, name.run);
 }
 
 void after_failed_attempt(book& with, const task_name& name, task_record& task, reason ended,

@@ -43,6 +43,9 @@ void hand_over(book& with, const task_name& name, task_record& task, const std::
 void after_failed_attempt(book& with, const task_name& name, task_record& task, reason ended,
                           std::string_view error_class);
 
+/// Repeats a FAILED task after `wait` and uses no attempt, unless its total timeout ends first.
+void defer_task(book& with, const task_name& name, task_record& task, duration wait);
+
 /// Removes the inbox of a worker that is gone and has nothing any more.
 void clear_away(book& with, const std::string& worker);
 

@@ -13,6 +13,7 @@
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/sources/backlog_source.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/placing.hpp"
 #include "decisions/workers/roster.hpp"
@@ -181,6 +182,8 @@ private:
     if (verdict.state != kind_state::unmatched && !kind_of_class(name)) return requeue(name, kind);
     if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
     cache_.record(name, kind.what, verdict, true);
+    const auto slots = room_in_pool(with_, std::string{all_tasks}, verdict.closest.free_slots);
+    feed_class(with_, kind.what, room_in_pool(with_, kind.what.needs.pool, slots));
     if (is_planned_ahead(kind.what.needs) && verdict.closest.free_slots >= limits_.tasks)
       list_heads(with_, kind, window_, window_);
     else
@@ -315,6 +318,7 @@ private:
 
 batch_reply assign_batch(book& with, const batch_limits& limits, const batch_request& request) {
   const auto cache = request.cache ? request.cache : std::make_shared<match_cache>();
+  advance_backlogs(with);
   std::uint64_t number = 0;
   if (!request.is_in_call)
     number = cache->begin_batch(with, request.changes, request.confirmed);

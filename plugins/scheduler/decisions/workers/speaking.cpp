@@ -103,6 +103,20 @@ void fail_now(book& with, const task_name& name, task_record& task, reason why,
   after_failed_attempt(with, name, task, why, error_class);
 }
 
+void fail_for_later(book& with, const task_name& name, task_record& task,
+                    std::string_view error_class, std::string_view message, duration wait) {
+  if (!with.tree().has_level(troupe::feature_level::v0_7)) {
+    const std::string cause = "RetryLater needs feature level 7, so this attempt has failed";
+    return fail_now(with, name, task, reason::attempt_failed, error_class,
+                    cause + (message.empty() ? "" : ": ") + std::string{message});
+  }
+  auto& attempt = task.attempts.back();
+  attempt.error = without_zeros(shortened(message, most_words));
+  if (attempt.note.empty()) attempt.note = "RetryLater, which uses no attempt";
+  move(with, name, task, task_state::failed, reason::attempt_failed);
+  defer_task(with, name, task, wait);
+}
+
 /// Whether hung handlers leave the worker fewer slots than it has tasks.
 bool has_lost_slots(book& with, const std::string& worker) {
   const auto registration = with.tree().node(with.paths().worker(worker));
@@ -234,7 +248,7 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
 }
 
 hearing fail(book& with, const task_name& name, const claim& by, std::string_view error_class,
-             std::string_view message, bool for_good) {
+             std::string_view message, bool for_good, duration retry_after) {
   if (ended_by(with, name, by, {reason::attempt_failed, reason::non_retryable})) {
     return hearing::known;
   }
@@ -242,8 +256,12 @@ hearing fail(book& with, const task_name& name, const claim& by, std::string_vie
   if (task == nullptr && error_class != restart_error_class)
     task = resume_lost_attempt(with, name, by);
   if (task == nullptr || is_timing_out(*task)) return confirm_late_end(with, name, task, by);
-  fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,
-           error_class, message);
+  if (retry_after >= 0 && task->state != task_state::cancelling) {
+    fail_for_later(with, name, *task, error_class, message, retry_after);
+  } else {
+    fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,
+             error_class, message);
+  }
   handle_events(with);
   return hearing::accepted;
 }
@@ -283,7 +301,7 @@ hearing hear_report(book& with, const task_name& name, const std::string& worker
   case report_text::what::succeeded:
     return complete(with, name, by, report.body, report.items, is_committed);
   case report_text::what::failed:
-    return fail(with, name, by, report.error_class, report.body, !report.retry);
+    return fail(with, name, by, report.error_class, report.body, !report.retry, report.retry_after);
   case report_text::what::cancelled:
     break;
   }

@@ -28,9 +28,14 @@ hearing heartbeat(book& with, const task_name& name, const claim& by, std::strin
 /// the success counts even after a timeout.
 hearing complete(book& with, const task_name& name, const claim& by, std::string_view result,
                  const std::vector<std::string>& items, bool is_committed = false);
-/// `for_good`: another attempt makes no sense.
+/// `for_good`: another attempt makes no sense. A `retry_after` from 0 on overrides that: the task
+/// is repeated after this time, and uses no attempt.
 hearing fail(book& with, const task_name& name, const claim& by, std::string_view error_class,
-             std::string_view message, bool for_good);
+             std::string_view message, bool for_good, duration retry_after = -1);
+inline hearing retry_later(book& with, const task_name& name, const claim& by, duration after,
+                           std::string_view message) {
+  return fail(with, name, by, "RetryLater", message, false, after);
+}
 /// The worker has given up a task that is cancelled, or gives back one that it has not begun.
 hearing give_up(book& with, const task_name& name, const claim& by);
 

@@ -47,14 +47,14 @@ struct step_batch {
 
 /// Holds each step at most once, so the tree bounds its size. No step starves: each kind is a FIFO
 /// queue, the kinds take turns, and large steps alternate with small ones.
-class backlog {
+class step_queue {
 public:
   /// `defaults` has the limits of every request, and no steps.
-  explicit backlog(work defaults) : defaults_(std::move(defaults)) {}
+  explicit step_queue(work defaults) : defaults_(std::move(defaults)) {}
 
   /// A sweep that is partly done starts over.
   void add(const loop_step& step);
-  /// Removes the next decision's steps: only one if `single`. The backlog must not be empty.
+  /// Removes the next decision's steps: only one if `single`. The queue must not be empty.
   [[nodiscard]] step_batch take(bool single);
   /// Returns the steps of a failed decision to the front of their queues.
   void restore(const step_batch& batch);

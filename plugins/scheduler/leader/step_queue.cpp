@@ -1,4 +1,4 @@
-#include "leader/backlog.hpp"
+#include "leader/step_queue.hpp"
 
 #include <utility>
 
@@ -17,19 +17,19 @@ Cursor take_step_cursor(std::map<std::string, Cursor>& cursors, const std::strin
 
 }  // namespace
 
-void backlog::add(const loop_step& step) {
+void step_queue::add(const loop_step& step) {
   if (step.kind == step_kind::sweep) sweep_cursors_.erase(step.name);
   if (step.kind == step_kind::assign) feed_.wake();
   enqueue(step);
 }
 
-bool backlog::enqueue(const loop_step& step) {
+bool step_queue::enqueue(const loop_step& step) {
   if (!queued_.insert(step).second) return false;
   queues_.at(static_cast<std::size_t>(step.kind)).push_back(step);
   return true;
 }
 
-step_batch backlog::take(bool single) {
+step_batch step_queue::take(bool single) {
   step_batch batch{{}, defaults_};
   was_large_ = has_any(large_) && (!was_large_ || !has_any(small_));
   if (was_large_) {
@@ -46,13 +46,13 @@ step_batch backlog::take(bool single) {
   return batch;
 }
 
-bool backlog::has_any(const rotation& kinds) const {
+bool step_queue::has_any(const rotation& kinds) const {
   for (auto kind = kinds.first; kind < kinds.end; ++kind)
     if (!queues_.at(kind).empty()) return true;
   return false;
 }
 
-void backlog::take_in_turn(rotation& kinds, step_batch& batch) {
+void step_queue::take_in_turn(rotation& kinds, step_batch& batch) {
   const auto size = kinds.end - kinds.first;
   for (std::size_t tried = 0; tried < size; ++tried) {
     const auto kind = kinds.first + kinds.turns++ % size;
@@ -60,7 +60,7 @@ void backlog::take_in_turn(rotation& kinds, step_batch& batch) {
   }
 }
 
-void backlog::take_front(std::size_t kind, step_batch& batch) {
+void step_queue::take_front(std::size_t kind, step_batch& batch) {
   auto& queue = queues_.at(kind);
   const auto& step = batch.steps.emplace_back(std::move(queue.front()));
   queue.pop_front();
@@ -69,7 +69,7 @@ void backlog::take_front(std::size_t kind, step_batch& batch) {
   add_to_request(step, batch.request);
 }
 
-void backlog::add_to_request(const loop_step& step, work& request) {
+void step_queue::add_to_request(const loop_step& step, work& request) {
   switch (step.kind) {
   case step_kind::sweep:
     request.gone.emplace_back(step.name, take_step_cursor(sweep_cursors_, step.name));
@@ -107,7 +107,7 @@ void backlog::add_to_request(const loop_step& step, work& request) {
   }
 }
 
-void backlog::restore(const step_batch& batch) {
+void step_queue::restore(const step_batch& batch) {
   for (const auto& [worker, cursor] : batch.request.gone)
     if (!queued_.contains({step_kind::sweep, worker})) sweep_cursors_[worker] = cursor;
   for (auto step = batch.steps.rbegin(); step != batch.steps.rend(); ++step) {
@@ -117,7 +117,7 @@ void backlog::restore(const step_batch& batch) {
   }
 }
 
-void backlog::add_remainder(const work& request, const work_done& done) {
+void step_queue::add_remainder(const work& request, const work_done& done) {
   // A step that was added during the decision starts over, so it gets no cursor.
   for (const auto& [worker, cursor] : done.gone_again)
     if (enqueue({step_kind::sweep, worker})) sweep_cursors_[worker] = cursor;

@@ -1,0 +1,112 @@
+#include "codec/backlog_codec.hpp"
+
+#include <troupe/base/check.hpp>
+
+#include "codec/capnp_bytes.hpp"
+
+namespace scheduler {
+namespace {
+
+void append_with_length(std::string& bytes, const std::string& text) {
+  TROUPE_CHECK(text.size() <= UINT8_MAX, "a byte holds the length of an index's key or value");
+  bytes += static_cast<char>(text.size());
+  bytes += text;
+}
+
+bool take_with_length(std::string_view& bytes, std::string_view& text) {
+  if (bytes.empty()) return false;
+  const std::size_t length = static_cast<unsigned char>(bytes.front());
+  if (length >= bytes.size()) return false;
+  text = bytes.substr(1, length);
+  bytes.remove_prefix(1 + length);
+  return true;
+}
+
+}  // namespace
+
+void put(const backlog_record& record, wire::BacklogRecord::Builder to) {
+  to.setInLine(record.in_line);
+  to.setScheduled(record.scheduled);
+  to.setHeld(record.held);
+  to.setBytes(record.bytes);
+  to.setSequence(record.sequence);
+  to.setLastTurn(data_of(record.last_turn));
+  to.setOvertook(record.overtook);
+  to.setHeldFrom(record.decided.from);
+  to.setHeldUntil(record.decided.until);
+  to.setDismissesHeld(record.decided.dismisses);
+  to.setRestoreEpoch(record.restore_epoch);
+  to.setRestored(record.restored);
+  to.setRestoredAt(record.restored_at);
+}
+
+backlog_record backlog_of(wire::BacklogRecord::Reader from) {
+  return {.in_line = from.getInLine(),
+          .scheduled = from.getScheduled(),
+          .held = from.getHeld(),
+          .bytes = from.getBytes(),
+          .sequence = from.getSequence(),
+          .last_turn = string_of(from.getLastTurn()),
+          .overtook = from.getOvertook(),
+          .decided = {from.getHeldFrom(), from.getHeldUntil(), from.getDismissesHeld()},
+          .restore_epoch = from.getRestoreEpoch(),
+          .restored = from.getRestored(),
+          .restored_at = from.getRestoredAt()};
+}
+
+troupe::blob encode(const backlog_run& run) {
+  return encoded<wire::BacklogRun>([&](wire::BacklogRun::Builder root) {
+    root.setSequence(run.sequence);
+    root.setTime(run.time);
+    root.setState(static_cast<std::uint8_t>(run.state));
+    root.setPriority(static_cast<std::int8_t>(run.priority));
+    root.setRank(static_cast<std::uint8_t>(run.rank));
+    root.setIsDate(run.is_date);
+    root.setAllowEmpty(run.allow_empty);
+    if (!run.parameters.empty()) root.setParameters(data_of(run.parameters));
+    if (!run.tenant.empty()) root.setTenant(text_of(run.tenant));
+    if (!run.key.empty()) root.setKey(text_of(run.key));
+    if (!run.user.empty()) root.setUser(text_of(run.user));
+  });
+}
+
+bool decode(std::string_view bytes, backlog_run& to) {
+  const auto read = [&](wire::BacklogRun::Reader root) -> std::optional<bool> {
+    to.sequence = root.getSequence();
+    to.time = root.getTime();
+    to.priority = std::int32_t{root.getPriority()};
+    to.rank = root.getRank();
+    to.is_date = root.getIsDate();
+    to.allow_empty = root.getAllowEmpty();
+    to.parameters = string_of(root.getParameters());
+    to.tenant = string_of(root.getTenant());
+    to.key = string_of(root.getKey());
+    to.user = string_of(root.getUser());
+    return read_enum(root.getState(), 3, to.state) && to.rank <= most_priority &&
+           to.priority >= no_priority && to.priority <= most_priority &&
+           to.tenant.size() <= max_tenant_bytes;
+  };
+  return decoded<wire::BacklogRun>(bytes, read).value_or(false);
+}
+
+troupe::blob encode(const index_entries& entries) {
+  std::string bytes;
+  for (const auto& [key, value] : entries) {
+    append_with_length(bytes, key);
+    append_with_length(bytes, value);
+  }
+  return troupe::blob{bytes};
+}
+
+bool decode(std::string_view bytes, index_entries& to) {
+  to.clear();
+  while (!bytes.empty()) {
+    std::string_view key, value;
+    if (!take_with_length(bytes, key) || !take_with_length(bytes, value)) return false;
+    if (!to.empty() && key <= to.rbegin()->first) return false;
+    to.emplace_hint(to.end(), key, value);
+  }
+  return true;
+}
+
+}  // namespace scheduler

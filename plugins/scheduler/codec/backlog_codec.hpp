@@ -1,0 +1,30 @@
+/// The records of a job's backlog as bytes.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <schemas/scheduler.capnp.h>
+#include <troupe/base/blob.hpp>
+
+#include "core/znodes/records.hpp"
+
+namespace scheduler {
+
+void put(const backlog_record& record, wire::BacklogRecord::Builder to);
+backlog_record backlog_of(wire::BacklogRecord::Reader from);
+
+/// The run's name is not encoded.
+troupe::blob encode(const backlog_run& run);
+bool decode(std::string_view bytes, backlog_run& to);
+
+/// A chunk of a `packed_index`. Keys and values have at most 255 bytes.
+using index_entries = std::map<std::string, std::string, std::less<>>;
+
+/// Writes each key and each value after a byte with its length, in the order of the keys.
+troupe::blob encode(const index_entries& entries);
+bool decode(std::string_view bytes, index_entries& to);
+
+}  // namespace scheduler

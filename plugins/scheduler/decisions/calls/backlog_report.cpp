@@ -1,0 +1,143 @@
+#include "decisions/calls/backlog_report.hpp"
+
+#include "core/cron/dates.hpp"
+#include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/backlog_runs.hpp"
+#include "decisions/workers/roster.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr const char* held_run_reason =
+    "held, because the start time lies in the lost interval of a restore; release with `troupe "
+    "tasks backfill`, or cancel with `troupe tasks dismiss`";
+
+std::string backlog_count(std::size_t count, const char* noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+bool is_at_max_active(const job_line& line) {
+  return line.load.counted() >= line.rules.most_active;
+}
+
+/// Returns why no run leaves the line at this moment.
+std::string backlog_obstacle(book& with, const std::string& job) {
+  if (with.job(job)->deleted) return "the job is being deleted";
+  if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
+  const auto line = line_of_job(with, job);
+  if (is_at_max_active(line)) {
+    return "the job has reached its limit of " +
+           backlog_count(line.rules.most_active, "active run") + " (max_active)";
+  }
+  if (line.rules.policy != overlap_policy::allow && !line.load.is_idle())
+    return "another run is active, and the job's runs must not overlap";
+  if (!has_room_to_leave(with, job)) {
+    return "the job's quota, the mount or the tree is full, so only " +
+           std::to_string(max_runs_without_room) + " runs are active at a time";
+  }
+  if (count_ready(with, job, 1) > 0)
+    return "the tasks of earlier runs wait for a worker (see `troupe tasks waiting`)";
+  return "the next runs are about to start";
+}
+
+std::string why_in_line(book& with, const std::string& job) {
+  return "it is in the backlog, where " +
+         backlog_count(trigger_of(with, job).backlog.in_line, "run") +
+         (trigger_of(with, job).backlog.in_line == 1 ? " waits; " : " wait; ") +
+         backlog_obstacle(with, job);
+}
+
+/// `in_line` caches the reason of the runs in line.
+run_facts summary_in_backlog(book& with, const std::string& job, const backlog_run& run,
+                             std::string& in_line) {
+  run_facts summary{run.run, run_state::active, date_of(with, run)};
+  summary.job = job;
+  summary.revision = with.job(job)->revision;
+  summary.started_by = run.user;
+  summary.key = key_of_run(run.run, run.key);
+  summary.tenant = run.tenant;
+  summary.priority = run.priority;
+  summary.in_backlog = true;
+  if (run.state == backlog_state::scheduled) {
+    summary.waiting = "its start time is " + local_time_text({}, summary.due);
+  } else if (run.state == backlog_state::held) {
+    summary.waiting = std::string{"it is "} + held_run_reason;
+  } else {
+    if (in_line.empty()) in_line = why_in_line(with, job);
+    summary.waiting = in_line;
+  }
+  return summary;
+}
+
+/// Counts the free slots that could take a run's first task, among the first workers.
+std::size_t idle_slots(book& with, const std::string& job) {
+  constexpr std::size_t max_workers = 200;
+  const auto& known = with.definition(job, with.job(job)->revision);
+  const auto first = known.graph.upstream_first.front();
+  const open_task task{1, known.job.tasks[first].weight, &known.demands[first], job};
+  std::size_t slots = 0;
+  worker_parser parser;
+  const auto parent = with.paths().folder("workers");
+  for (const auto& id : with.tree().children_after(parent, {}, max_workers)) {
+    const auto worker = available_worker(with, id, parser);
+    if (worker && obstacle_to(task, *worker) == obstacle::none) slots += worker->slots;
+  }
+  return room_in_pool(with, task.needs->pool, room_in_pool(with, std::string{all_tasks}, slots));
+}
+
+std::string explain_line(book& with, const std::string& job, const backlog_status& status) {
+  auto text = "backlog: " + backlog_count(status.in_line, "run") + " in line, the oldest since " +
+              local_time_text({}, status.oldest) + "; " + backlog_obstacle(with, job) + "\n";
+  if (with.job(job)->paused || !is_at_max_active(line_of_job(with, job))) return text;
+  if (const auto slots = idle_slots(with, job); slots > 0)
+    text += "backlog: max_active leaves " + backlog_count(slots, "slot") + " idle; raise it\n";
+  return text;
+}
+
+}  // namespace
+
+std::optional<run_facts> backlog_summary(book& with, const std::string& job,
+                                         const std::string& run) {
+  const auto found = find_in_backlog(with, job, run);
+  if (!found) return std::nullopt;
+  std::string in_line;
+  return summary_in_backlog(with, job, *found, in_line);
+}
+
+std::string why_start_waits(book& with, const std::string& job, const std::string& run) {
+  if (with.run(job, run) != nullptr) return waiting_reason(with, job, run);
+  return backlog_summary(with, job, run).value_or(run_facts{}).waiting;
+}
+
+backlog_summaries list_backlog_summaries(book& with, const std::string& job,
+                                         const std::string& after, std::size_t limit) {
+  auto page = list_backlog(with, job, after, limit);
+  backlog_summaries summaries{{}, std::move(page.next)};
+  std::string in_line;
+  for (const auto& run : page.runs)
+    summaries.runs.push_back(summary_in_backlog(with, job, run, in_line));
+  return summaries;
+}
+
+std::string explain_backlog(book& with, const std::string& job) {
+  const auto status = status_of_backlog(with, job);
+  std::string text;
+  if (status.in_line > 0) text += explain_line(with, job, status);
+  if (const auto next = next_start_time(with, job)) {
+    text += "backlog: " + backlog_count(status.scheduled, "run") + " with a start time, the next " +
+            local_time_text({}, next->at + with.clock_offset()) + "\n";
+  }
+  if (status.held > 0)
+    text += "backlog: " + backlog_count(status.held, "run") + " " + held_run_reason + "\n";
+  if (const auto tenants = largest_tenants_text(status); !tenants.empty())
+    text += "backlog: " + tenants + "\n";
+  if (const auto deferred = trigger_of(with, job).deferred; deferred > 0)
+    text += "backlog: " + backlog_count(deferred, "active run") +
+            " waiting for RetryLater, outside max_active\n";
+  return text;
+}
+
+}  // namespace scheduler

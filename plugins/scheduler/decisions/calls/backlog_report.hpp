@@ -1,0 +1,31 @@
+/// Describes a job's backlog and its runs.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "decisions/archive/outcome.hpp"
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+/// Returns nothing if the run is not in the backlog.
+std::optional<run_facts> backlog_summary(book& with, const std::string& job,
+                                         const std::string& run);
+
+/// Returns why the run waits in the backlog or for its turn; an empty text if it does not.
+std::string why_start_waits(book& with, const std::string& job, const std::string& run);
+
+struct backlog_summaries {
+  std::vector<run_facts> runs;
+  std::string next;  ///< Empty on the last page.
+};
+/// A page of `list_backlog`.
+backlog_summaries list_backlog_summaries(book& with, const std::string& job,
+                                         const std::string& after, std::size_t limit);
+
+/// Returns the lines about the backlog for `explain`; none if it is empty.
+std::string explain_backlog(book& with, const std::string& job);
+
+}  // namespace scheduler

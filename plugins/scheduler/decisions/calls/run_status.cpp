@@ -1,0 +1,136 @@
+#include "decisions/calls/run_status.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/znode_path.hpp>
+
+#include "codec/job_codec.hpp"
+#include "core/assignment/placement.hpp"
+#include "core/cron/dates.hpp"
+#include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
+
+namespace scheduler {
+namespace {
+
+bool is_executing_task(const task_outcome& task) {
+  return is_held(task.state) && task.state != task_state::lost;
+}
+
+/// Finds out why a task that has not ended is not executing.
+class wait_explainer {
+public:
+  wait_explainer(book& with, task_name name)
+      : with_(with), name_(std::move(name)), task_(*with.task(name_)),
+        subject_("task " + name_.task) {}
+
+  /// Returns an empty text for a task that only waits for other tasks.
+  std::string explain() {
+    switch (task_.state) {
+    case task_state::ready:
+      return why_ready();
+    case task_state::retry_wait:
+      return why_retrying();
+    case task_state::scheduled:
+      return subject_ + " has a delay until " + end_of_wait();
+    case task_state::paused:
+      return subject_ + " is paused; `troupe tasks resume " + name_.job + " " + name_.run + " " +
+             name_.task + "` resumes it";
+    case task_state::lost:
+      return subject_ + " has lost its worker, which may return until " + end_of_wait();
+    default:
+      return {};
+    }
+  }
+
+private:
+  [[nodiscard]] std::string end_of_wait() const {
+    return local_time_text({}, task_.until + with_.clock_offset());
+  }
+
+  [[nodiscard]] std::string why_retrying() const {
+    if (task_.deferred) return subject_ + " has asked to be retried at " + end_of_wait();
+    return subject_ + " has failed, and its backoff lasts until " + end_of_wait();
+  }
+
+  /// Returns why the pool admits no task, if that is so.
+  std::string why_pool_is_closed(std::string_view pool) {
+    if (pool.empty() || with_.aside().has(with_.paths().pool(pool))) return {};
+    const auto* const record = with_.pool(pool);
+    if (record == nullptr || (!record->paused && record->used < record->limit)) return {};
+    if (record->paused && pool == all_tasks)
+      return "all jobs are paused; `troupe tasks resume --all` resumes them";
+    return (pool == all_tasks ? "the pool of all tasks" : "the pool " + std::string{pool}) +
+           (record->paused ? " is paused"
+                           : " is full (limit " + std::to_string(record->limit) + ")");
+  }
+
+  std::string why_ready() {
+    if (with_.job(name_.job)->paused)
+      return "the job is paused; `troupe tasks resume " + name_.job + "` resumes it";
+    const std::string_view own_pool = with_.definition(name_, task_).needs.pool;
+    for (const auto pool : {all_tasks, own_pool})
+      if (auto closed = why_pool_is_closed(pool); !closed.empty()) return closed;
+    const auto obstacle = stored_obstacle();
+    return subject_ + " waits for a worker" + (obstacle.empty() ? "" : ": " + obstacle);
+  }
+
+  /// Returns what the last batch has found out about the task's class.
+  std::string stored_obstacle() {
+    if (task_.place.empty()) return {};
+    using troupe::parent_path;
+    const auto path = parent_path(parent_path(parent_path(task_.place)));
+    const auto node = with_.tree().node(path);
+    const auto kind = node ? decode_class(node->data.view()) : std::nullopt;
+    if (!kind) return {};
+    auto missing = missing_worker(path, kind->obstacle);
+    return missing.empty() ? kind->obstacle : missing;
+  }
+
+  book& with_;
+  const task_name name_;
+  const task_record& task_;
+  const std::string subject_;
+};
+
+std::string why_run_waits(book& with, const std::string& job, const run_outcome& outcome) {
+  const auto& summary = *outcome.summary;
+  if (!summary.waiting.empty()) return summary.waiting;
+  if (std::ranges::any_of(outcome.tasks, is_executing_task)) return {};
+  if (with.bulk(job, summary.run) != nullptr) return "the run is being cancelled or repaired";
+  for (const auto& task : outcome.tasks) {
+    const task_name name{job, summary.run, task.name};
+    if (with.task(name)->expanded) continue;  // Its items are listed too.
+    if (auto reason = wait_explainer{with, name}.explain(); !reason.empty()) return reason;
+  }
+  return {};
+}
+
+}  // namespace
+
+run_status status_of_run(book& with, const std::string& job, const run_outcome& outcome,
+                         const troupe::identities& caller) {
+  const auto& summary = outcome.summary.value();
+  const auto is_readable = [&](const std::string& path) {
+    return with.tree().allows_object(with.paths().job(job), path, troupe::permission_read, caller);
+  };
+  run_status status;
+  if (summary.archived) return status;
+  if (summary.state == run_state::active) status.waiting = why_run_waits(with, job, outcome);
+  for (const auto& task : outcome.tasks) {
+    const task_name name{job, summary.run, task.name};
+    if (!is_executing_task(task) || with.task(name)->progress.empty()) continue;
+    if (is_readable(with.paths().task(name))) status.progress = with.task(name)->progress;
+    break;
+  }
+  if (summary.in_backlog && is_readable(with.paths().runs(job)))
+    status.parameters = find_in_backlog(with, job, summary.run).value().parameters;
+  // A run without parameters of its own has a copy of those in the definition.
+  const auto path = with.paths().run(job, summary.run) + "/~params";
+  if (const auto node = with.tree().node(path);
+      node && is_readable(path) && is_readable(with.paths().definition(job, summary.revision)))
+    status.parameters = node->data.view();
+  return status;
+}
+
+}  // namespace scheduler

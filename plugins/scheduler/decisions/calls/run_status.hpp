@@ -1,0 +1,22 @@
+/// How a run is doing, for the program that has started it.
+#pragma once
+
+#include <string>
+
+#include "decisions/archive/outcome.hpp"
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+struct run_status {
+  std::string waiting;   ///< Why an active run executes no task.
+  std::string progress;  ///< Of the first executing task that has reported any.
+  std::string parameters;
+};
+
+/// Reads a few znodes beyond those of `outcome`, which has a summary. Leaves out the progress and
+/// the parameters unless `caller` may read their znodes.
+run_status status_of_run(book& with, const std::string& job, const run_outcome& outcome,
+                         const troupe::identities& caller);
+
+}  // namespace scheduler

@@ -1,0 +1,64 @@
+/// A sorted map in znodes, for more entries than could have a znode each.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <troupe/base/decision.hpp>
+
+namespace scheduler {
+
+/// Creates a persistent znode that no client may read or change.
+void create_closed_node(troupe::decision_tree& tree, const std::string& path,
+                        troupe::blob data = {});
+
+/// The entries are in chunks, which are the children of one parent znode. A chunk's name is the
+/// exclusive upper bound of its keys in hexadecimal, or `z` for no bound. So one ordered lookup
+/// finds a key's chunk, and no operation's cost depends on the number of entries.
+///
+/// An object serves one decision. It reads each chunk once, and `commit` writes the changed ones.
+class packed_index {
+public:
+  using entry = std::pair<std::string, std::string>;
+  static constexpr std::size_t max_chunk_bytes = 2'048;
+
+  /// `parent` must exist before the first `set`. Each changed chunk adds its size to `written`.
+  packed_index(troupe::decision_tree& tree, std::string parent, std::size_t& written)
+      : tree_(tree), parent_(std::move(parent)), written_(written) {}
+
+  [[nodiscard]] std::optional<std::string> find(std::string_view key);
+  /// Returns up to `limit` entries that begin with `prefix`, from the key `prefix + from` on.
+  [[nodiscard]] std::vector<entry> scan(std::string_view prefix, std::size_t limit,
+                                        std::string_view from = {});
+  /// Keys and values have at most 255 bytes.
+  void set(const std::string& key, std::string value);
+  /// Refuses the decision if the key is missing.
+  void erase(std::string_view key);
+  void commit();
+
+private:
+  struct chunk {
+    std::map<std::string, std::string, std::less<>> entries = {};
+    bool is_changed = false;
+  };
+  using chunk_map = std::map<std::string, chunk>;
+
+  /// These return `chunks_.end()` if there is no such chunk.
+  chunk_map::iterator chunk_after(const std::string& name);
+  chunk_map::iterator chunk_of(std::string_view key);
+  chunk_map::iterator add_chunk(const std::string& name);
+  void mark_changed(chunk& changed);
+  void split_if_full(chunk& full);
+
+  troupe::decision_tree& tree_;
+  const std::string parent_;
+  std::size_t& written_;
+  chunk_map chunks_;  ///< The chunks that this decision has read or added, by name.
+};
+
+}  // namespace scheduler

@@ -1,0 +1,141 @@
+#include "decisions/runs/backlog_runs.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/check.hpp>
+
+#include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
+#include "decisions/runs/admitting.hpp"
+#include "decisions/runs/bulk.hpp"
+#include "decisions/runs/start_times.hpp"
+#include "decisions/tasks/life.hpp"
+
+namespace scheduler {
+namespace {
+
+/// How often a backlog checks for room, and for the end of a pause of all jobs.
+constexpr duration backlog_poll_period = 1'000;
+
+bool may_leave_in_decision(book& with, const std::string& job) {
+  if (with.backlog_starts >= max_backlog_steps || with.copied >= most_copied / 2) return false;
+  return with.begun_tasks == 0 ||
+         with.begun_tasks + tasks_at_first(newest_definition(with, job)) <= most_tasks_begun;
+}
+
+bool may_use_reserve(book& with, const std::string& job) {
+  const auto& trigger = trigger_of(with, job);
+  return trigger.active_count() - trigger.deferred < max_runs_without_room;
+}
+
+/// The run has been removed from the backlog.
+void create_from_backlog(book& with, const std::string& job, const backlog_run& run,
+                         const admission_request& request) {
+  const auto due = std::min(date_of(with, run), with.now());
+  run_offer offer{request, run.run, due, run.parameters, run.user, run.priority, run.allow_empty};
+  offer.key = run.key;
+  offer.tenant = run.tenant;
+  ++with.backlog_starts;
+  const auto verdict = offer_run(with, job, offer);
+  TROUPE_CHECK(verdict == admission::start, "a run that has left the backlog starts");
+}
+
+void create_out_of_turn(book& with, const std::string& job, const backlog_run& run) {
+  if (with.job(job)->deleted) {
+    refuse(troupe::error_code::no_node,
+           "job \"" + job + "\" is being deleted, together with the runs in its backlog");
+  }
+  remove_from_backlog(with, job, run);
+  evict_for_run(with, job, bytes_for_run(with, job) + run.parameters.size());
+  create_from_backlog(with, job, run, {run_source::backlog_run, true});
+}
+
+std::optional<backlog_run> find_after_due_runs(book& with, const std::string& job,
+                                               const std::string& run) {
+  if (!find_in_backlog(with, job, run)) return std::nullopt;
+  admit_due_runs(with, job);
+  with.events.freed_jobs.push_back(job);
+  return find_in_backlog(with, job, run);
+}
+
+}  // namespace
+
+bool has_room_to_leave(book& with, const std::string& job) {
+  const auto path = with.paths().job(job);
+  return !with.tree().is_quota_full(path) && run_fits_tree(with, job) &&
+         with.tree().has_room(path, bytes_for_run(with, job));
+}
+
+bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
+                          reserve_use reserve) {
+  if (with.job(job)->paused || all_are_paused(with)) return false;
+  while (trigger_of(with, job).backlog.in_line > 0) {
+    if (!may_leave_in_decision(with, job)) return false;
+    const auto request = backlog_request(with, job, run_source::backlog_run, free_slots);
+    if (would_hold(with, job, request)) break;
+    evict_for_run(with, job, bytes_for_run(with, job));
+    if (!has_room_to_leave(with, job) &&
+        (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
+      return false;
+    create_from_backlog(with, job, take_next_in_line(with, job), request);
+  }
+  return true;
+}
+
+bool start_from_backlog_now(book& with, const std::string& job, const std::string& run) {
+  const auto found = find_after_due_runs(with, job, run);
+  if (!found) return false;
+  if (has_too_many_runs(with, job)) {
+    refuse(troupe::error_code::quota_exceeded,
+           "job \"" + job + "\" has " + std::to_string(most_runs_of_job) +
+               " active runs, which is the limit; try again when some have ended");
+  }
+  create_out_of_turn(with, job, *found);
+  return true;
+}
+
+bool cancel_in_backlog(book& with, const std::string& job, const std::string& run) {
+  const auto found = find_after_due_runs(with, job, run);
+  if (!found) return false;
+  create_out_of_turn(with, job, *found);
+  cancel_run(with, job, run, reason::cancel_requested);
+  return true;
+}
+
+void apply_held_decision(book& with, const std::string& job) {
+  auto& decided = trigger_of(with, job).backlog.decided;
+  for (; decided.until != 0 && may_move_in_backlog(with); ++with.backlog_moves) {
+    auto run = first_held_run(with, job, decided.from);
+    if (!run || run->time > decided.until) {
+      decided = {};
+    } else if (!decided.dismisses) {
+      move_in_backlog(with, job, std::move(*run), backlog_state::in_line, with.elapsed());
+    } else if (may_leave_in_decision(with, job)) {
+      create_out_of_turn(with, job, *run);
+      cancel_run(with, job, run->run, reason::cancel_requested);
+    } else {
+      return;
+    }
+  }
+}
+
+instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
+  const auto& backlog = trigger_of(with, job).backlog;
+  if ((backlog.size() == 0 && backlog.decided.until == 0) || with.job(job)->deleted) return 0;
+  // The timers of the next 100 ms share a bucket. Work that this decision has no budget for goes
+  // into the previous one, which is due.
+  const auto at_once = with.elapsed() - 99;
+  if (backlog.decided.until != 0) return at_once;
+  const auto next = next_start_time(with, job);
+  if (next && next->at <= with.elapsed()) return at_once;
+  const auto or_next = [&](instant at) { return next ? std::min(at, next->at) : at; };
+  if (is_settled || backlog.in_line == 0 || with.job(job)->paused ||
+      would_hold(with, job, backlog_request(with, job, run_source::backlog_run, 0)))
+    return next ? next->at : 0;
+  if (all_are_paused(with) || (!has_room_to_leave(with, job) && !may_use_reserve(with, job)))
+    return or_next(with.elapsed() + backlog_poll_period);
+  return may_leave_in_decision(with, job) ? with.elapsed() : at_once;
+}
+
+}  // namespace scheduler

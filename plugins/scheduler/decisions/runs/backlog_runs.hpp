@@ -1,0 +1,40 @@
+/// Turns the runs of a job's backlog into full runs.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+/// Without room, a job has at most so many active runs from its backlog. They use the reserve above
+/// the limit, and their ends free room, so a backlog that has filled a limit still drains.
+inline constexpr std::size_t max_runs_without_room = 4;
+
+enum class reserve_use : std::uint8_t {
+  forbidden,  ///< A refusal would fail a report or a start.
+  allowed,
+};
+
+/// Starts the runs whose turn it is, as far as `admit` and the decision's budget allow.
+/// `free_slots` counts the slots that could take the first task of a run at once. Returns true if
+/// the line is settled: it is empty, or `admit` holds the next run.
+bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
+                          reserve_use reserve);
+
+/// These return false, and do nothing, if the run is not in the backlog.
+bool start_from_backlog_now(book& with, const std::string& job, const std::string& run);
+bool cancel_in_backlog(book& with, const std::string& job, const std::string& run);
+
+/// Applies the next part of the job's `held_decision`.
+void apply_held_decision(book& with, const std::string& job);
+
+/// Returns the elapsed time at which the backlog needs the job's timer, or 0. `is_settled` saves
+/// the check whether a run could leave.
+instant backlog_alarm(book& with, const std::string& job, bool is_settled = false);
+
+/// Whether the limits have room for one more full run of the job.
+bool has_room_to_leave(book& with, const std::string& job);
+
+}  // namespace scheduler

@@ -1,0 +1,92 @@
+#include "decisions/runs/rerun_failed.hpp"
+
+#include "codec/rerun_codec.hpp"
+#include "decisions/archive/archive.hpp"
+#include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/job_state.hpp"
+#include "decisions/runs/repair.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr std::size_t rerun_page_runs = 32;
+/// A decision repairs runs with this many tasks in all, or a single larger run.
+constexpr std::size_t max_rerun_tasks = 300;
+/// The cost of a repair without its tasks, in the unit of `book::begun_tasks`.
+constexpr std::size_t rerun_overhead = 8;
+
+std::string rerun_path(book& with, const std::string& job) {
+  return with.paths().trigger(job) + "/rerun";
+}
+
+bool has_place_for_rerun(book& with, const std::string& job) {
+  const auto line = line_of_job(with, job);
+  return line.load.counted() < line.rules.most_active;
+}
+
+/// Returns false if the run has to wait for a later decision.
+bool rerun_if_covered(book& with, const std::string& job, const std::string& run,
+                      const rerun_record& request) {
+  const auto* record = readable_run(with, job, run);
+  if (record == nullptr || record->state != run_state::failed || with.bulk(job, run) != nullptr ||
+      elapsed_end(with, job, run) > request.requested)
+    return true;
+  const bool fits = with.begun_tasks == 0 || with.begun_tasks + record->tasks <= max_rerun_tasks;
+  if (!fits || with.copied >= most_copied || !has_place_for_rerun(with, job) || is_full(with, job))
+    return false;
+  with.begun_tasks += rerun_overhead + record->tasks;
+  if (auto problem = try_rerun(with, job, run, {.latest = request.latest, .user = request.user}))
+    with.seen.notices.push_back({"scheduler_run_not_repaired", job, run, "", std::move(*problem)});
+  return true;
+}
+
+}  // namespace
+
+std::size_t rerun_failed(book& with, const std::string& job, bool latest, const std::string& user) {
+  with.tree().require_level(troupe::feature_level::v0_7, "rerunning all failed runs");
+  const auto* record = with.job(job);
+  if (record == nullptr || record->deleted) {
+    refuse(troupe::error_code::no_node,
+           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+  }
+  require_run_order(with, job);
+  const auto failed = with.order_of(job).size(run_list::failed);
+  if (failed == 0) return 0;
+  const auto path = rerun_path(with, job);
+  const auto request = encode(rerun_record{{}, with.elapsed(), latest, user});
+  if (with.tree().node(path))
+    must(with.tree().set_data(path, request, troupe::any_version), "write", path);
+  else
+    must(with.tree().create({path, request, {}}, {}).error, "create", path);
+  continue_rerun_failed(with, job);
+  with.events.freed_jobs.push_back(job);  // This arms the job's trigger.
+  return failed;
+}
+
+bool is_rerunning_failed(book& with, const std::string& job) {
+  return with.tree().node(rerun_path(with, job)).has_value();
+}
+
+bool can_rerun_failed(book& with, const std::string& job) {
+  return is_rerunning_failed(with, job) && has_place_for_rerun(with, job);
+}
+
+void continue_rerun_failed(book& with, const std::string& job) {
+  const auto path = rerun_path(with, job);
+  const auto node = with.tree().node(path);
+  if (!node) return;
+  rerun_record request;
+  const bool is_valid = decode(node->data.view(), request);
+  const auto page = with.order_of(job).after(run_list::failed, request.after, rerun_page_runs);
+  auto next = page.begin();
+  for (; is_valid && next != page.end(); ++next) {
+    if (!rerun_if_covered(with, job, run_in_entry(*next), request)) break;
+    request.after = *next;
+  }
+  if (!is_valid || (next == page.end() && page.size() < rerun_page_runs))
+    must(with.tree().remove(path, troupe::any_version), "remove", path);
+  else if (next != page.begin())
+    must(with.tree().set_data(path, encode(request), troupe::any_version), "write", path);
+}
+
+}  // namespace scheduler

@@ -1,0 +1,19 @@
+/// Moves the backlog's scheduled runs into the line when their time comes.
+#pragma once
+
+#include <string>
+
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+/// One decision changes the state of so many runs in backlogs, and lets as many leave.
+inline constexpr std::size_t max_backlog_steps = 64;
+
+/// Whether this decision may change the state of one more run in a backlog.
+bool may_move_in_backlog(const book& with);
+
+/// Puts the job's due runs in line, or holds them if they may have run before a restore.
+void admit_due_runs(book& with, const std::string& job);
+
+}  // namespace scheduler

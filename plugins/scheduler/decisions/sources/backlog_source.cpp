@@ -1,0 +1,75 @@
+#include "decisions/sources/backlog_source.hpp"
+
+#include <limits>
+#include <utility>
+
+#include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/timers.hpp"
+#include "decisions/runs/backlog_runs.hpp"
+#include "decisions/runs/start_times.hpp"
+#include "decisions/sources/triggers.hpp"
+
+namespace scheduler {
+namespace {
+
+/// Returns null for a job that is deleted, quarantined or corrupt.
+const known_job* working_definition(book& with, const std::string& job) {
+  if (with.aside().has_job(with.paths(), job) || with.aside().has(with.paths().trigger(job)))
+    return nullptr;
+  const auto* record = with.job(job);
+  if (record == nullptr || record->deleted) return nullptr;
+  return readable_definition(with, job, record->revision);
+}
+
+void advance_backlog(book& with, const std::string& job, std::size_t free_slots) {
+  auto* trigger = with.aside().has_job(with.paths(), job) ? nullptr : with.trigger(job);
+  if (trigger == nullptr || trigger->backlog.size() == 0) return;
+  if (working_definition(with, job) == nullptr) return;
+  on_behalf_of(with.paths().job(job), [&] {
+    admit_due_runs(with, job);
+    const bool is_settled = trigger->backlog.in_line == 0 ||
+                            (!has_prior_request(with, job) &&
+                             release_from_backlog(with, job, free_slots, reserve_use::forbidden));
+    const auto at = backlog_alarm(with, job, is_settled);
+    if (at != 0 && (trigger->timer.empty() || is_armed_after(trigger->timer, at)))
+      arm(with, timer_of(job), at, trigger->timer);
+  });
+}
+
+}  // namespace
+
+void advance_backlogs(book& with) {
+  auto jobs = std::exchange(with.events.backlog_jobs, {});
+  for (const auto& job : std::exchange(with.events.drained_jobs, {})) {
+    const auto* known = working_definition(with, job);
+    if (known != nullptr && known->job.overlap.backlog > 0) jobs.insert(job);
+  }
+  for (const auto& job : jobs)
+    advance_backlog(with, job, 0);
+}
+
+void feed_class(book& with, const class_record& kind, std::size_t free_slots) {
+  const auto* known = working_definition(with, kind.job);
+  if (known == nullptr || known->job.overlap.backlog == 0) return;
+  // Free slots for later tasks would only lengthen the queue of the first ones.
+  for (std::size_t i = 0; i < known->job.tasks.size(); ++i)
+    if (known->job.tasks[i].upstream.empty() && known->demands[i] == kind.needs)
+      return advance_backlog(with, kind.job, free_slots);
+}
+
+void dismiss_held_runs(book& with, const std::string& job, const std::string& run) {
+  const auto& trigger = trigger_of(with, job);
+  if (run.empty() && trigger.backlog.held > 0) {
+    decide_held_runs(with, job, {1, std::numeric_limits<instant>::max(), true});
+    if (trigger.held.empty()) return;
+  } else if (const auto found = run.empty() ? std::nullopt : find_in_backlog(with, job, run);
+             found && found->state == backlog_state::held) {
+    cancel_in_backlog(with, job, run);
+    return;
+  }
+  dismiss_held(with, job, run);
+}
+
+}  // namespace scheduler

@@ -1,0 +1,200 @@
+#!/usr/bin/python3
+"""A job's backlog on a real server: bursts, start times, tenants, limits and restores."""
+
+import time
+from typing import Any
+
+from kazoo.exceptions import NoAuthError
+from kazoo.security import make_digest_acl
+
+from support.api import Api
+from support.case import main
+from support.commands import CommandCase
+from support.ports import free_port
+from support.recipe_access import RecipeAccessCase
+from support.servers import wait_until
+
+WEEK_MS = 7 * 86_400_000
+
+
+class Submitter:
+    """The calls for one job, and its worker with one slot."""
+
+    def __init__(self, api: Any, job: str, **keys: Any) -> None:
+        self.api, self.job = api, job
+        self.worker: Any = None
+        wait_until(lambda: api.call("tasks", "list_jobs").status == 200, "the scheduler")
+        api.call("tasks", "define_job",
+                 job={"name": job, "tasks": [{"name": "t", "max_attempts": 1}], **keys}).ok()
+
+    def call(self, method: str, **parameters: Any) -> Any:
+        return self.api.call("tasks", method, job=self.job, **parameters).ok().json
+
+    def start(self, key: object, **options: Any) -> Any:
+        return self.api.call("tasks", "start_run", job=self.job, key=str(key), **options)
+
+    def backlog(self) -> Any:
+        return self.call("describe_job")["summary"].get("backlog")
+
+    def take(self) -> Any:
+        if self.worker is None:
+            self.worker = self.api.session()
+            self.worker.call("tasks", "register", worker=self.job, slots=1, jobs=[self.job],
+                             features=["next-task"]).ok()
+        [task] = self.worker.call("tasks", "poll", worker=self.job,
+                                  wait_ms=20_000).ok().json["assignments"]
+        return task
+
+    def report(self, task: Any, state: str = "succeeded", **fields: Any) -> Any:
+        """Returns the worker's next task, if the answer has one."""
+        attempt = {name: task[name] for name in ("name", "attempt", "fence")}
+        answer = self.worker.call("tasks", "report", worker=self.job,
+                                  reports=[{**attempt, "state": state, **fields}]).ok().json
+        return answer["next"][0]["assignment"] if answer.get("next") else None
+
+    def execute(self, count: int, **fields: Any) -> list[str]:
+        runs, task = [], None
+        for _ in range(count):
+            task = task or self.take()
+            runs.append(task["run"][2:])
+            task = self.report(task, **fields)
+        return runs
+
+
+class BacklogCase(CommandCase):
+    api: Api
+
+    def finding(self, name: str) -> str:
+        findings = self.api.page("/health").json["ensemble_findings"]
+        return "".join(found["message"] for found in findings if found["name"] == name)
+
+
+class Backlog(BacklogCase):
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}"}
+
+    def test_an_urgent_run_and_a_small_tenant_pass_a_burst(self) -> None:
+        job = Submitter(self.api, "burst", backlog=110)
+        for number in range(200):
+            job.start(number, tenant="acme").ok()
+        urgent = job.start("urgent", tenant="acme", priority=9).ok()
+        self.assertIn("backlog", urgent.json["waiting"])
+        job.start("small", tenant='the "bakery"').ok()
+        self.assertEqual([(each["name"], each["amount"]) for each in job.backlog()["tenants"]],
+                         [("acme", 197), ('the "bakery"', 1)])
+        wait_until(lambda: "acme (197)" in self.finding("scheduler_backlog_full"), "the finding",
+                   poll_s=0.1)
+        self.assertIn('tenant="acme"} 197', self.api.page("/metrics").body.decode())
+        for number in range(200, 208):
+            job.start(number).ok()
+        refused = job.start("more")
+        self.assertEqual(refused.outcome, (507, "quota_exceeded"))
+        self.assertIn("raise `backlog`", refused.json["detail"])
+        self.server.kill9()
+        self.server.start()
+        wait_until(lambda: self.api.serves() and job.start("small").status == 200, "the restart")
+        self.assertLessEqual({"urgent", "small"}, set(job.execute(7)))
+        job.call("control", action="delete_job")
+        wait_until(lambda: b'job_name="burst"' not in self.api.page("/metrics").body,
+                   "the end of the series", poll_s=0.1)
+
+    def test_reminders_for_next_week_need_no_backlog(self) -> None:
+        job = Submitter(self.api, "remind")
+        for number in range(101):
+            job.start(number, start_at_ms=int(time.time() * 1000) + WEEK_MS).ok()
+        job.start("soon", delay_ms=300, parameters="input").ok()
+        due = job.call("describe_run", run="k-soon")["summary"]["due_ms"]
+        self.assertEqual(job.execute(1), ["soon"])
+        started = job.call("describe_run", run="k-soon")["summary"]["started_ms"]
+        self.assertGreaterEqual(started, due)
+        self.assertEqual(job.call("list_runs", state="active")["runs"], [])
+        self.assertEqual(len(job.call("list_runs", backlog=True, limit=1000)["runs"]), 101)
+        summary = job.call("describe_run", run="k-7")["summary"]
+        self.assertEqual((summary["state"], summary["in_backlog"], summary["archived"]),
+                         ("active", True, False))
+        job.call("control", action="cancel_run", run="k-7")
+        self.assertEqual(job.call("describe_run", run="k-7")["summary"]["state"], "cancelled")
+
+    def test_a_report_returns_the_next_run_also_after_retry_later(self) -> None:
+        job = Submitter(self.api, "single", max_active=1, backlog=5)
+        for key in "abc":
+            job.start(key).ok()
+        task = job.report(job.take(), "failed", retry_after_ms=WEEK_MS)
+        self.assertEqual(task["run"], "k-b")
+        self.assertEqual(job.report(task)["run"], "k-c")
+        self.assertIn("retried at", job.call("describe_run", run="k-a")["waiting"])
+
+    def test_a_backlog_that_fills_its_quota_drains(self) -> None:
+        job = Submitter(self.api, "limited", backlog=10_000)
+        self.troupe("quota-set", "/troupe/tasks/jobs/limited", "--hard-bytes", "100000")
+        accepted = 0
+        while (answer := job.start(accepted, parameters="p" * 1_000)).status == 200:
+            accepted += 1
+        self.assertRegex(answer.json["detail"], 'job "limited" has .* quota')
+        self.assertIn(accepted, range(40, 100))
+        self.troupe("quota-set", "/troupe/tasks/jobs/limited", "--hard-bytes", "1")
+        self.assertCountEqual(job.execute(accepted), [str(number) for number in range(accepted)])
+
+
+class Restore(BacklogCase):
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}"}
+
+    def test_start_times_of_the_lost_interval_are_held(self) -> None:
+        job = Submitter(self.api, "pay", max_active=1, backlog=5)
+        for key in "ab":
+            job.start(key).ok()
+        job.start("ran", delay_ms=2_000).ok()
+        job.start("missed", delay_ms=2_000).ok()
+        self.troupe("backup", "save", "saved")
+        if job.backlog()["scheduled"] != 2:
+            self.skipTest("the backup has taken too long")
+        wait_until(lambda: job.backlog()["scheduled"] == 0, "the start times", poll_s=0.1)
+        self.server.stop()
+        self.troupe("backup", "restore", "saved", "--replace",
+                    "--data-dir", str(self.server.data_dir))
+        self.server.start()
+        wait_until(lambda: self.api.serves() and "2 runs" in self.finding("scheduler_runs_held"),
+                   "the finding", poll_s=0.1)
+        self.assertIn("pay (runs: 1)", self.finding("scheduler_backlog_restored"))
+        self.troupe("tasks", "dismiss", "pay", "k-ran")
+        self.troupe("tasks", "backfill", "pay", "2020-01-01", "2100-01-01")
+        self.assertEqual(job.execute(3), ["a", "b", "missed"])
+
+
+class BelowLevel7(BacklogCase):
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}", "broadcast.max_level": "6"}
+
+    def test_the_additions_are_refused(self) -> None:
+        job = Submitter(self.api, "old")
+        for refused in (job.start("a", tenant="acme"), job.start("a", delay_ms=1),
+                        job.start("a", start_at_ms=1),
+                        self.api.call("tasks", "list_runs", job="old", backlog=True),
+                        self.api.call("tasks", "define_job",
+                                      job={"name": "new", "backlog": 1, "tasks": [{"name": "t"}]})):
+            self.assertEqual(refused.outcome, (501, "unimplemented"))
+            self.assertIn("level 7", refused.json["detail"])
+        job.start("a").ok()
+        job.execute(1, state="failed", retry_after_ms=1)
+        details = job.call("describe_task", run="k-a", task="t")
+        self.assertEqual(details["state"], "dead")
+        self.assertIn("feature level 7", details["error"])
+
+
+class Privacy(RecipeAccessCase):
+
+    def test_only_the_methods_read_a_waiting_run(self) -> None:
+        job = Submitter(self.anonymous, "secret")
+        job.start("a", delay_ms=WEEK_MS, parameters="card").ok()
+        self.assertEqual(job.call("describe_run", run="k-a")["parameters"], "card")
+        client = self.kazoo()
+        for access in (client.get, client.delete):
+            with self.assertRaises(NoAuthError):
+                access("/troupe/tasks/.sdk/data/backlog/secret/runs/k-a")
+        client.set_acls("/troupe/tasks/runs/secret", [make_digest_acl("ann", "pw", all=True)])
+        self.assertFalse(job.call("describe_run", run="k-a").get("parameters"))
+
+
+if __name__ == "__main__":
+    main()
