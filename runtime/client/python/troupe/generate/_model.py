@@ -29,6 +29,7 @@ ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"detail
                 "JobFacts": [{"failing", "job_set", "last_success_ms"}, {"held_fire_times"},
                              {"backlog", "by_program", "recently_failed", "recently_succeeded"}],
                 "Message": [{"alone"}],
+                "NextTask": [{"started"}],
                 "ReadResult": [{"lost", "restored", "reused"}],
                 "ReportResult": [{"next"}],
                 "RerunResult": [{"followers", "waiting"}],
