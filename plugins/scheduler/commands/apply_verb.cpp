@@ -153,11 +153,11 @@ std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_
     auto pending = referenced_jobs(change.source->job);
     std::erase_if(pending, [&](const std::string& name) { return !defined.contains(name); });
     try {
-      const std::string key{scheduler::first_key_of_level_5(change.source->job)};
-      const bool is_supported = door.check(wish.mount, job_bytes(change.source->job), pending);
-      if (!is_supported && !key.empty())
-        errors += change.source->error(
-            key + " needs release 0.5.0 and feature level 5 on the servers; upgrade them first");
+      const auto& job = change.source->job;
+      const bool is_supported = door.check(wish.mount, job_bytes(job), pending);
+      if (!is_supported &&
+          (job.overlap.backlog > 0 || !scheduler::first_key_of_level_5(job).empty()))
+        errors += change.source->error(release_needed(job) + "; upgrade them first");
       else if (!is_supported)
         return "troupe: `tasks apply` needs release 0.4.0 on the servers; upgrade them, or use "
                "`troupe tasks define`\n";
@@ -363,6 +363,9 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   for (const auto& path : files.applied)
     at.err << likely_copies_warning(path, files.sets, plan, listed);
   at.err << lost_pause_warnings(plan, listed);
+  for (const auto& job : listed)
+    if (job.by_program && std::ranges::count(plan.changes, job.job, &job_change::job) > 0)
+      at.err << takeover_warning(job.job);
   if (!lines.empty()) spare_running_commands(plan, files.sets.back(), stored, wish, door);
 
   const auto json = json_line(plan_json(plan, wish.dry_run));

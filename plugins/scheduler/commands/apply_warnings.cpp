@@ -116,4 +116,11 @@ std::string lost_pause_warnings(const apply_plan& plan,
   return warnings;
 }
 
+std::string takeover_warning(const std::string& job) {
+  return "troupe: warning: a program has defined the job " + job +
+         ", and after this change its `define` fails unless it gives the same definition; `troupe "
+         "tasks hand-over " +
+         job + "` returns the job to the program\n";
+}
+
 }  // namespace troupe::cli

@@ -28,4 +28,7 @@ std::string likely_copies_warning(const applied_path& path, const std::vector<st
 std::string lost_pause_warnings(const apply_plan& plan,
                                 const std::vector<tasks::job_facts>& listed);
 
+/// Returns the line that says that a file replaces a program's definition of `job`.
+std::string takeover_warning(const std::string& job);
+
 }  // namespace troupe::cli

@@ -118,6 +118,9 @@ json_value explanation_fields(const explanation& lines) {
       all["job"] = with_fields({{"name", name}, {"paused", line.word(2) == "paused"}}, line);
     } else if (kind == "no" && name == "run") {
       all["no_runs"].push_back(no_run_fields(line));
+    } else if (kind == "backlog:") {
+      const auto text = readable_line(line);
+      all["backlog"].push_back(text.substr(std::min(text.size(), kind.size() + 1)));
     } else if (kind == "and") {  // "and more tasks"
       all["truncated"] = true;
     }

@@ -10,6 +10,7 @@
 #include "commands/crontab.hpp"
 #include "commands/json_output.hpp"
 #include "commands/script_warnings.hpp"
+#include "commands/task_verbs.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -155,6 +156,10 @@ int check_crontab(const std::string& name, const std::string& text, standalone_w
 
 std::optional<int> check_job_file(const std::string& name, const std::string& text,
                                   standalone_workplace& at) {
+  if (const auto error = foreign_file_error(name, text)) {
+    at.err << *error << job_file_sample << '\n';
+    return exit_usage;
+  }
   if (looks_like_crontab(text)) return check_crontab(name, text, at);
   if (!looks_like_job_file(text)) return std::nullopt;
   loaded_jobs loaded;
@@ -179,6 +184,16 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
 std::vector<std::string> job_warnings(const scheduler::job_definition& job) {
   const auto preview = preview_schedule(job);
   return preview ? preview->warnings : std::vector<std::string>{preview.error().message};
+}
+
+std::string release_needed(const scheduler::job_definition& job) {
+  const auto needs = [](std::string_view key, const char* release) {
+    return key.empty() ? "" : std::string{key} + " needs release " + release + " on the servers";
+  };
+  if (job.overlap.backlog > 0) return needs("backlog", "0.7.0 and feature level 7");
+  if (const auto key = scheduler::first_key_of_level_5(job); !key.empty())
+    return needs(key, "0.5.0 and feature level 5");
+  return needs(scheduler::first_key_of_level_4(job), "0.4.0");
 }
 
 std::string describe_schedule(const std::string& encoded_job) {

@@ -18,6 +18,7 @@
 #include "codec/job_codec.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/crontab.hpp"
+#include "commands/foreign_formats.hpp"
 #include "commands/job_keys.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "zone_files.hpp"
@@ -153,13 +154,19 @@ bool looks_like_crontab(const std::string& text) {
                               [&](const char* key) { return keys.contains(key); });
 }
 
+std::optional<std::string> foreign_file_error(const std::string& name, const std::string& text) {
+  return foreign_format_error(name, text, top_level_keys(text));
+}
+
 void load_job_file(const std::string& name, const std::string& text, loaded_jobs& into) {
   auto file = read_job_file(name, text);
   for (auto& [bytes, tree] : file.jobs)
     add_checked_job({scheduler::decode_job(bytes).value_or(scheduler::job_definition{}), name,
                      line_of_problem(tree, {}), std::move(tree)},
                     into);
-  if (file.jobs.empty() && looks_like_crontab(text))
+  if (const auto error = file.jobs.empty() ? foreign_file_error(name, text) : std::nullopt)
+    into.errors += *error;
+  else if (file.jobs.empty() && looks_like_crontab(text))
     into.errors += harmless(name) + ": error: this is a crontab; pass it with --crontab\n";
   else
     into.errors += file.errors;

@@ -39,6 +39,8 @@ result<std::string> read_job_input(const std::string& path);
 /// Whether the text is meant as a job file rather than a deployment, even if it has errors.
 bool looks_like_job_file(const std::string& text);
 bool looks_like_crontab(const std::string& text);
+/// Returns the lines of an error if the text is a file of Kubernetes or systemd.
+std::optional<std::string> foreign_file_error(const std::string& name, const std::string& text);
 
 // These add to `into`.
 void load_job_file(const std::string& name, const std::string& text, loaded_jobs& into);

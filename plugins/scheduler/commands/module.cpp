@@ -14,6 +14,9 @@ void add_suggestions_and_aliases(troupe::cli::command_spec& root) {
   tasks.suggest("apply --dry-run", {"diff", "plan"});
   tasks.suggest("run", {"start", "submit", "trigger", "exec"});
   tasks.suggest("run --parameters JSON", {"--params", "--param", "--args", "--conf"});
+  tasks.suggest("run --in DURATION", {"--delay", "--countdown", "--after"});
+  tasks.suggest("run --at TIME", {"--eta", "--start-at"});
+  tasks.suggest("runs JOB --backlog", {"backlog", "queued", "scheduled", "pending"});
   tasks.suggest("show", {"describe", "get"});
   tasks.suggest("explain", {"describe", "status", "why"});
   tasks.suggest("runs", {"history", "ps", "status"});

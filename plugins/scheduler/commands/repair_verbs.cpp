@@ -44,13 +44,18 @@ void report_left_out(const tasks::check_backfill_result& reply, workplace& at) {
             "includes that period\n";
 }
 
+/// Returns an empty record if the caller cannot read it.
+scheduler::trigger_record stored_trigger(const task_wish& wish, workplace& at) {
+  scheduler::trigger_record trigger;
+  const auto node = at.with.read(get_data_op{wish.mount + "/triggers/" + wish.on.job});
+  return scheduler::decode(node.data.view(), trigger) ? trigger : scheduler::trigger_record{};
+}
+
 /// The scheduler creates a backfill's runs after the call, so no reply can say that they wait.
 bool backfill_has_to_wait(const task_wish& wish, workplace& at) {
   const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
   if (wish.now || !job || job->overlap.policy == scheduler::overlap_policy::allow) return false;
-  scheduler::trigger_record trigger;
-  const auto node = at.with.read(get_data_op{wish.mount + "/triggers/" + wish.on.job});
-  if (!scheduler::decode(node.data.view(), trigger) || trigger.active_count() == 0) return false;
+  if (stored_trigger(wish, at).active_count() == 0) return false;
   return std::ranges::any_of(at.with.server_facts(), [](const auto& fact) {
     return fact.first == "feature_level" && std::strtol(fact.second.c_str(), nullptr, 10) >= 5;
   });
@@ -95,6 +100,26 @@ void print_backfill(const tasks::check_backfill_result& reply, const std::string
   at.show.record(json_line(object), text);
 }
 
+int rerun_failed_runs(const task_wish& wish, task_door& door, workplace& at) {
+  const auto& job = wish.on.job;
+  const auto reply = door.call_if_supported(
+      tasks::rerun_failed{.job = job, .latest = wish.latest, .mount = wish.mount});
+  if (!reply)
+    throw call_refused("--failed needs release 0.7.0 on all members and feature level 7; upgrade "
+                       "them, or name each RUN that `troupe tasks runs " +
+                       job + " --state failed` lists");
+  at.show.number("runs", reply->runs);
+  if (reply->runs == 0) {
+    tell_terminal(at, "the job " + job + " has no failed run that can be repaired");
+    return exit_ok;
+  }
+  tell_terminal(at, "repairing " + count_of(reply->runs, "failed run") +
+                        ", as fast as the job's max_active allows; " +
+                        (wish.latest ? "a run whose graph has changed stays failed"
+                                     : "each run keeps the definition that it started with"));
+  return exit_ok;
+}
+
 }  // namespace
 
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
@@ -105,6 +130,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const bool needs_force = reply && epoch_ms(reply->left_out_until) != 0;
   if (needs_force && !wish.force) report_left_out(*reply, at);
   const bool waits = backfill_has_to_wait(wish, at);
+  const auto held = stored_trigger(wish, at).backlog.held;
   door.call(tasks::backfill{.job = wish.on.job,
                             .from = time_at(from),
                             .until = time_at(until),
@@ -112,6 +138,9 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
                             .mount = wish.mount,
                             .now = wish.now,
                             .force = needs_force && wish.force});
+  if (held > 0)
+    at.err << "troupe: a restore has held " << count_of(held, "run")
+           << " with a start time; those in this range are released\n";
   if (waits)
     at.err << "troupe: the backfill waits its turn: a run is active, and the job's runs must not "
               "overlap\n";
@@ -159,6 +188,8 @@ int mark_task(tasks::action action, const task_wish& wish, task_door& door, work
 }
 
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
+  if (wish.failed) return rerun_failed_runs(wish, door, at);
+  if (wish.on.run.empty()) throw usage_error("name a RUN, or pass --failed for all failed runs");
   auto reply = door.call_if_supported(tasks::rerun{.job = wish.on.job,
                                                    .run = wish.on.run,
                                                    .task = wish.on.task,

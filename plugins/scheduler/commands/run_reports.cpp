@@ -1,33 +1,21 @@
 #include "commands/run_reports.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <tuple>
 #include <vector>
 
 #include <absl/time/time.h>
 
+#include <troupe/commands/printer.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
-#include "commands/task_verbs.hpp"
 #include "core/znodes/layout.hpp"
 
 namespace troupe::cli {
 namespace {
 
-/// The server lists runs by name, so the newest ones can be on any page.
-constexpr std::uint32_t max_runs_sorted = 10'000;
 constexpr std::size_t max_failures_detailed = 5;
-
-std::string report_time(std::int64_t ms) { return utc_text(ms - ms % 1000); }
-
-std::string report_duration(std::int64_t from_ms, std::int64_t until_ms) {
-  if (from_ms <= 0 || until_ms < from_ms) return "-";
-  const auto ms = until_ms - from_ms;
-  return absl::FormatDuration(absl::Milliseconds(ms < 1000 ? ms : ms - ms % 1000));
-}
 
 /// Returns zero for an event that has not happened.
 std::int64_t reported_ms(const json_value& object, const std::string& event) {
@@ -106,12 +94,18 @@ std::string run_report(const std::string& job, const json_value& fields) {
   auto text =
       harmless("run " + name + " of " + job + ": " + state) +
       (run.at("overdue") == true ? ", overdue\n" : "\n") + report_line("reason", waiting) +
-      report_line("fire time", report_time(reported_ms(run, "due"))) +
+      report_line("waiting", waiting.empty() ? fields.value("waiting", "") : "") +
+      report_line("key", name.starts_with("k-") ? "" : run.value("key", "")) +
+      report_line("tenant", run.value("tenant", "")) +
+      report_line("priority", run.contains("priority") ? run.at("priority").dump() : "") +
+      report_line(run.contains("in_backlog") ? "due" : "fire time",
+                  report_time(reported_ms(run, "due"))) +
       report_line("started", waiting.empty() ? report_time(reported_ms(run, "begun")) : "") +
       report_line("ended", report_time(reported_ms(run, "ended"))) +
       report_line("started by", run.value("started_by", "")) +
       report_line("repaired by", run.value("repaired_by", "")) +
-      report_line("revision", std::to_string(run.value("revision", 0)));
+      report_line("revision",
+                  run.contains("in_backlog") ? "" : std::to_string(run.value("revision", 0)));
   if (fields.contains("tasks"))
     text += tasks_report(job + ' ' + name, fields.at("tasks").get<json_value::array_t>());
   if (fields.contains("truncated"))
@@ -130,62 +124,21 @@ std::string job_report(const json_value& job) {
          report_line("backfill at", report_time(reported_ms(job, "backfill")));
 }
 
-std::string run_state_word(const tasks::run_facts& run) {
-  const std::string name{name_of(run.state)};
-  return name.empty() ? std::to_string(static_cast<unsigned>(run.state)) : name;
-}
-
-/// Returns up to `limit` runs. `next` is empty if there are no more.
-tasks::list_runs_result matching_runs(const task_wish& wish, std::uint32_t limit, task_door& door) {
-  tasks::list_runs request{.job = wish.on.job, .mount = wish.mount};
-  if (const auto from = read_utc(wish.from)) request.from = time_at(*from);
-  if (const auto until = read_utc(wish.until)) request.until = time_at(*until);
-  for (const auto state : {tasks::state::active, tasks::state::succeeded, tasks::state::failed,
-                           tasks::state::cancelled})
-    if (name_of(state) == wish.state) request.state = state;
-  tasks::list_runs_result all;
-  do {
-    request.limit = limit - static_cast<std::uint32_t>(all.runs.size());
-    const auto page = door.call(request);
-    all.runs.insert(all.runs.end(), page.runs.begin(), page.runs.end());
-    all.next = request.after = page.next;
-  } while (!all.next.empty() && all.runs.size() < limit);
-  return all;
-}
-
-json_value run_row_for_scripts(const tasks::run_facts& run) {
-  const auto* const overdue = run.overdue ? "overdue" : "";
-  return {{"job", run.job},
-          {"run", run.run},
-          {"state", run_state_word(run)},
-          {"due", utc_text(epoch_ms(run.due))},
-          {"begun", utc_text(epoch_ms(run.started))},
-          {"ended", utc_text(epoch_ms(run.ended))},
-          {"tasks", std::to_string(run.tasks)},
-          {"promise", overdue},
-          {"sla", overdue}};
-}
-
-/// Shows the `limit` newest runs, with the newest one last.
-std::string newest_runs_table(std::vector<tasks::run_facts> runs, std::size_t limit) {
-  std::ranges::stable_sort(runs, {}, [](const tasks::run_facts& run) { return epoch_ms(run.due); });
-  auto rows = json_value::array();
-  for (auto i = runs.size() - std::min(limit, runs.size()); i < runs.size(); ++i) {
-    const auto& run = runs[i];
-    const auto state = run.waiting.empty() ? run_state_word(run) : "waiting";
-    auto& row = rows.emplace_back(run_row_for_scripts(run));
-    row["state"] = state + (run.overdue ? ", overdue" : "");
-    row["fire time"] = report_time(epoch_ms(run.due));
-    row["duration"] = report_duration(epoch_ms(run.started), epoch_ms(run.ended));
-  }
-  return table_text(rows, {"job", "run", "state", "fire time", "duration", "tasks"});
-}
-
 }  // namespace
+
+std::string report_time(std::int64_t ms) { return utc_text(ms - ms % 1000); }
+
+std::string report_duration(std::int64_t from_ms, std::int64_t until_ms) {
+  if (from_ms <= 0 || until_ms < from_ms) return "-";
+  const auto ms = until_ms - from_ms;
+  return absl::FormatDuration(absl::Milliseconds(ms < 1000 ? ms : ms - ms % 1000));
+}
 
 std::string explanation_report(const std::string& job, const json_value& fields) {
   if (fields.contains("run")) return run_report(job, fields);
   auto text = fields.contains("job") ? job_report(fields.at("job")) : "";
+  for (const auto& line : fields.value("backlog", json_value::array()))
+    text += report_line("backlog", line.get<std::string>());
   if (fields.contains("job") && fields.contains("no_runs")) {
     text += "\nThe scheduler dropped or held these runs. `troupe tasks runs " + harmless(job) +
             "` shows any that a backfill has started since.\n";
@@ -196,27 +149,6 @@ std::string explanation_report(const std::string& job, const json_value& fields)
     text += harmless(line + ": " + range.value("reason", "")) + '\n';
   }
   return text;
-}
-
-int show_runs(const task_wish& wish, task_door& door, workplace& at) {
-  const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
-  const auto all =
-      matching_runs(wish, std::max(wish.limit, is_terminal ? max_runs_sorted : 0), door);
-  auto rows = json_value::array();
-  for (const auto& run : all.runs)
-    if (rows.size() < wish.limit) rows.push_back(run_row_for_scripts(run));
-  const std::vector<std::string> columns{"job",   "run",   "state", "due",
-                                         "begun", "ended", "tasks", "promise"};
-  at.show.record(json_line({{"runs", rows}}),
-                 is_terminal ? newest_runs_table(all.runs, wish.limit) : table_text(rows, columns));
-  if (is_terminal && !all.next.empty() && wish.on.job.empty())
-    tell_terminal(at,
-                  "over " + std::to_string(all.runs.size()) +
-                      " runs match, so jobs may be missing; narrow the list with JOB or --from");
-  else if (!all.next.empty() || all.runs.size() > wish.limit)
-    tell_terminal(at, "the list ends at --limit " + std::to_string(wish.limit) +
-                          "; raise it, or narrow the list with JOB or --from");
-  return exit_ok;
 }
 
 }  // namespace troupe::cli

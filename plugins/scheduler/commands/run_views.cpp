@@ -7,6 +7,7 @@
 #include <optional>
 #include <ostream>
 #include <set>
+#include <thread>
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
@@ -19,6 +20,7 @@
 #include "commands/log_views.hpp"
 #include "commands/missing_workers.hpp"
 #include "commands/run_reports.hpp"
+#include "commands/task_names.hpp"
 #include "commands/task_verbs.hpp"
 #include "commands/wait_reporter.hpp"
 #include "core/runs/cut_result.hpp"
@@ -101,13 +103,29 @@ std::string task_status(const task_record& task) {
          (attempt->error.empty() ? std::string{to_string(attempt->why)} : attempt->error);
 }
 
-/// Prints each change of a task's state until the run has ended, its znode is gone, or
-/// `--max-wait` has passed.
+/// Waits up to `time` for the run's end, and returns false if it is still active then. Also returns
+/// true if the servers predate `await_runs`.
+bool await_run_end(const task_wish& wish, task_door& door, const std::string& waiter,
+                   milliseconds time) try {
+  const auto added = door.call_if_supported(tasks::await_runs{
+      .waiter = waiter, .reset = true, .add = {{wish.on.job, wish.on.run}}, .mount = wish.mount});
+  if (!added || !added->ended.empty()) return true;
+  return !door.call(tasks::await_runs{.waiter = waiter, .wait = time, .mount = wish.mount})
+              .ended.empty();
+} catch (const call_refused&) {
+  // The room for waits is full, or the leader has become an older one.
+  std::this_thread::sleep_for(time);
+  const auto run = describe_run(wish, door);
+  return !run.summary || run.summary->state != tasks::state::active;
+}
+
+/// Prints each change of a task's state until the run has ended, is gone, or `--max-wait` has
+/// passed. While the run is in the backlog, or its znodes are unreadable, it only awaits the end.
 class run_follower {
 public:
-  run_follower(const task_wish& wish, workplace& at)
-      : path_(scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run)), at_(at),
-        on_signal_([this, &wish] { end_by_signal(wish); }),
+  run_follower(const task_wish& wish, task_door& door, workplace& at)
+      : path_(scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run)), wish_(wish),
+        door_(door), at_(at), on_signal_([this, &wish] { end_by_signal(wish); }),
         reporter_(at.with.native(), scheduler::layout{wish.mount}, wish.on.job,
                   [this](const std::string& reason) { print_line("waiting: " + reason); }) {
     if (wish.max_wait_s >= 0)
@@ -132,10 +150,26 @@ public:
 private:
   static constexpr int max_restarts = 10;
 
+  /// Returns an error only if the run is over, or the time has run out.
+  client::answer await_znode() {
+    constexpr milliseconds max_slice{5'000};
+    const auto waiter = "tasks-" + std::to_string(at_.with.native().id().value);
+    for (milliseconds slice{250};; slice = std::min(2 * slice, max_slice)) {
+      auto run = at_.with.native().run(read_op{get_data_op{path_}});
+      if (run.why.what == client::fault::session_lost)
+        throw not_connected("the session is lost; check the servers with `troupe doctor`");
+      if (run.ok()) return run;
+      if (deadline_) {
+        const auto left = *deadline_ - std::chrono::steady_clock::now();
+        slice = std::min(slice, std::chrono::ceil<milliseconds>(left));
+      }
+      timed_out_ = slice.count() <= 0;
+      if (timed_out_ || await_run_end(wish_, door_, waiter, slice)) return run;
+    }
+  }
+
   void follow_once(bool with_contents) {
-    const auto run = at_.with.native().run(read_op{get_data_op{path_}});
-    if (run.why.what == client::fault::session_lost)
-      throw not_connected("the session is lost; check the servers with `troupe doctor`");
+    const auto run = await_znode();
     if (!run.ok() || has_ended(run.read.data)) return;
     const auto feed = at_.with.follow(
         {path_, with_contents, with_contents ? std::nullopt : std::optional{run.zxid}, deadline_});
@@ -177,7 +211,7 @@ private:
     const auto run = wish.on.job + ' ' + wish.on.run;
     const auto next = wish.key.empty() ? "check it with `troupe tasks explain " + run
                                        : "wait again with `troupe tasks run " + wish.on.job +
-                                             " --key " + wish.key + " --wait";
+                                             " --key " + typed_word(wish.key) + " --wait";
     {
       const std::lock_guard lock{printing_};
       at_.err << "troupe: the run continues; " << harmless(next)
@@ -196,6 +230,8 @@ private:
   }
 
   const std::string path_;
+  const task_wish& wish_;
+  task_door& door_;
   workplace& at_;
   std::map<std::string, std::string> printed_;  ///< The last printed status of each task.
   int restarts_ = 0;                            ///< Streams that ended without a change.
@@ -214,8 +250,17 @@ int no_result(const task_wish& wish, const std::string& reason, workplace& at) {
 
 /// Explains why the task has no record.
 int missing_task(const task_wish& wish, task_door& door, workplace& at) {
-  const auto text = describe_run(wish, door).text;
+  const auto described = describe_run(wish, door);
+  const auto& text = described.text;
   if (!text.starts_with("run ")) return no_result(wish, text.substr(0, text.find('\n')), at);
+  const auto summary = described.summary.value_or(tasks::run_facts{});
+  if (summary.in_backlog) return no_result(wish, "the run has not started: " + summary.waiting, at);
+  if (summary.evicted)
+    return no_result(wish,
+                     "the run has moved to the history early, because the scheduler was short of "
+                     "room; read results sooner, or raise the job's quota, max_mount_bytes or "
+                     "tree.max_bytes",
+                     at);
   const auto run = scheduler::layout{wish.mount}.run(wish.on.job, wish.on.run);
   const auto tasks = at.with.read(get_children_op{run});
   if (tasks.error == error_code::no_node)
@@ -277,6 +322,11 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   if (!summary.waiting.empty()) object["run"]["waiting"] = summary.waiting;
   if (!summary.started_by.empty()) object["run"]["started_by"] = summary.started_by;
   if (!summary.repaired_by.empty()) object["run"]["repaired_by"] = summary.repaired_by;
+  if (!summary.key.empty()) object["run"]["key"] = summary.key;
+  if (!summary.tenant.empty()) object["run"]["tenant"] = summary.tenant;
+  if (summary.priority) object["run"]["priority"] = *summary.priority;
+  if (summary.in_backlog) object["run"]["in_backlog"] = true;
+  if (!run.waiting.empty()) object["waiting"] = run.waiting;
   const auto missing = add_missing_workers(object, wish, at);
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   at.show.record(json_line(object),
@@ -318,7 +368,7 @@ int wait_for_run(const task_wish& wish, task_door& door, workplace& at) {
   at.show.record("", wish.on.run + "\n");
   bool in_time = false;
   try {
-    in_time = run_follower{wish, at}.follow();
+    in_time = run_follower{wish, door, at}.follow();
   } catch (const not_connected&) {
     // A user who takes this for a failed run would start the job a second time.
     at.err

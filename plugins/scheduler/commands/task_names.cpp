@@ -1,6 +1,8 @@
 #include "commands/task_names.hpp"
 
 #include <algorithm>
+#include <optional>
+#include <set>
 
 #include <troupe/commands/command_spec.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -53,7 +55,72 @@ std::string run_of_date(const std::string& date, const scheduler::job_definition
                      " as `troupe tasks runs " + job.name + "` lists it");
 }
 
+/// Whether the word has the form k-KEY, h-HASH or that of a fire time.
+bool is_spelled_like_run(const std::string& word) {
+  constexpr std::size_t hashed_name_size = 34;
+  const bool is_hashed = word.starts_with("h-") && word.size() == hashed_name_size &&
+                         word.find_first_not_of("0123456789abcdef", 2) == std::string::npos;
+  return is_hashed || word.starts_with("k-") || scheduler::due_of(word);
+}
+
+/// Returns the job's newest run that does not wait, or nothing below level 7 and if all runs wait.
+std::optional<std::string> newest_started_run(const std::string& job, const std::string& mount,
+                                              task_door& door) {
+  tasks::list_runs request{.job = job, .limit = 1000, .mount = mount, .newest_first = true};
+  do {
+    const auto page = door.call_if_supported(request);
+    if (!page) break;
+    for (const auto& run : page->runs)
+      if (run.waiting.empty()) return run.run;
+    request.after = page->next;
+  } while (!request.after.empty());
+  return std::nullopt;
+}
+
+/// Adds the newest runs and the first ones of the backlog, under their keys if those are plain.
+void add_listed_runs(session& with, const std::string& job, const std::string& mount,
+                     std::set<std::string>& names) try {
+  task_door door{with.native()};
+  for (const bool in_backlog : {false, true}) {
+    const auto page = door.call(tasks::list_runs{.job = job,
+                                                 .limit = 1000,
+                                                 .mount = mount,
+                                                 .skip_history = true,
+                                                 .newest_first = !in_backlog,
+                                                 .backlog = in_backlog});
+    for (const auto& run : page.runs) {
+      names.erase(run.run);
+      names.insert(!run.key.empty() && typed_word(run.key) == run.key ? "k-" + run.key : run.run);
+    }
+  }
+} catch (const std::runtime_error&) {
+  return;  // Below level 7, the znodes have all runs.
+}
+
+std::vector<std::string> complete_run_names(session& with, const std::string& job,
+                                            const std::string& mount) {
+  constexpr std::int32_t max_names_read = 8'000;
+  const auto parent = scheduler::layout{mount}.runs(job);
+  std::set<std::string> names;
+  if (with.read(get_data_op{parent}).stat.num_children <= max_names_read)
+    for (auto& name : with.read(get_children_op{parent}).names.to_vector())
+      names.insert(std::move(name));
+  add_listed_runs(with, job, mount, names);
+  return {names.begin(), names.end()};
+}
+
 }  // namespace
+
+std::string typed_word(const std::string& word) {
+  const auto is_plain = [](char c) {
+    return scheduler::is_name({&c, 1}) || std::string_view{".@/:"}.find(c) != std::string::npos;
+  };
+  if (!word.empty() && std::ranges::all_of(word, is_plain)) return word;
+  std::string text = "'";
+  for (const char c : word)
+    text += c == '\'' ? std::string{"'\\''"} : std::string{c};
+  return text + "'";
+}
 
 std::string scheduler_mount(const std::string& chosen, const std::vector<client::mount>& mounts) {
   // The server judges a path, because one of release 0.1.0 lists no recipes.
@@ -68,19 +135,20 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 std::string run_named(const std::string& word, const std::string& job_name,
                       const std::string& mount, task_door& door, workplace& at) {
   const auto time = read_utc(word);
-  auto name = time ? scheduler::run_of(*time) : word;
+  auto name = time ? scheduler::run_of(*time) : scheduler::resolve_run(word);
   auto of_key = scheduler::run_of_key(word);
-  if (!scheduler::is_run(of_key) && !scheduler::is_run(name))
-    throw usage_error(config::quoted(word) +
-                      " names no run; write its key (1 to 64 of the characters a-z, A-Z, "
-                      "0-9, _ and -) or its time, such as 2026-11-22T05:00:00Z");
-  if (!scheduler::is_run(of_key)) return name;
+  if (!scheduler::is_run(name)) {
+    if (scheduler::is_key(word) && run_exists(of_key, job_name, mount, door)) return of_key;
+    throw usage_error(config::quoted(word) + " names no run of the job; write a run's name, its " +
+                      "time, such as 2026-11-22T05:00:00Z, or its key of up to 256 bytes as " +
+                      (scheduler::is_key(word) ? harmless(typed_word("k-" + word)) : "k-KEY"));
+  }
   if (is_date_word(word)) {
     const auto definition = scheduler::decode_job(stored_definition(mount, job_name, at));
     if (!definition || has_keyed_run(word, job_name, mount, door, at)) return of_key;
     return run_of_date(word, *definition);
   }
-  if (!name.starts_with("k-") && !scheduler::due_of(name)) return of_key;
+  if (!is_spelled_like_run(name)) return of_key;
   return !run_exists(name, job_name, mount, door) && run_exists(of_key, job_name, mount, door)
              ? of_key
              : name;
@@ -94,7 +162,11 @@ bool means_newest_run(const task_target& target, const std::string& mount, task_
 std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door,
                           run_preference preference) {
   const auto described = door.call(tasks::describe_job{.job = job, .mount = mount});
-  const auto runs = described.summary.value_or(tasks::job_facts{}).runs;
+  const auto summary = described.summary.value_or(tasks::job_facts{});
+  const auto& runs = summary.runs;
+  if (runs.empty() && summary.backlog)
+    throw call_refused("no run of the job " + job + " has started; `troupe tasks runs " + job +
+                       " --backlog` lists those that wait");
   if (runs.empty())
     throw call_refused("the job " + job + " has no run; `troupe tasks explain " + job +
                        "` shows its state, and `troupe tasks run " + job + "` starts one");
@@ -105,7 +177,9 @@ std::string newest_run_of(const std::string& job, const std::string& mount, task
   auto newest = preferred != runs.end() ? *preferred : runs.front();
   constexpr std::size_t max_runs_described = 100;
   if (runs.size() < max_runs_described) return newest.run;
-  // Of thousands of keyed runs, the description has compared only some.
+  if (auto started = newest_started_run(job, mount, door))
+    return preference == run_preference::none ? newest.run : *std::move(started);
+  // Below level 7, the description has compared only some of thousands of keyed runs.
   tasks::list_runs request{.job = job, .mount = mount};
   if (is_preferred(newest))
     request.from = time_at(epoch_ms(newest.started));
@@ -126,11 +200,11 @@ std::vector<std::string> complete_task_names(session& with, const std::vector<st
   const auto mount = client::find_mount(with.mounts(), default_scheduler(), {});
   if (!mount || given.size() > 2) return {};
   const scheduler::layout paths{*mount};
-  auto parent = given.empty() ? paths.folder("jobs") : paths.runs(given[0]);
+  if (given.size() == 1) return complete_run_names(with, given[0], *mount);
+  auto parent = paths.folder("jobs");
   if (given.size() == 2)
-    parent = paths.run(given[0], given[1].starts_with("k-") || scheduler::due_of(given[1])
-                                     ? given[1]
-                                     : scheduler::run_of_key(given[1]));
+    parent = paths.run(given[0], is_spelled_like_run(given[1]) ? scheduler::resolve_run(given[1])
+                                                               : scheduler::run_of_key(given[1]));
   auto names = with.read(get_children_op{parent}).names.to_vector();
   std::erase(names, "~params");
   std::sort(names.begin(), names.end());

@@ -12,14 +12,17 @@
 
 namespace troupe::cli {
 
+/// Returns text that a shell reads as exactly this word, for a command in a message.
+std::string typed_word(const std::string& word);
+
 /// Returns the mount that `--mount` names by its path or its component, else the default one.
 /// Returns `/tasks` for a server that reports no scheduler.
 /// @throws usage_error if no mount can be chosen.
 std::string scheduler_mount(const std::string& chosen, const std::vector<client::mount>& mounts);
 
 /// Returns the name of the run that `word` stands for: a run's name, a fire time in ISO 8601, or
-/// the key that started the run. A name wins over a key that is spelled the same. A date that is
-/// no run's key stands for the job's only fire time on that date.
+/// the key that started the run, with or without `k-`. A name wins over a key that is spelled the
+/// same. A date that is no run's key stands for the job's only fire time on that date.
 std::string run_named(const std::string& word, const std::string& job_name,
                       const std::string& mount, task_door& door, workplace& at);
 

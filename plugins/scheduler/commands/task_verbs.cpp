@@ -5,13 +5,13 @@
 #include <cstdlib>
 #include <memory>
 #include <ostream>
-#include <random>
 #include <vector>
 
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
+#include "commands/apply_warnings.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/date_range.hpp"
 #include "commands/job_check.hpp"
@@ -39,13 +39,12 @@ scheduler::job_definition define_encoded_job(std::string bytes, const task_wish&
   if (const auto error = scheduler::definition_size_error(job))
     throw call_refused(harmless(*error));
   // An older leader would store the job without the key.
-  const std::string newest_key{scheduler::first_key_of_level_5(job)};
-  const std::string key{newest_key.empty() ? scheduler::first_key_of_level_4(job) : newest_key};
-  if (!key.empty() && !door.check(wish.mount, bytes, {}))
-    throw call_refused(key + " needs release " +
-                       (newest_key.empty() ? "0.4.0" : "0.5.0 and feature level 5") +
-                       " on the servers; upgrade them, or remove it");
+  if (const auto need = release_needed(job); !need.empty() && !door.check(wish.mount, bytes, {}))
+    throw call_refused(need + "; upgrade them, or remove it");
+  const bool was_programs = is_defined_by_program(wish.mount, job.name, at);
   const auto revision = door.define(wish.mount, bytes);
+  if (was_programs && !is_defined_by_program(wish.mount, job.name, at))
+    at.err << takeover_warning(job.name);
   at.show.number("revision", revision);
   tell_terminal(at, "job " + job.name + " is defined as revision " + std::to_string(revision));
   at.err << describe_schedule(bytes);
@@ -62,6 +61,10 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   if (text->empty())
     return wrong(at, name + " is empty; a job needs `name` and `tasks`\n" + job_file_sample);
   const auto file = read_job_file(name, *text);
+  if (const auto error = file.jobs.empty() ? foreign_file_error(name, *text) : std::nullopt) {
+    at.err << *error << job_file_sample << '\n';
+    return exit_usage;
+  }
   if (file.jobs.empty() && looks_like_crontab(*text))
     return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
   at.err << file.errors;
@@ -72,58 +75,6 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
     defined.push_back(define_encoded_job(entry.job, wish, door, at));
   warn_of_missing_workers(defined, wish.mount, at);
   return file.jobs.empty() ? exit_usage : exit_ok;
-}
-
-/// A key that nobody else makes.
-std::string new_key() {
-  return std::to_string(wall_clock_ms()) + "-" + std::to_string(std::random_device{}());
-}
-
-tasks::start_run_result request_start(const task_wish& wish, const std::string& key,
-                                      const std::string& parameters, task_door& door) {
-  tasks::start_run request{.job = wish.on.job,
-                           .key = key,
-                           .parameters = parameters,
-                           .mount = wish.mount,
-                           .now = starts_now(wish)};
-  request.allow_empty = wish.allow_empty && parameters.empty();
-  if (!wish.run_priority && !request.allow_empty) return door.call(request);
-  if (wish.run_priority) request.priority = static_cast<std::int32_t>(*wish.run_priority);
-  // A leader before 0.3.0 would ignore the field. It also lacks this method, which lists nothing.
-  if (door.call_if_supported(tasks::list_waiting{"~", wish.mount}))
-    if (auto started = door.call_if_supported(request)) return *std::move(started);
-  if (request.allow_empty)
-    throw call_refused("--allow-empty needs release 0.7.0 on all members and feature level 7, so "
-                       "no run was started; upgrade them, or leave it out");
-  throw call_refused("--priority needs release 0.6.0 on all members, so no run was started; "
-                     "upgrade them, or leave it out");
-}
-
-int run(const task_wish& wish, task_door& door, workplace& at) {
-  const auto key = wish.key.empty() ? new_key() : wish.key;
-  const auto got = request_start(wish, key, read_optional_value(wish.parameters, at.err), door);
-  if (!got.started) {
-    at.err << "troupe: a run with this key exists, so no new run was started"
-           << (wish.run_priority ? " and --priority has no effect" : "")
-           << (wish.now ? "; if it was waiting, it executes now\n" : "\n");
-  }
-  if (got.started && got.reused_key)
-    at.err << "troupe: an earlier run had the key " << key << ", and all tasks run again; set "
-           << "`unique_keys: true` in the job to prevent this\n";
-  if (got.used_default && wish.parameters.is_given())
-    at.err << "troupe: warning: the parameters are empty, so the run " << got.run
-           << " has the job's default parameters; --allow-empty passes an empty value\n";
-  report_waiting(got.run, got.waiting, at);
-  if (!got.waiting.empty())
-    tell_terminal(at, "`troupe tasks run " + wish.on.job + " --key " + key + " --now` starts it");
-  if (wish.wait || wish.max_wait_s >= 0) {
-    auto begun = wish;
-    begun.on.run = got.run;
-    begun.key = key;
-    return wait_for_run(begun, door, at);
-  }
-  at.show.text("run", got.run);
-  return exit_ok;
 }
 
 int set_pool(const task_wish& wish, task_door& door, workplace& at) {
@@ -175,6 +126,14 @@ int remove(const task_wish& wish, task_door& door, workplace& at) {
 int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::stop_backfill, wish, door, at);
 }
+int hand_over(const task_wish& wish, task_door& door, workplace& at) {
+  if (!door.call_if_supported(tasks::control{
+          .action = tasks::action::hand_over, .job = wish.on.job, .mount = wish.mount}))
+    throw call_refused("hand-over needs release 0.7.0 on all members and feature level 7");
+  at.show.done();
+  tell_terminal(at, "a program's `define` may now replace the job " + wish.on.job);
+  return exit_ok;
+}
 int skip(const task_wish& wish, task_door& door, workplace& at) {
   return mark_task(tasks::action::skip_task, wish, door, at);
 }
@@ -191,12 +150,17 @@ bool accepts_latest(task_job how) {
 }
 
 /// The error code does not say whether the job, the run or the task is missing.
-std::string hint_for_refusal(const std::string& message, const task_wish& wish, workplace& at) {
+std::string hint_for_refusal(const std::string& message, const task_wish& wish,
+                             const std::string& typed_run, workplace& at) {
+  if (typed_run != wish.on.run && wish.on.run.starts_with("h-") &&
+      message.find(wish.on.run) != std::string::npos)
+    return "; " + wish.on.run + " is the name of the run " + harmless(typed_run);
   return message.find("there is no job ") == std::string::npos ? "" : job_name_hint(wish, at);
 }
 
 int with_door(task_job how, task_wish wish, workplace& at) {
   task_door door{at.with.native()};
+  const auto typed_run = wish.on.run;
   try {
     wish.mount = scheduler_mount(wish.mount, at.with.mounts());
     if (accepts_latest(how) && means_newest_run(wish.on, wish.mount, door, at))
@@ -207,11 +171,11 @@ int with_door(task_job how, task_wish wish, workplace& at) {
   } catch (const usage_error& error) {
     return wrong(at, error.what());
   } catch (const call_refused& why) {
-    at.err << "troupe: " << why.what() << hint_for_refusal(why.what(), wish, at) << '\n';
+    at.err << "troupe: " << why.what() << hint_for_refusal(why.what(), wish, typed_run, at) << '\n';
     return exit_refused;
   } catch (const recipe_refusal& refusal) {
-    at.err << "troupe: " << harmless(refusal.what()) << hint_for_refusal(refusal.what(), wish, at)
-           << '\n';
+    at.err << "troupe: " << harmless(refusal.what())
+           << hint_for_refusal(refusal.what(), wish, typed_run, at) << '\n';
     return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
   }
 }
@@ -225,6 +189,11 @@ std::string not_empty_word(const std::string& word) {
 std::string problem_of_prefix(const std::string& word) {
   const bool is_valid = scheduler::is_name(word) && word.size() <= 40;
   return is_valid ? "" : "write 1 to 40 of the characters a-z A-Z 0-9 _ -";
+}
+
+std::string problem_of_key(const std::string& word) {
+  if (word.empty() || scheduler::is_key(word)) return not_empty_word(word);
+  return "write UTF-8 text of at most " + std::to_string(scheduler::max_key_bytes) + " bytes";
 }
 
 std::string problem_of_time(const std::string& word) {
@@ -262,7 +231,7 @@ public:
   }
   /// Of a job, a run and a task: the first `needed` have to be there, `most` may.
   command_spec& about(command_spec& command, int needed, int most,
-                      const char* run_help = "The run's name, key, fire time or date") {
+                      const char* run_help = "The run's name, k-KEY, fire time or date") {
     const struct {
       const char* name;
       std::string& value;
@@ -303,7 +272,14 @@ void add_views(declarer& to) {
   runs.add_option("-n,--limit", to.wish().limit, "The maximum number of runs")
       ->between(1, 100'000)
       ->show_default();
-  const char* const run_help = "The run's name, key, fire time or date, or latest for the newest";
+  auto* const newest = runs.add_flag("--newest-first", to.wish().newest_first,
+                                     "Begin with the run that started last")
+                           ->needs(runs.get_option("JOB"));
+  runs.add_flag("--backlog", to.wish().backlog, "List the runs that wait in the job's backlog")
+      ->needs(runs.get_option("JOB"))
+      ->excludes(runs.get_option("--state"))
+      ->excludes(newest);
+  const char* const run_help = "The run's name, k-KEY, fire time or date, or latest for the newest";
   to.about(to.add("explain", "Show a run's tasks and attempts, or why a job did not run",
                   explain_run, "etl latest"),
            1, 2, run_help);
@@ -379,12 +355,24 @@ void add_beginnings(declarer& to) {
       ->local_path()
       ->required();
   auto& run_command =
-      to.about(to.add("run", "Start a run of a job", run, "etl --key first --wait"), 1, 1);
+      to.about(to.add("run", "Start a run of a job", start_job_run, "etl --key first --wait"), 1, 1);
+  run_command.example("tasks run deliver --key order:17 --in 2h --tenant acme");
   run_command
       .add_option(
           "--key", to.wish().key,
-          "The run's key; it starts no second run until that run is deleted or has been over for "
-          "the scheduler's keep_runs, or with unique_keys for history_days (default: a new key)")
+          "Any text; it starts no second run until its run is deleted or has been over for the "
+          "scheduler's keep_runs, or with unique_keys for history_days (default: a new key)")
+      ->check(problem_of_key);
+  auto* const delay =
+      add_duration(run_command, "--in", to.wish().delay_s, "Start the run after this time");
+  run_command
+      .add_option("--at", to.wish().start_at, "Start it at a time, such as 2026-11-22T05:00:00Z")
+      ->type_name("TIME")
+      ->check(problem_of_time)
+      ->excludes(delay);
+  run_command
+      .add_option("--tenant", to.wish().tenant, "Its customer; in the backlog, tenants take turns")
+      ->type_name("NAME")
       ->check(not_empty_word);
   add_value(run_command, "--parameters", to.wish().parameters, "Input for all tasks of the run");
   run_command.add_flag("--allow-empty", to.wish().allow_empty,
@@ -428,8 +416,10 @@ void add_controls(declarer& to) {
   some(to.add("resume", "Resume a job, all jobs or one task", resume, "etl"));
   to.about(to.add("cancel", "Cancel a run or one task", cancel, "etl first"), 2, 3);
   auto& rerun = to.about(
-      to.add("rerun", "Repeat a run's unsuccessful tasks", rerun_tasks, "etl first"), 2, 2);
+      to.add("rerun", "Repeat a run's unsuccessful tasks", rerun_tasks, "etl first"), 1, 2);
   rerun.example("tasks rerun etl first --task pack --latest");
+  rerun.example("tasks rerun deliver --failed");
+  rerun.add_flag("--failed", to.wish().failed, "Repair all failed runs of the job");
   rerun
       .add_option("--task", to.wish().on.task,
                   "Repeat this task and all tasks below it, even if they succeeded")
@@ -438,6 +428,7 @@ void add_controls(declarer& to) {
   rerun.add_flag("--latest", to.wish().latest,
                  "Use the job's current definition instead of the run's own");
   add_waiting(rerun, to.wish());
+  to.about(to.add("hand-over", "Let a program's `define` replace a job", hand_over, "etl"), 1, 1);
   to.about(to.add("stop-backfill", "Stop a backfill; active runs continue", stop_backfill, "etl"),
            1, 1);
   to.about(to.add("skip", "Mark a waiting or dead task as skipped; the run goes on", skip,
@@ -488,6 +479,14 @@ void add_task_verbs(command_spec& app, const take_job& take) {
   for (const char* const name : {"run", "backfill", "rerun", "skip", "succeed"})
     command.find_subcommand(name)->add_flag(
         "--now", to.wish().now, "Do not wait for the job's other runs, whatever its overlap");
+  const auto exclude = [&](const char* name, const char* option,
+                           std::initializer_list<const char*> others) {
+    auto& verb = *command.find_subcommand(name);
+    for (const char* const other : others)
+      verb.get_option(option)->excludes(verb.get_option(other));
+  };
+  exclude("run", "--now", {"--in", "--at"});
+  exclude("rerun", "--failed", {"RUN", "--task", "--now", "--wait", "--max-wait"});
   command.find_subcommand("jobs")->alias("list");
 }
 

@@ -42,6 +42,9 @@ struct task_wish {
   std::string crontab, job_set, prefix;
   bool dry_run = false, prune = false, user_column = false, cron_defaults = false;
   bool allow_empty = false;
+  std::string tenant, start_at;  ///< `start_at` is a valid time, or empty.
+  double delay_s = 0;
+  bool failed = false, backlog = false, newest_first = false;
 };
 
 /// For the help and the errors of `apply` and `define`.
@@ -65,6 +68,8 @@ bool starts_now(const task_wish& wish);
 void report_waiting(const std::string& run, const std::string& reason, workplace& at);
 /// Returns the bytes of a job's current definition, or none if the caller cannot read them.
 std::string stored_definition(const std::string& mount, const std::string& name, workplace& at);
+/// Returns false also if the caller cannot read the job.
+bool is_defined_by_program(const std::string& mount, const std::string& name, workplace& at);
 /// Returns the jobs that the caller may read.
 std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door);
 /// Returns the workers that take tasks, or nothing if the caller may not read all workers.
@@ -72,6 +77,7 @@ std::optional<std::vector<scheduler::worker_record>> active_workers(const std::s
                                                                     workplace& at);
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
+int start_job_run(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);
 int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at);
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at);

@@ -16,6 +16,7 @@
 #include <troupe/commands/times.hpp>
 
 #include "client/codec/task_records.hpp"
+#include "codec/record_codec.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
@@ -291,6 +292,7 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     at.err << "troupe: cannot tell which jobs are failing: " << harmless(error.what()) << '\n';
   }
   auto rows = objects_of_table(columns, lines), shown = json_value::array();
+  bool has_backlog = false;
   for (auto& row : rows) {
     const auto found = known.find(row["job"].get<std::string>());
     const auto job = found != known.end() ? found->second : tasks::job_facts{};
@@ -298,6 +300,8 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     row["last_run"] = utc_text(last_run_ms);
     row["problem"] = words_if(job.failing, "failing");
     row["job_set"] = job.job_set;
+    row["backlog"] = std::to_string(job.backlog ? job.backlog->runs : 0);
+    has_backlog = has_backlog || job.backlog;
     // In JSON, `last` stays the time up to which the schedule has been followed.
     auto& line = shown.emplace_back(row);
     if (found != known.end()) line["last"] = last_run_ms == 0 ? "-" : utc_text(last_run_ms);
@@ -305,8 +309,11 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     line["schedule"] = has_zone ? job.schedule + " (" + job.timezone + ")" : job.schedule;
   }
   // Scripts rely on the released columns.
-  if (::isatty(STDOUT_FILENO) != 0) columns.insert(std::ranges::find(columns, "last"), "schedule");
+  const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
+  if (is_terminal) columns.insert(std::ranges::find(columns, "last"), "schedule");
   columns.emplace_back("problem");
+  if (has_backlog)
+    columns.insert(is_terminal ? std::ranges::find(columns, "queued") : columns.end(), "backlog");
   at.show.record(json_line({{"jobs", rows}}), table_text(shown, columns));
 }
 
@@ -329,6 +336,12 @@ std::string stored_definition(const std::string& mount, const std::string& name,
   const auto definition =
       state ? node_at(at, path + "/" + std::to_string(state->revision)) : std::nullopt;
   return definition ? std::string{definition->data.view()} : "";
+}
+
+bool is_defined_by_program(const std::string& mount, const std::string& name, workplace& at) {
+  const auto node = scheduler::is_name(name) ? node_at(at, mount + "/jobs/" + name) : std::nullopt;
+  scheduler::job_record record;
+  return node && scheduler::decode(node->data.view(), record) && record.by_program;
 }
 
 int show_jobs(const task_wish& wish, task_door& door, workplace& at) {

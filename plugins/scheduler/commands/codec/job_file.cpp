@@ -18,6 +18,7 @@
 #include <troupe/sdk/component_type.hpp>
 
 #include "client/codec/message_bytes.hpp"
+#include "commands/foreign_formats.hpp"
 #include "commands/job_keys.hpp"
 #include "commands/yaml_documents.hpp"
 
@@ -147,6 +148,10 @@ private:
     const auto message = "there is no field " + config::quoted(key.text) + " here";
     if (name_of(fields.front().getContainingStruct()) == "Job" && is_key_of_task(key.text)) {
       errors_.error(key.where, message, "it belongs to a task; move it to an entry under `tasks:`");
+      return;
+    }
+    if (const auto hint = foreign_key_hint(key.text); !hint.empty()) {
+      errors_.error(key.where, message, hint);
       return;
     }
     std::vector<std::string> names, old_names;

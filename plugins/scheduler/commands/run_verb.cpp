@@ -1,0 +1,116 @@
+/// `troupe tasks run`: starts a run, and says when and why it waits.
+#include <algorithm>
+#include <ostream>
+#include <random>
+#include <string>
+
+#include <troupe/commands/recipe_commands.hpp>
+#include <troupe/commands/times.hpp>
+
+#include "commands/json_output.hpp"
+#include "commands/task_names.hpp"
+#include "commands/task_verbs.hpp"
+
+namespace troupe::cli {
+namespace {
+
+std::string random_run_key() {
+  return std::to_string(wall_clock_ms()) + "-" + std::to_string(std::random_device{}());
+}
+
+bool has_start_time(const tasks::start_run& request) {
+  return request.delay.count() > 0 || request.start_at.has_value();
+}
+
+tasks::start_run start_request(const task_wish& wish, workplace& at) {
+  tasks::start_run request{.job = wish.on.job,
+                           .key = wish.key.empty() ? random_run_key() : wish.key,
+                           .parameters = read_optional_value(wish.parameters, at.err),
+                           .mount = wish.mount,
+                           .tenant = wish.tenant,
+                           .delay = milliseconds{to_milliseconds(wish.delay_s)}};
+  request.allow_empty = wish.allow_empty && request.parameters.empty();
+  if (wish.run_priority) request.priority = static_cast<std::int32_t>(*wish.run_priority);
+  if (const auto time = read_utc(wish.start_at); time > 0) request.start_at = time_at(*time);
+  // A task that books a later run of its own job does not wait for that run.
+  request.now = starts_now(wish) && !has_start_time(request);
+  return request;
+}
+
+/// Returns an option that needs level 7, or an empty text.
+std::string option_of_level_7(const tasks::start_run& request) {
+  if (request.delay.count() > 0) return "--in";
+  if (request.start_at) return "--at";
+  if (!request.tenant.empty()) return "--tenant";
+  return request.allow_empty ? "--allow-empty" : "";
+}
+
+tasks::start_run_result send_start(const tasks::start_run& request, task_door& door) {
+  const auto option = option_of_level_7(request);
+  if (!request.priority && option.empty()) return door.call(request);
+  // A leader before 0.3.0 would ignore the fields. It also lacks this method, which lists nothing.
+  if (door.call_if_supported(tasks::list_waiting{"~", request.mount}))
+    if (auto started = door.call_if_supported(request)) return *std::move(started);
+  if (!option.empty())
+    throw call_refused(option + " needs release 0.7.0 on all members and feature level 7, so no "
+                                "run was started; upgrade them, or leave it out");
+  if (!scheduler::is_name(request.key))
+    throw call_refused("this key needs release 0.7.0 on all members and feature level 7, so no run "
+                       "was started; upgrade them, or use 1 to 64 of a-z A-Z 0-9 _ -");
+  throw call_refused("--priority needs release 0.6.0 on all members, so no run was started; "
+                     "upgrade them, or leave it out");
+}
+
+void report_existing_run(const tasks::start_run& request, const task_wish& wish, workplace& at) {
+  std::string ignored;
+  for (const auto& [option, is_given] : {std::pair{"--priority", request.priority.has_value()},
+                                         {"--in", request.delay.count() > 0},
+                                         {"--at", request.start_at.has_value()},
+                                         {"--tenant", !request.tenant.empty()}})
+    if (is_given) ignored += (ignored.empty() ? "" : ", ") + std::string{option};
+  at.err << "troupe: a run with this key exists, so no new run was started";
+  if (!ignored.empty())
+    at.err << " and " << ignored << (ignored.find(',') == std::string::npos ? " has" : " have")
+           << " no effect";
+  at.err << (wish.now ? "; if it was waiting, it executes now\n" : "\n");
+}
+
+void report_start(const tasks::start_run& request, const tasks::start_run_result& reply,
+                  const task_wish& wish, workplace& at) {
+  if (!reply.started) report_existing_run(request, wish, at);
+  if (reply.started && reply.reused_key)
+    at.err << "troupe: an earlier run had the key " << harmless(request.key)
+           << ", and all tasks run again; set `unique_keys: true` in the job to prevent this\n";
+  if (reply.used_default && wish.parameters.is_given())
+    at.err << "troupe: warning: the parameters are empty, so the run " << reply.run
+           << " has the job's default parameters; --allow-empty passes an empty value\n";
+  if (reply.started && !wish.start_at.empty() && epoch_ms(request.start_at) < wall_clock_ms())
+    at.err << "troupe: the time " << wish.start_at << " has passed, so it does not delay the run\n";
+  if (reply.started && has_start_time(request) && !reply.waiting.empty())
+    at.err << "troupe: the run " << reply.run << " is booked: " << harmless(reply.waiting) << '\n';
+  else
+    report_waiting(reply.run, reply.waiting, at);
+  if (!reply.waiting.empty())
+    tell_terminal(at, "`troupe tasks run " + request.job + " --key " + typed_word(request.key) +
+                          " --now` starts it");
+}
+
+}  // namespace
+
+int start_job_run(const task_wish& wish, task_door& door, workplace& at) {
+  const auto request = start_request(wish, at);
+  const auto reply = send_start(request, door);
+  report_start(request, reply, wish, at);
+  if (wish.wait || wish.max_wait_s >= 0) {
+    auto begun = wish;
+    begun.on.run = reply.run;
+    begun.key = request.key;
+    return wait_for_run(begun, door, at);
+  }
+  json_value object{{"run", reply.run}};
+  if (!reply.waiting.empty()) object["waiting"] = reply.waiting;
+  at.show.record(json_line(object), reply.run + "\n");
+  return exit_ok;
+}
+
+}  // namespace troupe::cli
