@@ -1,7 +1,7 @@
 // The buttons that control jobs, runs and tasks.
 
 import type { Child, Context, Field } from "troupe/console";
-import { Job, JobDetails, Run, Task, runHref } from "./model";
+import { Job, JobDetails, Run, Task, runHref, runLabel } from "./model";
 
 const ENDED = ["succeeded", "skipped", "cancelled", "dead"];
 /** The states in which an operator may decide a task's outcome. */
@@ -12,7 +12,7 @@ async function start(context: Context, job: string): Promise<void> {
   let [run, reused] = ["", false];
   const started = await ui.form({ title: `Run ${job}`, action: "Start" }, [
     { name: "key", label: "Key", value: `manual-${Date.now().toString(36)}`, required: true,
-      help: "Names the run. The key can start another run once this one is in the history." },
+      help: "Any text. The key can start another run once this one is in the history." },
     { name: "parameters", label: "Parameters", kind: "multiline" },
   ], async ({ key, parameters }) => {
     const reply = await context.call<{ run: string; started: boolean; reused_key: boolean }>(
@@ -54,21 +54,42 @@ async function repair(context: Context, run: string,
 }
 
 /** Repeats `task` and the tasks below it, or without one, the run's unsuccessful tasks. */
-async function rerun(context: Context, job: string, { run, revision }: Run,
-                     task?: string): Promise<void> {
+async function rerun(context: Context, job: string, summary: Run, task?: string): Promise<void> {
+  const { run, revision } = summary;
   const newest = (await context.call<JobDetails>("describe_job", { job })).summary.revision;
   const fields: Field[] = newest === revision ? [] : [{
     name: "latest", kind: "checkbox", label: `Use the latest definition (revision ${newest})`,
     help: `The job has changed. Without this, the run keeps revision ${revision}.`,
   }];
   await repair(context, run, {
-    title: `Rerun: ${job} ${run}${task ? ` ${task}` : ""}?`, action: "Rerun",
+    title: `Rerun: ${job} ${runLabel(summary)}${task ? ` ${task}` : ""}?`, action: "Rerun",
     body: task ? "This task and all tasks below it run again, even if they succeeded."
       : "The tasks that did not succeed run again. The others keep their results.",
   }, fields, latest => (task || latest
     ? context.call("rerun", { job, run, task, latest })
     // A leader of release 0.3.0 has only this call.
     : context.call("control", { action: "rerun", job, run })));
+}
+
+/** Repairs all failed runs of each of `jobs`. */
+export function rerunFailedButton(context: Context, jobs: string[]): Child {
+  const { ui } = context;
+  const subject = jobs.length === 1 ? jobs[0] : `${jobs.length} jobs`;
+  // A second attempt after an error must not repeat the runs that have failed again meanwhile.
+  const submitter = (left: string[], repaired = 0) => async (values: Record<string, string>) => {
+    for (; left.length > 0; left.shift()) {
+      repaired += (await context.call<{ runs: number }>("rerun_failed",
+        { job: left[0], latest: Boolean(values.latest) })).runs;
+    }
+    ui.toast(`Repairing ${ui.format.count(repaired)} ${repaired === 1 ? "run" : "runs"}`, "good");
+  };
+  return ui.button("Rerun all", () => ui.form({
+    title: `Rerun all failed runs of ${subject}?`, action: "Rerun all",
+    body: (jobs.length > 1 ? `The jobs are ${jobs.join(", ")}. ` : "") +
+      "The tasks that did not succeed run again, as fast as max_active allows.",
+  }, [{ name: "latest", kind: "checkbox", label: "Use the latest definition",
+        help: "Without this, each run keeps the revision that it started with." }],
+  submitter([...jobs])));
 }
 
 export function runButton(context: Context, job: string, summary: Run): Child {
@@ -79,15 +100,16 @@ export function runButton(context: Context, job: string, summary: Run): Child {
       ui.button("Rerun", () => rerun(context, job, summary));
   }
   return ui.button("Cancel run", () => ui.form({
-    title: `Cancel run: ${job} ${run}?`, action: "Cancel run", danger: true,
+    title: `Cancel run: ${job} ${runLabel(summary)}?`, action: "Cancel run", danger: true,
     body: "Waiting tasks are cancelled, and workers stop the running ones.",
   }, [], () => context.call("control", { action: "cancel_run", job, run })), "danger");
 }
 
-export function deleteRunButton(context: Context, job: string, { run }: Run): Child {
+export function deleteRunButton(context: Context, job: string, summary: Run): Child {
   const { ui } = context;
+  const { run } = summary;
   return ui.button("Delete", () => ui.form({
-    title: `Delete: ${job} ${run}?`, action: "Delete", danger: true,
+    title: `Delete: ${job} ${runLabel(summary)}?`, action: "Delete", danger: true,
     body: "The run is deleted with its results and logs. This cannot be undone.",
   }, [], () => context.call("control", { action: "delete_run", job, run })), "danger");
 }

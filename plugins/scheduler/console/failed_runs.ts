@@ -1,8 +1,8 @@
 // The failed runs that can still be repaired, even if later runs have succeeded.
 
 import type { Child, Column, Context } from "troupe/console";
-import { deleteRunButton, runButton } from "./actions";
-import { Run, Task, runHref } from "./model";
+import { deleteRunButton, rerunFailedButton, runButton } from "./actions";
+import { Run, Task, runHref, runLink } from "./model";
 
 const ROWS_PER_STEP = 20;
 const INTERVAL_MS = 5000;
@@ -38,7 +38,7 @@ function columnsOf(context: Context): Column<FailedRun>[] {
   const { ui } = context;
   return [
     ["Job", ({ job }) => ui.link(context.href("job", job), job)],
-    ["Run", ({ job, run }) => ui.link(runHref(context, job, run), run)],
+    ["Run", run => runLink(context, run.job, run)],
     ["Failed task", ({ job, run, cause }) => (cause ? [
       ui.link(runHref(context, job, run, cause.task), cause.task),
       ui.h("div", { class: "muted" }, cause.error)] : "–")],
@@ -71,16 +71,18 @@ export function failedRunList(context: Context, job?: string, search = () => "")
     });
     const found = runs.filter(run => run.job.toLowerCase().includes(part.toLowerCase()));
     const shown = await Promise.all(found.slice(0, limit).map(withCause));
-    return { shown, total: found.length, partial, part };
+    const jobs = [...new Set(found.map(run => run.job))].sort();
+    return { shown, total: found.length, partial, part, jobs };
   };
-  return context.live(load, ({ shown, total, partial, part }) => (total > 0 || !job) && [
+  return context.live(load, ({ shown, total, partial, part, jobs }) => (total > 0 || !job) && [
     partial && ui.notice("info", "There are too many runs to search them all. " +
       "The page of each job lists its own failed runs."),
     ui.card("Runs to repair", ui.table(columnsOf(context).slice(job ? 1 : 0), shown,
       part ? ui.empty(`No failed run's job has “${part}” in its name`) : ui.empty("No failed runs",
         "A failed run is listed until it is repaired, deleted or moved to the history.")),
-    shown.length < total && [
+    [shown.length < total && [
       ui.h("span", { class: "muted" }, `${shown.length} of ${ui.format.count(total)}`),
-      ui.button("Show more", () => (limit += ROWS_PER_STEP))]),
+      ui.button("Show more", () => (limit += ROWS_PER_STEP))],
+    total > 1 && rerunFailedButton(context, jobs)]),
   ], INTERVAL_MS);
 }

@@ -4,7 +4,7 @@ import type { Child, Column, Context } from "troupe/console";
 import { jobButtons } from "./actions";
 import { failedRunList } from "./failed_runs";
 import { jobState, schedule } from "./job_views";
-import { Job, runHref, toneOf } from "./model";
+import { Job, runHref, runLabel, toneOf } from "./model";
 
 const DEFINE = "echo '{ name: hello, tasks: [ { name: greet, command: echo hi } ] }' |\n" +
   "  troupe tasks define -";
@@ -29,12 +29,14 @@ function recentRuns(context: Context, { job, runs }: Job): Child {
   const { ui } = context;
   if (runs.length === 0) return "–";
   return ui.svg("svg", { width: runs.length * SQUARE_PITCH, height: SQUARE },
-    [...runs].reverse().map(({ run, state }, index) =>
-      ui.svg("a", { href: runHref(context, job, run), "aria-label": `${run}: ${state}` },
+    [...runs].reverse().map((run, index) => {
+      const label = `${runLabel(run)}: ${run.state}`;
+      return ui.svg("a", { href: runHref(context, job, run.run), "aria-label": label },
         ui.svg("rect", {
-          class: `tone-${toneOf(state)}`, x: index * SQUARE_PITCH,
+          class: `tone-${toneOf(run.state)}`, x: index * SQUARE_PITCH,
           width: SQUARE, height: SQUARE, rx: 3,
-        }, ui.svg("title", null, `${run}: ${state}`)))));
+        }, ui.svg("title", null, label)));
+    }));
 }
 
 /** Each call looks at a limited number of jobs, so a page of matches can take several calls. */

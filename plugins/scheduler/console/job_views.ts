@@ -6,7 +6,8 @@ import { backfill } from "./backfill";
 import { jobGraph } from "./dag";
 import { definitionCards } from "./definition_view";
 import { failedRunList } from "./failed_runs";
-import { Environment, Job, JobDefinition, JobDetails, elapsed, runHref, stateBadge } from "./model";
+import { backlogList, runSearch, tenantCard, volumeFigures } from "./job_volume";
+import { Environment, Job, JobDefinition, JobDetails, elapsed, runLink, stateBadge } from "./model";
 import { runGrid } from "./run_grid";
 
 export function schedule({ ui }: Context, job: Job): Child {
@@ -19,7 +20,10 @@ export function jobState({ ui }: Context, job: Job): Child {
   if (job.quarantined) return ui.badge("quarantined", "bad");
   const activity = job.paused ? ui.badge("paused", "warn")
     : job.active_runs > 0 && ui.badge(`${job.active_runs} active`, "info");
-  return job.failing ? [ui.badge("failed", "bad"), " ", activity] : activity || ui.badge("idle");
+  const badges = [job.failing && ui.badge("failed", "bad"), activity,
+    job.backlog && ui.badge(`${ui.format.count(job.backlog.runs)} in the backlog`, "warn"),
+  ].filter(Boolean);
+  return badges.length > 0 ? badges.map(badge => [badge, " "]) : ui.badge("idle");
 }
 
 function lines({ ui }: Context, texts: string[]): Child {
@@ -56,6 +60,7 @@ function jobProperties(context: Context, { summary, definition }: JobDetails): C
     ["Environment", variables(context, definition)],
     ["Secrets", lines(context, definition.secrets)],
     ["Job set", definition.job_set],
+    ["Defined by", summary.by_program && "a program"],
     ["Revision", summary.revision],
   ];
   return ui.properties(entries.filter(([, value]) => value));
@@ -74,7 +79,8 @@ function taskEnvironments(context: Context, definition: JobDefinition): Child {
 function runTable(context: Context, { job, runs }: Job): Child {
   const { ui } = context;
   return ui.card("Latest runs", ui.table([
-    ["Run", ({ run }) => ui.link(runHref(context, job, run), run)],
+    ["Run", run => [runLink(context, job, run),
+      run.tenant && ui.h("div", { class: "muted" }, `for ${run.tenant}`)]],
     ["State", run => [stateBadge(context, run),
       run.waiting && ui.h("div", { class: "muted" }, run.waiting)]],
     ["Started", run => [ui.time(run.waiting ? 0 : run.started_ms),
@@ -85,14 +91,15 @@ function runTable(context: Context, { job, runs }: Job): Child {
   ], runs, ui.empty("No runs yet", undefined, `troupe tasks run ${job} --key first`)));
 }
 
-function heldNotice(context: Context, { job, held_fire_times: held }: Job): Child {
+function heldNotice(context: Context, { job, schedule, held_fire_times: held }: Job): Child {
   const { ui } = context;
   const dismiss = () => ui.form({
     title: `Dismiss the held fire times of ${job}?`, action: "Dismiss", danger: true,
     body: "Their runs will not start.",
   }, [], () => context.call("control", { action: "dismiss_held", job }));
   return held > 0 && ui.notice("warn",
-    `${held} fire ${held === 1 ? "time" : "times"} may have run before a restore; see `,
+    `${held} ${schedule ? "fire" : "start"} ${held === 1 ? "time" : "times"} ` +
+    "may have run before a restore; see ",
     ui.h("code", null, `troupe tasks explain ${job}`),
     ". Backfill what did not run, and dismiss the rest. ", ui.button("Dismiss", dismiss));
 }
@@ -101,9 +108,14 @@ function jobHeader(context: Context, job: string, tab: string): Child {
   const { ui } = context;
   return [
     ui.header(job, { trail: [["Jobs", context.href()]] }),
-    ui.tabs([["Details", context.href("job", job)], ["Grid", context.href("grid", job)],
-      ["Definition", context.href("definition", job)]], tab),
+    ui.tabs([["Details", context.href("job", job)], ["Backlog", context.href("backlog", job)],
+      ["Grid", context.href("grid", job)], ["Definition", context.href("definition", job)]], tab),
   ];
+}
+
+export function backlogView(context: Context, job: string, after: string): Child {
+  return [jobHeader(context, job, "Backlog"), runSearch(context, job),
+    backlogList(context, job, after)];
 }
 
 export function gridView(context: Context, job: string): Child {
@@ -119,12 +131,16 @@ export function jobView(context: Context, job: string): Child {
   const load = () => context.call<JobDetails>("describe_job", { job });
   return [
     jobHeader(context, job, "Details"),
+    runSearch(context, job),
     failedRunList(context, job),
     context.live(load, ({ summary, definition }) => [
       heldNotice(context, summary),
+      volumeFigures(context, summary),
+      tenantCard(context, summary),
       ui.card("Overview", jobProperties(context, { summary, definition }), [
         jobButtons(context, summary),
-        summary.schedule && ui.button("Backfill", () => backfill(context, summary)),
+        (summary.schedule || summary.held_fire_times > 0) &&
+          ui.button("Backfill", () => backfill(context, summary)),
       ]),
       ui.card("Graph", jobGraph(context, definition.tasks)),
       taskEnvironments(context, definition),

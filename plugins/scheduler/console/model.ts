@@ -15,6 +15,18 @@ export interface Run {
   waiting?: string;
   started_by?: string;
   repaired_by?: string;
+  // A leader before release 0.7.0 omits these.
+  key?: string;
+  tenant?: string;
+  priority?: number;
+  in_backlog?: boolean;
+}
+
+export interface Backlog {
+  runs: number;
+  scheduled: number;
+  oldest_ms: number;
+  tenants: { name: string; amount: number }[];
 }
 
 export interface Job {
@@ -31,6 +43,11 @@ export interface Job {
   failing: boolean;
   last_success_ms: number;
   held_fire_times: number;
+  // A leader before release 0.7.0 omits these.
+  backlog?: Backlog;
+  recently_succeeded?: number;
+  recently_failed?: number;
+  by_program?: boolean;
 }
 
 export interface Environment {
@@ -110,6 +127,13 @@ export function stateBadge({ ui }: Context, subject: Run | Task): Child {
 /** Returns the time between two moments, or a dash unless both have passed. */
 export function elapsed({ ui }: Context, fromMs: number, untilMs: number): string {
   return fromMs > 0 && untilMs > 0 ? ui.format.duration(Math.max(0, untilMs - fromMs)) : "–";
+}
+
+/** Names a run as the commands accept it: by its key, also if its own name is a hash. */
+export const runLabel = ({ run, key }: Run): string => (key ? `k-${key}` : run);
+
+export function runLink(context: Context, job: string, run: Run): Child {
+  return context.ui.link(runHref(context, job, run.run), runLabel(run));
 }
 
 export function runHref(context: Context, job: string, run: string, task?: string): string {

@@ -1,7 +1,7 @@
 // A job's tasks by its runs: one square for each task in each run.
 
 import type { Child, Context, Tone } from "troupe/console";
-import { JobDetails, Run, Task, runHref, toneOf, words } from "./model";
+import { JobDetails, Run, Task, runHref, runLabel, toneOf, words } from "./model";
 
 const MAX_RUNS = 25;
 const MAX_TASKS = 200;
@@ -102,15 +102,16 @@ function drawGrid(context: Context, job: string, names: string[], columns: GridC
   const cross = (y: number) => ui.svg("path", { class: "mark", d: `M5 ${y + 5}l8 8m0-8-8 8` });
   const drawColumn = ({ run, cells }: GridColumn, index: number): Child => {
     const height = Math.max(6, BAR_HEIGHT * duration(run) / (longestMs || 1));
-    const summary = `${run.run}: ${run.state}` +
+    const summary = `${runLabel(run)}: ${run.state}` +
       (run.ended_ms > 0 ? ` after ${ui.format.duration(duration(run))}` : "");
     return ui.svg("g", { transform: `translate(${index * PITCH})` },
       shape(runHref(context, job, run.run), summary, toneOf(run.state), BAR_HEIGHT - height,
         height),
       cells.filter(({ task }) => names.includes(task)).map(({ task, tone, description }) => {
         const y = rowTop(names.indexOf(task));
-        return shape(runHref(context, job, run.run, task), `${task} in ${run.run}: ${description}`,
-          tone, y, SQUARE, tone === "bad" && cross(y));
+        return shape(runHref(context, job, run.run, task),
+          `${task} in ${runLabel(run)}: ${description}`, tone, y, SQUARE,
+          tone === "bad" && cross(y));
       }),
       ui.svg("text", { class: "muted", "text-anchor": "end",
                        transform: `translate(13 ${rowTop(names.length) + 4}) rotate(-90)` },

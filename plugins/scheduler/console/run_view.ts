@@ -3,8 +3,8 @@
 import type { Child, Context } from "troupe/console";
 import { runButton, taskButtons } from "./actions";
 import { runGraph } from "./dag";
-import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, shownState, stateBadge,
-  toneOf, words } from "./model";
+import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, runLabel, shownState,
+  stateBadge, toneOf, words } from "./model";
 import { loadTask, taskCard } from "./task_card";
 import { LogReader, loadTail, logHref } from "./task_log";
 import { timeline } from "./timeline";
@@ -15,6 +15,24 @@ interface Outcome {
   text: string;
   summary?: Run;
   tasks?: Task[];
+  waiting?: string;
+  parameters?: string;
+  parameters_base64?: string;
+}
+
+/** Shows what the run was started with. The server omits parameters that the user may not read. */
+function requestCard({ ui }: Context, { run, key, tenant, priority = -1 }: Run,
+                     { parameters, parameters_base64 }: Partial<Outcome>): Child {
+  const entries: (readonly [string, Child])[] = [
+    ["Key", key && ui.h("span", { class: "mono" }, key)],
+    ["Name", key && !run.startsWith("k-") && ui.h("span", { class: "mono" }, run)],
+    ["Tenant", tenant],
+    ["Priority", priority >= 0 && `${priority}`],
+    ["Parameters", parameters && ui.code(parameters)],
+    ["Parameters (base64)", parameters_base64 && ui.code(parameters_base64)],
+  ];
+  const given = entries.filter(([, value]) => value);
+  return given.length > 0 && ui.card("Request", ui.properties(given));
 }
 
 /** Returns null if the revision is no longer kept, or the caller may not read it. */
@@ -62,15 +80,25 @@ export function runView(context: Context, job: string, run: string, selected?: s
   let definition: TaskDefinition[] | null = null;
   let revision: number | undefined;
   const log = new LogReader(context, job, run, selected ?? "");
+  const header = (name: string) =>
+    ui.header(name, { trail: [["Jobs", context.href()], [job, context.href("job", job)]] });
+  let title = run;
+  let heading = header(title);
   const load = async () => {
-    const { text, summary, tasks = [] } = await context.call<Outcome>("describe_run", { job, run });
-    if (summary && summary.revision !== revision) {
+    const { text, summary, tasks = [], ...status } =
+      await context.call<Outcome>("describe_run", { job, run });
+    if (summary && runLabel(summary) !== title && !context.signal.aborted) {
+      const named = header(title = runLabel(summary));
+      heading.replaceWith(named);
+      heading = named;
+    }
+    if (summary && !summary.in_backlog && summary.revision !== revision) {
       definition = await loadDefinition(context, job, summary.revision);
       revision = summary.revision;
     }
     const task = tasks.find(one => one.task === selected);
     return {
-      summary, task,
+      summary, task, status,
       tasks: definition ? inDefinitionOrder(tasks, definition) : tasks,
       explanation: summary ? "" : text,
       details: task && await loadTask(context, job, run, task.task),
@@ -79,9 +107,13 @@ export function runView(context: Context, job: string, run: string, selected?: s
     };
   };
   return [
-    ui.header(run, { trail: [["Jobs", context.href()], [job, context.href("job", job)]] }),
-    context.live(load, ({ summary, tasks, task, explanation, details, tail, nowMs }) => {
+    heading,
+    context.live(load, ({ summary, status, tasks, task, explanation, details, tail, nowMs }) => {
       if (!summary) return ui.card(null, ui.empty("There is no such run", explanation));
+      if (summary.in_backlog) {
+        return [ui.notice("info", `This run has not started: ${summary.waiting}. `,
+          runButton(context, job, summary)), requestCard(context, summary, status)];
+      }
       const succeeded = tasks.filter(one => one.state === "succeeded").length;
       const buttons = (subject: Task) => taskButtons(context, job, summary, subject);
       const startedMs = summary.waiting ? 0 : summary.started_ms;
@@ -99,6 +131,8 @@ export function runView(context: Context, job: string, run: string, selected?: s
             : summary.revision || "–"],
         ]),
         summary.waiting && ui.notice("info", `This run waits its turn: ${summary.waiting}.`),
+        !summary.waiting && status.waiting &&
+          ui.notice("info", `This run waits: ${status.waiting}.`),
         summary.archived && ui.notice("info",
           "This run is in the history, which keeps only a summary. It cannot be repaired."),
         tasks.length < summary.tasks && ui.notice("info",
@@ -109,6 +143,7 @@ export function runView(context: Context, job: string, run: string, selected?: s
         task && details ? taskCard(context, task, details, tail,
           attempt => logHref(context, job, run, task.task, attempt), buttons(task))
           : selected && ui.notice("warn", `This run has no task ${selected}.`),
+        requestCard(context, summary, status),
         ui.card("Timeline", timeline(context, summary, tasks, nowMs)),
         taskTable(context, tasks, href, buttons),
       ];

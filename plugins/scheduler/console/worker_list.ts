@@ -7,6 +7,7 @@ import { runHref } from "./model";
 interface Worker {
   worker: string;
   slots: number;
+  load: number;
   labels: string[];
   resources: { name: string; amount: number }[];
   draining: boolean;
@@ -37,7 +38,7 @@ function stateOf({ ui }: Context, worker: Worker): Child {
   if (worker.hung_slots) return ui.badge(`${worker.hung_slots} hung`, "warn");
   if (worker.stalled) return ui.badge("stalled", "warn");
   if (worker.draining) return ui.badge("draining", "warn");
-  return worker.tasks > 0 ? ui.badge("busy", "info") : ui.badge("idle");
+  return worker.tasks > 0 || worker.load > 0 ? ui.badge("busy", "info") : ui.badge("idle");
 }
 
 function assignments(context: Context, worker: Worker): Child {
@@ -65,7 +66,8 @@ export function workerList(context: Context, after: string): Child {
   const { ui } = context;
   const columns: Column<Worker>[] = [
     ["Worker", ({ worker, session }) => ui.link(context.sessionHref(session), worker)],
-    ["State", worker => stateOf(context, worker)],
+    ["State", worker => [stateOf(context, worker),
+      worker.load > 0 && ui.h("div", { class: "muted" }, `own load ${worker.load}`)]],
     ["Slots", ({ tasks, slots }) => `${tasks} of ${slots}`],
     ["Use", ({ tasks, slots }) => ui.meter(tasks, slots || 1, "info")],
     ["Offers", ({ labels, resources }) =>

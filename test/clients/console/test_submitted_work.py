@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+"""The scheduler's page for submitted work: keys, rates, the backlog, and bulk repairs."""
+
+from typing import Any
+
+from support import servers
+from support.api import Api
+from support.browser import HOSTILE, LONG_SESSIONS, SESSION_MS, BrowserCase
+from support.case import main
+from support.ports import free_port
+from support.servers import wait_until
+
+
+class SubmittedWork(BrowserCase):
+
+    def setUp(self) -> None:
+        self.api = Api(free_port())
+        self.enterContext(servers.Troupe(servers.troupe_config("single.yaml"), {
+            "http.listen": f"127.0.0.1:{self.api.port}", **LONG_SESSIONS}))
+        wait_until(self.api.serves, "the API")
+        self.worker = self.api.session(SESSION_MS)
+        self.worker.call("tasks", "register", worker="w1", load=7).ok()
+
+    def call(self, method: str, **parameters: Any) -> Any:
+        return self.api.call("tasks", method, **parameters).ok().json
+
+    def define(self, name: str, **keys: Any) -> None:
+        self.call("define_job", by_program=True,
+                  job={"name": name, "tasks": [{"name": "main", "max_attempts": 1}], **keys})
+
+    def open(self, view: str) -> None:
+        self.browser.open(self.api.port, f"recipes/tasks/{view}".rstrip("/"))
+
+    def finish(self, state: str) -> None:
+        given, = wait_until(lambda: self.worker.call("tasks", "poll", worker="w1").ok()
+                            .json["assignments"], "a task")
+        attempt = {name: given[name] for name in ("name", "attempt", "fence")}
+        self.worker.call("tasks", "report", worker="w1",
+                         reports=[{**attempt, "state": state, "output": "no driver"}]).ok()
+
+    def see_figures(self, **figures: str) -> None:
+        def shown() -> dict[str, str]:
+            labels = [label.replace(" ", "_").lower() for label in self.browser.texts(".stats dt")]
+            return dict(zip(labels, self.browser.texts(".stats dd")))
+        self.browser.wait(lambda: figures.items() <= shown().items(), f"the figures {figures}")
+
+    def test_the_backlog_its_tenants_and_the_search_by_key(self) -> None:
+        browser = self.browser
+        self.define("deliver", max_active=2, backlog=1000)
+        for number in range(110):
+            self.call("start_run", job="deliver", key=f"order:{number}", parameters=f"#{number}",
+                      tenant="acme" if number < 106 else HOSTILE)
+        self.call("start_run", job="deliver", key=HOSTILE + "/..?#%", tenant="north", priority=0,
+                  parameters='{"parcel": 7}', delay_ms=7_200_000)
+        self.open("")
+        browser.see("2 active", "109 in the backlog", within="table")
+        browser.screenshot("jobs-backlog")
+        for state in ("succeeded", "succeeded", "failed"):
+            self.finish(state)
+        browser.click("deliver")
+        self.see_figures(succeeded_per_minute="2", failed_per_minute="1", in_the_backlog="106")
+        browser.see("Largest tenants", "acme", HOSTILE, "k-order:0", "a program")
+        browser.fill(**{"run-key": "order:999"})
+        browser.click("Find")
+        browser.see("No run of deliver has the key “order:999”")
+        browser.screenshot("job-volume")
+        browser.fill(**{"run-key": " order:0 \n"})
+        browser.see("k-order:0", within="h1")
+        browser.see("acme", "#0", within=".properties")
+        browser.screenshot("run-request")
+
+        self.open("backlog/deliver")
+        browser.click("Next page")
+        browser.see("north", within="table")
+        browser.screenshot("job-backlog")
+        browser.fill(**{"run-key": HOSTILE + "/..?#%\n"})
+        browser.see("This run has not started", within=".notice")
+        browser.see(HOSTILE, "north", '{"parcel": 7}', "Priority\n0", within=".properties")
+        browser.screenshot("run-in-backlog")
+        browser.click("Cancel run")
+        browser.confirm("Cancel run")
+        browser.see("cancelled", within=".stats")
+
+    def test_one_click_repairs_all_failed_runs(self) -> None:
+        browser = self.browser
+        for job in ("deliver", "mail", "pay"):
+            self.define(job, max_active=1)
+            for key in ("order:1", "order:2"):
+                self.call("start_run", job=job, key=key)
+                self.finish("failed")
+        self.open("job/deliver")
+        browser.click("Rerun all")
+        browser.see("failed runs of deliver?", within="dialog")
+        browser.screenshot("rerun-all")
+        browser.confirm("Rerun all")
+        browser.see("Repairing 2 runs")
+        for _ in range(2):
+            self.finish("succeeded")
+        self.open("failed")
+        browser.see("k-order:2", within="table")
+        browser.screenshot("runs-to-repair")
+        browser.click("Rerun all")
+        browser.see("The jobs are mail, pay", within="dialog")
+        browser.confirm("Rerun all")
+        for _ in range(4):
+            self.finish("succeeded")
+        browser.see("No failed runs")
+
+    def test_a_worker_with_load_and_a_run_without_a_worker(self) -> None:
+        self.open("workers")
+        self.browser.see("busy", "own load 7", within="table")
+        self.browser.screenshot("worker-with-load")
+        self.define("deliver", tasks=[{"name": "main", "labels": ["van"]}])
+        self.call("start_run", job="deliver", key="a")
+        self.open("job/deliver/k-a")
+        self.browser.see("waits for a worker: a label is missing", within=".notice")
+
+
+if __name__ == "__main__":
+    main()
