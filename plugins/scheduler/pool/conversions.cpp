@@ -37,10 +37,23 @@ result<work_result> without_secrets(const result<work_result>& answer,
     return failure{attempts::masked(answer.error().message, with_escaped_forms(secrets)).text};
   work_result clean{.output = attempts::masked(answer->output, secrets).text,
                     .error_class = attempts::masked(answer->error_class, secrets).text,
-                    .retry = answer->retry};
+                    .retry = answer->retry,
+                    .retry_after = answer->retry_after};
   for (const auto& item : answer->items)
     clean.items.push_back(attempts::masked(item, secrets).text);
   return clean;
+}
+
+std::string progress_of(std::string_view text, const ::scheduler::variables& secrets) {
+  return shortened(attempts::masked(std::string{text}, secrets).text);
+}
+
+report_text without_retry_later(report_text report) {
+  report.retry_after = -1;
+  report.body = shortened("RetryLater needs release 0.7.0 on all members and feature level 7, so "
+                          "this attempt has failed" +
+                          (report.body.empty() ? "" : ": " + report.body));
+  return report;
 }
 
 report_text report_of(const result<work_result>& answer) {
@@ -49,6 +62,8 @@ report_text report_of(const result<work_result>& answer) {
     auto report =
         attempts::failure_report(shortened(answer->error_class), shortened(answer->output));
     report.retry = answer->retry;
+    if (answer->retry_after)
+      report.retry_after = std::max(answer->retry_after->count(), std::int64_t{0});
     return report;
   }
   // A report that exceeds the size of a call would be repeated for ever.
@@ -106,15 +121,19 @@ register_ registration_of(const pool_options& options, ::scheduler::worker_recor
 report_info to_request(const attempts::outgoing_report& outgoing) {
   const auto& text = outgoing.report;
   // A 0.4.0 leader ignores a note in the text form, but may refuse the field.
-  if (!text.note.empty()) return {.name = outgoing.name, .text = ::scheduler::write_report(text)};
-  return {.name = outgoing.name,
-          .state = static_cast<report_state>(text.state),
-          .attempt = text.attempt,
-          .fence = text.fence,
-          .output = text.body,
-          .error_class = text.error_class,
-          .retry = text.retry,
-          .items = text.items};
+  if (!text.note.empty() && text.retry_after < 0)
+    return {.name = outgoing.name, .text = ::scheduler::write_report(text)};
+  report_info request{.name = outgoing.name,
+                      .state = static_cast<report_state>(text.state),
+                      .attempt = text.attempt,
+                      .fence = text.fence,
+                      .output = text.body,
+                      .error_class = text.error_class,
+                      .retry = text.retry,
+                      .items = text.items};
+  request.note = text.note;
+  if (text.retry_after >= 0) request.retry_after = milliseconds{text.retry_after};
+  return request;
 }
 
 assignment_text to_entry(const assignment& received) {

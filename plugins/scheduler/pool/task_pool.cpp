@@ -2,9 +2,9 @@
 #include <chrono>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stdexcept>
+#include <stop_token>
 #include <tuple>
 #include <utility>
 
@@ -18,9 +18,9 @@
 #include "pool/conversions.hpp"
 #include "pool/hung_log.hpp"
 #include "pool/load_reader.hpp"
+#include "pool/shared_outbox.hpp"
 #include "worker/core/attempt_table.hpp"
 #include "worker/core/command_output.hpp"
-#include "worker/core/log_outbox.hpp"
 #include "worker/core/secret_masker.hpp"
 #include "worker/secret_files.hpp"
 #include "worker/takeover_key.hpp"
@@ -40,20 +40,6 @@ constexpr const char* unused_command =
 constexpr const char* returned_command =
     "a handler has returned the task, because its command needs `troupe worker --shell`";
 
-/// The logs of a pool's attempts, which the actors write from their own threads.
-class shared_outbox {
-public:
-  /// Calls `action` with the `log_outbox`, under the mutex.
-  auto locked(auto action) {
-    const std::lock_guard lock{mutex_};
-    return action(outbox_);
-  }
-
-private:
-  std::mutex mutex_;
-  attempts::log_outbox outbox_;
-};
-
 /// Drives the same `attempt_table` as `troupe worker`, with actors in the place of commands.
 class task_pool final : public embed::worker_pool {
 public:
@@ -71,6 +57,8 @@ public:
   void on_exit() override {
     if (load_reader_) caf::anon_send_exit(load_reader_, caf::exit_reason::user_shutdown);
     load_reader_ = nullptr;
+    for (auto& running : stops_)
+      running.second.request_stop();
     pool_.load_function = nullptr;  // It may hold handles that refer to this actor.
     worker_pool::on_exit();
   }
@@ -177,14 +165,18 @@ private:
 
   void advance() {
     const auto now = now_ms();
+    for (auto& [id, text] : logs_->take_progress())
+      table_.progressed(id, std::move(text), now);
     const auto next = table_.step(now);
     for (const auto id : next.prepare)
       prepare(id);
     given_details_.clear();
     for (const auto id : next.start)
       start_attempt(id);
-    for (const auto id : next.stop)
+    for (const auto id : next.stop) {
       abort_job(id);
+      if (auto stop = stops_.extract(id)) stop.mapped().request_stop();
+    }
     for (const auto id : next.probe)
       probe(id);
     for (const auto id : next.hung)
@@ -317,7 +309,11 @@ private:
     const auto log = [logs = logs_, masker, id](std::string_view text) {
       logs->locked([&](auto& outbox) { outbox.printed(id, masker->add(text), now_ms()); });
     };
+    const auto progress = [logs = logs_, id, values = *secrets](std::string_view text) {
+      logs->set_progress(id, progress_of(text, values));
+    };
     const auto ended = [this, id, masker, values = *secrets](const result<work_result>& answer) {
+      stops_.erase(id);
       report_text outcome;
       std::string remark;
       std::tie(outcome, remark) = outcome_of(id, answer, values);
@@ -339,11 +335,15 @@ private:
     const auto on_wrong_type = [ended](std::string reason) {
       ended(work_result{.output = std::move(reason), .error_class = "actor", .retry = false});
     };
+    const auto& inputs = table_.inputs(id);
+    // A server before 0.7.0 sends no key.
+    const auto key = entry.task.run.starts_with("k-") ? entry.task.run.substr(2) : inputs.key;
+    const task_context context{::scheduler::entry_of(entry.task), stops_[id].get_token()};
     start_job<work_result>(id,
                            work{entry.task.job, entry.task.run, entry.task.task, entry.attempt,
-                                entry.fence, entry.payload, entry.item,
-                                table_.inputs(id).parameters, log, entry.env, *secrets,
-                                entry.fire_time, entry.date},
+                                entry.fence, entry.payload, entry.item, inputs.parameters, log,
+                                entry.env, *secrets, entry.fire_time, entry.date, key,
+                                inputs.tenant, progress, context},
                            ended, on_wrong_type);
   }
 
@@ -419,29 +419,38 @@ private:
     tasks::report reports{.worker = pool_.worker, .mount = pool_.mount};
     for (const auto& outgoing : batch)
       reports.reports.push_back(to_request(outgoing));
-    send_in_turn(std::move(reports), [this, batch](const report_result& answer) {
-      for (std::size_t i = 0; i < batch.size(); ++i) {
-        const auto reply = std::min(answer.replies.at(i), hearing::invalid);
-        table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
-      }
-      std::vector<assignment_text> next;
-      for (const auto& returned : answer.next) {
-        next.push_back(to_entry(returned.assignment.value()));
-        keep_details(returned.assignment.value(), returned.details);
-      }
-      table_.continued(batch, next);
-    });
+    send_in_turn(
+        std::move(reports),
+        [this, batch](const report_result& answer) {
+          for (std::size_t i = 0; i < batch.size(); ++i) {
+            const auto reply = std::min(answer.replies.at(i), hearing::invalid);
+            table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
+          }
+          std::vector<assignment_text> next;
+          for (const auto& returned : answer.next) {
+            next.push_back(to_entry(returned.assignment.value()));
+            keep_details(returned.assignment.value(), returned.details);
+          }
+          table_.continued(batch, next);
+        },
+        batch);
   }
 
   /// The table allows one batch of reports in flight, and returns a failed batch again.
   template <class Request, class Handler>
-  void send_in_turn(Request message, Handler on_success) {
+  void send_in_turn(Request message, Handler on_success,
+                    std::vector<attempts::outgoing_report> batch = {}) {
     is_sending_ = true;
-    call(std::move(message), [this, on_success](const call_result<result_for<Request>>& answer) {
+    call(std::move(message), [this, on_success, batch = std::move(batch)](
+                                 const call_result<result_for<Request>>& answer) {
       const auto end_turn = [this] {
         is_sending_ = false;
         advance();
       };
+      for (const auto& sent : batch)
+        if (!answer && answer.error().is(client::fault::unimplemented) &&
+            sent.report.retry_after >= 0)
+          table_.amend(sent.id, without_retry_later(sent.report));
       if (!answer) return retry(answer.error(), end_turn);
       on_success(*answer);
       end_turn();
@@ -460,6 +469,7 @@ private:
   bool awaits_load_ = false;  ///< The first session has not registered yet.
   const std::string takeover_key_ = attempts::random_takeover_key();
   attempts::attempt_table table_;
+  std::map<attempts::attempt_id, std::stop_source> stops_;      ///< Of the running attempts.
   std::map<attempts::attempt_id, oversized_answer> oversized_;  ///< For `check_oversized`.
   /// By name and fence. A task's state can change, so these serve only the next `advance`.
   std::map<std::pair<std::string, std::uint64_t>, task_details> given_details_;

@@ -53,6 +53,24 @@ TEST_CASE("worker: a command starts only when its start is accepted", "[worker]"
   CHECK(answer_all(table, 1000).start == ids{2});
 }
 
+TEST_CASE("worker: changes of the progress share a heartbeat, and the last one is sent",
+          "[worker]") {
+  attempt_table table{1};
+  table.assigned({assignment_for("a")});
+  REQUIRE(answer_all(table, 0).start == ids{1});
+  table.progressed(1, "1 of 3", 0);
+  table.progressed(1, "2 of 3", 500);
+  CHECK(table.take_reports(999).empty());
+  const auto sent = table.take_reports(1000).at(0);
+  CHECK(sent.report.body == "2 of 3");
+  table.progressed(1, "3 of 3", 1000);
+  table.responded(sent, report_response::accepted, 1000);
+  CHECK(table.take_reports(2000).at(0).report.body == "3 of 3");
+  table.ended(1, success());
+  table.progressed(1, "late", 2000);
+  CHECK(table.take_reports(2000).at(0).report.body.empty());
+}
+
 TEST_CASE("worker: an outdated inbox does not run a finished task again", "[worker]") {
   attempt_table table{1};
   table.assigned({assignment_for("a")});

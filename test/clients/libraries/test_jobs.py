@@ -314,7 +314,8 @@ class JobHandleFaults(HandleCase):
             key = job.start()
             yield
             job.await_timeout(key, "no member")
-            job.fails("start", "", "unavailable", "not sent", data="")
+            job.fails("start", "", "connection_lost" if job.language == "cpp" else "unavailable",
+                      "not sent", data="")
             yield
             self.assertEqual(job.runs(), [f"k-{key}"])
 
@@ -324,6 +325,20 @@ class JobHandleFaults(HandleCase):
 
         self.reconnect(session_timeout_s=4, timeout_s=4)
         self.play(scenario, end_all, self.ensemble.start_all)
+
+    def test_the_timeout_of_a_start_in_cpp(self) -> None:
+        """The session outlasts the driver's deadline, so only the option can end the calls."""
+        job = Job(self, self.enterContext(Driver("cpp")), "test-timeout")
+        job.driver.connect(self.addresses("cpp"), session_timeout_s=120, token=self.token).result()
+        job.define(ECHO, paused=True)
+        job.start(timeout_ms=30_000)
+        self.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.ensemble.start_all)
+        job.fails("start", "one", "connection_lost", "may have started", data="", timeout_ms=100)
+        for member in self.ensemble.running:
+            self.ensemble.end(member)
+        wait_until(lambda: "not sent" in job.send("start", "two", data="", timeout_ms=100)
+                   .next("error")["message"], "the error of an unsent start")
 
     def test_a_start_whose_responses_are_lost(self) -> None:
         def scenario(job: Job) -> None:

@@ -1,14 +1,20 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include <troupe/client/blocking_client.hpp>
 
 namespace troupe::tasks::detail {
+
+using wait_clock = std::chrono::steady_clock;
+/// Without a value, there is no limit.
+using call_deadline = std::optional<wait_clock::time_point>;
 
 inline constexpr milliseconds outage_pause{250};
 
@@ -33,17 +39,19 @@ public:
   renewed_session(client::settings settings, std::string mount)
       : settings_(std::move(settings)), mount_(std::move(mount)) {}
 
+  /// At the deadline, the call fails with `fault::no_answer`.
   template <recipe_request Request>
-  call_result<result_for<Request>> call(Request request) {
-    const auto session = current();
-    if (!session) return closed_error();
+  call_result<result_for<Request>> call(Request request, call_deadline deadline = {}) {
     request.mount = mount_;
-    auto reply = session->call(request);
-    // Only rejected credentials lose a session before it has opened.
-    if (!reply && session->state() == client::session_state::lost && session->id().value == 0)
-      return error_of(client::fault::auth_failed, reply.error().message);
-    return reply;
+    const auto encoded = request_traits<Request>::encode(request);
+    if (!encoded) return encoded.error();
+    const auto results = send(*encoded, deadline);
+    if (!results) return results.error();
+    return request_traits<Request>::decode(*results);
   }
+
+  /// Waits for a connection, by default for the session timeout.
+  [[nodiscard]] std::optional<call_error> connect(call_deadline deadline);
 
   /// Whether a later attempt can succeed.
   [[nodiscard]] bool is_outage(const call_error& error) const {
@@ -51,19 +59,12 @@ public:
                            error.is(client::fault::not_leader));
   }
 
-  void close() {
-    const std::lock_guard lock{mutex_};
-    if (!is_closed_.exchange(true) && session_) session_->close();
-  }
+  void close();
 
 private:
-  std::shared_ptr<blocking_client> current() {
-    const std::lock_guard lock{mutex_};
-    if (is_closed_) return nullptr;
-    if (!session_ || session_->state() == client::session_state::lost)
-      session_ = std::make_shared<blocking_client>(settings_);
-    return session_;
-  }
+  /// Returns null after `close`.
+  std::pair<std::shared_ptr<blocking_client>, client::session_state> current();
+  call_result<blob> send(const encoded_call& request, call_deadline deadline);
 
   const client::settings settings_;
   const std::string mount_;

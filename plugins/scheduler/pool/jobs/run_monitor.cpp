@@ -7,100 +7,121 @@
 namespace troupe::tasks::detail {
 namespace {
 
+/// After a refusal of `await_runs`, the servers may have been upgraded by then.
+constexpr milliseconds polling_time{30'000};
 // Each request that finds a run still active delays the next round by its cost.
 constexpr milliseconds describe_cost{20}, task_cost{1}, page_cost{500};
-/// For more waiters of one job, a list of its active runs is cheaper.
+/// For more waits of one job, a list of its active runs is cheaper.
 constexpr std::size_t max_described = 25;
 constexpr milliseconds max_run_backoff{1'000};
-/// An earlier deadline still allows this long for the first check.
-constexpr milliseconds first_check_time{1'000};
 
 }  // namespace
 
-struct run_monitor::waiter {
-  describe_run run;
-  clock::time_point since = clock::now();
-  std::condition_variable changed;
-  // Only the monitor's thread writes these, under the mutex.
-  bool is_checked = false;
-  std::optional<outcome> ended;
-};
-
-run_monitor::run_monitor(renewed_session& session)
-    : session_(session), thread_([this] { poll(); }) {}
+run_monitor::run_monitor(renewed_session& session, std::string waiter)
+    : session_(session), set_(std::move(waiter)), waiting_thread_([this] { send_waiting_calls(); }),
+      changing_thread_([this] { send_changes(); }) {}
 
 run_monitor::~run_monitor() {
   close();
-  thread_.join();
+  waiting_thread_.join();
+  changing_thread_.join();
 }
 
 void run_monitor::close() {
   {
     const std::lock_guard lock{mutex_};
     is_closed_ = true;
-    changed_.notify_one();
-    for (const auto& each : waiters_)
-      each->changed.notify_one();
+    changed_.notify_all();
+    for (const auto& each : set_.waits())
+      set_.finish(each, closed_error());
   }
   session_.close();
 }
 
-std::optional<run_monitor::outcome> run_monitor::wait(describe_run run,
-                                                      clock::time_point deadline) {
-  const auto own = std::make_shared<waiter>();
+std::optional<call_result<run_end>>
+run_monitor::wait(awaited_run run, wait_clock::time_point deadline, const std::stop_token& stop) {
+  const auto own = std::make_shared<run_wait>();
   own->run = std::move(run);
-  std::unique_lock lock{mutex_};
-  const auto position = waiters_.insert(waiters_.end(), own);
+  locked lock{mutex_};
+  if (is_closed_) return closed_error();
+  set_.add(own);
   has_arrival_ = true;
-  changed_.notify_one();
-  own->changed.wait_until(lock, deadline, [&] { return is_closed_ || own->ended.has_value(); });
-  own->changed.wait_until(lock, own->since + first_check_time,
-                          [&] { return is_closed_ || own->is_checked; });
-  waiters_.erase(position);
-  if (is_closed_) return outcome{closed_error()};
-  return own->ended;
+  changed_.notify_all();
+  own->ended.wait_until(lock, stop, deadline, [&] { return own->outcome.has_value(); });
+  set_.remove(own);
+  return own->outcome;
 }
 
-void run_monitor::poll() {
-  auto last_round = clock::now();
-  milliseconds last_cost{0};
-  const auto is_woken = [this] { return is_closed_ || has_arrival_; };
-  for (std::unique_lock lock{mutex_}; !is_closed_;) {
-    has_arrival_ = false;
-    if (waiters_.empty()) {
-      changed_.wait(lock, is_woken);
-      last_cost = {};
-      continue;
-    }
-    const waiters all{waiters_.begin(), waiters_.end()};
-    const auto backoff =
-        std::min<clock::duration>((last_round - all.back()->since) / 4, max_run_backoff);
-    const auto due = last_round + std::max<clock::duration>({last_cost, backoff, describe_cost});
-    const bool is_round = clock::now() >= due;
-    lock.unlock();
-    const auto spent = is_round ? check_all(all) : check_new(all);
-    lock.lock();
-    if (!spent) {
-      changed_.wait_for(lock, outage_pause, [this] { return is_closed_; });
-    } else if (is_round) {
-      last_round = clock::now();
-      last_cost = *spent;
-    } else {
-      changed_.wait_until(lock, due, is_woken);
-    }
+void run_monitor::send_waiting_calls() {
+  for (locked lock{mutex_}; !is_closed_;) {
+    if (const auto request = set_.next_waiting_call())
+      send(*request, lock);
+    else
+      changed_.wait(lock);
   }
 }
 
-run_monitor::cost run_monitor::check_new(const waiters& all) {
+void run_monitor::send_changes() {
+  for (locked lock{mutex_}; !is_closed_;) {
+    const auto now = wait_clock::now();
+    if (now < pause_end_)
+      changed_.wait_until(lock, wait_clock::time_point{pause_end_});
+    else if (now < polling_end_ && !set_.empty())
+      poll(lock);
+    else if (const auto request = set_.next_change())
+      send(*request, lock);
+    else
+      changed_.wait(lock);
+  }
+}
+
+void run_monitor::send(const await_runs& request, locked& lock) {
+  changed_.notify_all();  // A full call leaves changes for the other thread.
+  lock.unlock();
+  const auto reply = session_.call(request);
+  lock.lock();
+  changed_.notify_all();
+  if (set_.on_reply(request, reply)) return;
+  if (session_.is_outage(reply.error()))
+    pause_end_ = wait_clock::now() + outage_pause;
+  else
+    polling_end_ = wait_clock::now() + polling_time;
+}
+
+// ---------------------------------------------------------------- polling
+
+void run_monitor::poll(locked& lock) {
+  has_arrival_ = false;
+  const auto all = set_.waits();
+  const auto newest = std::ranges::max(all, {}, &run_wait::since)->since;
+  if (std::ranges::none_of(all, &run_wait::is_polled)) last_cost_ = {};
+  const auto backoff = std::min<wait_clock::duration>((last_round_ - newest) / 4, max_run_backoff);
+  const auto due =
+      last_round_ + std::max<wait_clock::duration>({last_cost_, backoff, describe_cost});
+  const bool is_round = wait_clock::now() >= due;
+  lock.unlock();
+  const auto spent = is_round ? check_all(all) : check_new(all);
+  lock.lock();
+  if (!spent) {
+    pause_end_ = wait_clock::now() + outage_pause;
+  } else if (is_round) {
+    last_round_ = wait_clock::now();
+    last_cost_ = *spent;
+  } else {
+    changed_.wait_until(lock, due, [this] { return is_closed_ || has_arrival_; });
+  }
+}
+
+run_monitor::cost run_monitor::check_new(const wait_list& all) {
   for (const auto& each : all)
-    if (!each->is_checked && !check(*each)) return std::nullopt;
+    if (!each->is_polled && !check(each)) return std::nullopt;
   return milliseconds{0};
 }
 
-run_monitor::cost run_monitor::check_all(const waiters& all) {
-  std::map<std::string, waiters> by_job;
+run_monitor::cost run_monitor::check_all(const wait_list& all) {
+  std::map<std::string, wait_list> by_job;
   for (const auto& each : all)
-    if (!each->ended) by_job[each->run.job].push_back(each);
+    by_job[each->run.job].push_back(each);
   milliseconds total{0};
   const auto add = [&total](cost spent) {
     total += spent.value_or(milliseconds{0});
@@ -111,8 +132,8 @@ run_monitor::cost run_monitor::check_all(const waiters& all) {
     if (group.size() > max_described && !add(list_active(job_name, active))) return std::nullopt;
     for (const auto& each : group) {
       if (active.contains(each->run.run))
-        notify(*each, std::nullopt);
-      else if (!add(check(*each)))
+        each->is_polled = true;
+      else if (!add(check(each)))
         return std::nullopt;
     }
   }
@@ -124,7 +145,7 @@ run_monitor::cost run_monitor::list_active(const std::string& job_name,
   list_runs request{.job = job_name, .state = state::active, .limit = 1'000};
   for (auto total = page_cost;; total += page_cost) {
     const auto page = session_.call(request);
-    // After any other error, each waiter gets the error of its own check.
+    // After any other error, each wait gets the error of its own check.
     if (!page) return session_.is_outage(page.error()) ? cost{} : cost{total};
     for (const auto& listed : page->runs)
       active.insert(listed.run);
@@ -134,25 +155,18 @@ run_monitor::cost run_monitor::list_active(const std::string& job_name,
   }
 }
 
-run_monitor::cost run_monitor::check(waiter& target) {
-  auto found = session_.call(target.run);
+run_monitor::cost run_monitor::check(const await_set::wait_pointer& target) {
+  auto found = session_.call(describe_run{.job = target->run.job, .run = target->run.run});
   if (!found && session_.is_outage(found.error())) return std::nullopt;
-  // Without a summary, the text says why the run was dropped.
-  if (found && !found->summary) found = error_of(client::fault::no_node, found->text);
-  if (!found || found->summary->state != state::active) {
-    notify(target, std::move(found));
-    return milliseconds{0};
-  }
-  notify(target, std::nullopt);
-  return describe_cost + task_cost * std::ssize(found->tasks);
-}
-
-void run_monitor::notify(waiter& target, std::optional<outcome> ended) {
-  if (target.is_checked && !ended) return;
+  target->is_polled = true;
+  if (found && found->summary && found->summary->state == state::active)
+    return describe_cost + task_cost * std::ssize(found->tasks);
   const std::lock_guard lock{mutex_};
-  target.is_checked = true;
-  target.ended = std::move(ended);
-  target.changed.notify_one();
+  if (found)
+    set_.finish(target, run_end{{.summary = found->summary}, *found});
+  else
+    set_.finish(target, found.error());
+  return milliseconds{0};
 }
 
 }  // namespace troupe::tasks::detail

@@ -12,6 +12,8 @@ namespace {
 
 /// The pause before a report is repeated that the scheduler could not process.
 constexpr duration repeat_after = 1'000;
+/// The changes of an attempt's progress within this time share a heartbeat.
+constexpr duration progress_delay = 1'000;
 /// A command that stops within this time costs no registration and no warning.
 constexpr duration hung_after = 3'000;
 /// How long a retry waits for a hung attempt of its task, unless that has yet to be killed.
@@ -193,6 +195,15 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
   }
 }
 
+void attempt_table::progressed(attempt_id id, std::string text, instant now) {
+  const auto found = attempts_.find(id);
+  if (found == attempts_.end() || found->second.state != phase::running) return;
+  auto& one = found->second;
+  if (one.stop != stop_reason::none || one.outcome.body == text) return;
+  one.outcome.body = std::move(text);
+  one.report_at = std::min(now + progress_delay, one.report_at.value_or(now + progress_delay));
+}
+
 void attempt_table::amend(attempt_id id, report_text outcome) {
   const auto found = attempts_.find(id);
   if (found != attempts_.end() && holds_outcome(found->second))
@@ -220,6 +231,8 @@ void attempt_table::responded(const outgoing_report& sent, report_response respo
     if (one.state == phase::announcing) one.state = phase::accepted;
     if (const auto limit = one.assignment.limits.heartbeat; limit > 0)
       one.report_at = now + std::max<duration>(limit / 3, 1);
+    if (sent.report.body != one.outcome.body)
+      one.report_at = std::min(now + progress_delay, one.report_at.value_or(now + progress_delay));
     if (response == report_response::cancel) cancel(one);
   }
 }

@@ -78,6 +78,8 @@ public:
   void decline(attempt_id id, std::string note);
   /// The command has exited. Its attempt keeps running for its descendants, but frees its slot.
   void went_to_background(attempt_id id);
+  /// The next heartbeat carries `text`, and is due within a second. The attempt may have ended.
+  void progressed(attempt_id id, std::string text, instant now);
   /// Answers `actions::probe`. The attempt may have ended meanwhile.
   void interruptible(attempt_id id);
   /// The command and all its descendants have ended.

@@ -33,12 +33,14 @@ using troupe::milliseconds;
 struct command_error {
   std::string code;
   std::string message;
+  bool is_full = false;
 };
 
 template <class T>
 T value_of(troupe::call_result<T> result) {
-  if (!result) throw command_error{result.error().code, result.error().message};
-  return *std::move(result);
+  if (result) return *std::move(result);
+  const auto& error = result.error();
+  throw command_error{error.code, error.message, troupe::tasks::is_job_full(error)};
 }
 
 native::settings settings_of(const json& fields) {
@@ -85,7 +87,7 @@ public:
     try {
       emit("done", {{"result", fields_.contains("job") ? use_job(server) : json(execute(server))}});
     } catch (const command_error& error) {
-      emit("error", {{"code", error.code}, {"message", error.message}});
+      emit("error", {{"code", error.code}, {"message", error.message}, {"full", error.is_full}});
     }
   }
 
@@ -132,17 +134,46 @@ private:
     return {};
   }
 
+  troupe::tasks::define_options define_options() const {
+    troupe::tasks::define_options options{.timeout = milliseconds{fields_.value("timeout_ms", 0)}};
+    options.max_attempts = fields_.value("max_attempts", options.max_attempts);
+    options.max_active = fields_.value("max_active", options.max_active);
+    options.backlog = fields_.value("backlog", options.backlog);
+    return options;
+  }
+
+  troupe::tasks::start_options start_options() const {
+    const auto time = [this](const char* name) {
+      return milliseconds{fields_.at(name).get<std::int64_t>()};
+    };
+    troupe::tasks::start_options options{
+        .parameters = text("data"), .key = text("key"), .tenant = optional_text("tenant")};
+    if (fields_.contains("priority")) options.priority = fields_.at("priority").get<int>();
+    if (fields_.value("allow_empty", false)) options.allow_empty = true;
+    if (fields_.value("use_default", false)) options.allow_empty = false;
+    if (fields_.contains("delay_ms")) options.delay = time("delay_ms");
+    if (fields_.contains("start_at_ms")) options.start_at.emplace(time("start_at_ms"));
+    if (fields_.contains("timeout_ms")) options.timeout = time("timeout_ms");
+    return options;
+  }
+
   json use_job(connection& server) const {
     const auto op = text("op");
     const auto job = server.jobs.job(text("job"));
-    if (op == "start") {
-      troupe::tasks::start_options options{.parameters = text("data"), .key = text("key")};
-      if (fields_.contains("priority")) options.priority = fields_.at("priority").get<int>();
-      if (fields_.value("allow_empty", false)) options.allow_empty = true;
-      if (fields_.value("use_default", false)) options.allow_empty = false;
-      return value_of(job.start(options)).key();
+    if (op == "define") {
+      value_of(job.define(define_options()));
+      return nullptr;
     }
+    if (op == "start") return value_of(job.start(start_options())).key();
+    if (op == "is_new") return value_of(job.start(start_options())).is_new();
     const auto run = job.run(text("key"));
+    if (op == "name") return run.name();
+    if (op == "status") {
+      const auto status = value_of(run.status());
+      return {{"state", name_of(status.state)},
+              {"waiting", status.waiting},
+              {"progress", status.progress}};
+    }
     const milliseconds timeout{fields_.value("timeout_ms", -1)};
     if (op == "wait") return std::string{name_of(value_of(run.wait(timeout)))};
     if (op == "result") return value_of(run.result({optional_text("task"), timeout}));
@@ -247,7 +278,7 @@ int main() {
       next.emit("done");
     } else if (op == "work") {
       pools.try_emplace(
-          fields.at("id").get<std::string>(), settings, fields,
+          fields.at("id").get<std::string>(), settings, server->jobs, fields,
           [&next](const char* event, json details) { next.emit(event, std::move(details)); });
     } else if (const auto pool = pools.find(fields.value("target", "")); pool != pools.end()) {
       pool->second.control(fields);

@@ -9,6 +9,8 @@
 #include <future>
 #include <list>
 #include <mutex>
+#include <optional>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -53,6 +55,7 @@ std::int64_t read_load(const std::string& path) {
 
 struct work_command::state {
   emit_function emit;
+  std::optional<tasks::job_client> jobs;
   std::string effects;
   caf::actor pool;
   std::mutex mutex;
@@ -82,6 +85,18 @@ struct work_command::state {
 namespace {
 
 bool is_stubborn(const tasks::work& work) { return work.task == "stubborn" && work.attempt == 1; }
+
+/// Blocks for the result of the run that `data` names as "await JOB KEY".
+tasks::work_result awaited_result(work_command::state& shared, const tasks::work& work,
+                                  const std::string& data) {
+  std::string verb, job, key;
+  std::istringstream{data} >> verb >> job >> key;
+  const auto result = shared.jobs.value().job(job).run(key).result({.caller = work.context});
+  if (result) return {*result};
+  if (result.error().is(tasks::run_error::task_cancelled))
+    shared.emit("cancelled", {{"data", data}});
+  return {.output = result.error().message, .error_class = result.error().code};
+}
 
 /// Answers through a promise, except for a deaf task, which blocks the actor's thread.
 caf::behavior task_actor(caf::event_based_actor* self,
@@ -118,7 +133,13 @@ caf::behavior task_actor(caf::event_based_actor* self,
                                   {"env", work.env},
                                   {"secrets", work.secrets},
                                   {"fire_time", work.fire_time},
-                                  {"date", work.date}});
+                                  {"date", work.date},
+                                  {"key", work.key},
+                                  {"tenant", work.tenant}});
+            if (data.starts_with("await ")) {
+              shared->remove(std::exchange(current->waiting, nullptr));
+              promise.deliver(awaited_result(*shared, work, data));
+            }
             if (data.starts_with("deaf") && work.attempt == 1) answer();
             return promise;
           },
@@ -133,17 +154,21 @@ caf::behavior task_actor(caf::event_based_actor* self,
 
 }  // namespace
 
-work_command::work_command(const troupe::client::settings& servers, const json& fields,
-                           emit_function emit)
+work_command::work_command(const troupe::client::settings& servers, tasks::job_client jobs,
+                           const json& fields, emit_function emit)
     : state_(std::make_shared<state>()) {
   state_->emit = std::move(emit);
+  state_->jobs = std::move(jobs);
   state_->effects = fields.value("effects", "");
   tasks::pool_options options{.worker = "team-" + std::to_string(::getpid()) + "-" +
                                         fields.at("id").get<std::string>(),
                               .size = fields.value("concurrency", 1U),
-                              .labels = {fields.at("label").get<std::string>()},
                               .resources = {{"vans", 3}},
                               .secrets_dir = fields.value("secrets_dir", "")};
+  if (fields.contains("job"))
+    options.jobs = {fields.at("job").get<std::string>()};
+  else
+    options.labels = {fields.at("label").get<std::string>()};
   if (const std::string path = fields.value("load_file", ""); !path.empty())
     options.load_function = [path] { return read_load(path); };
   state_->pool = tasks::spawn_pool(actors(), servers, options, [shared = state_] {
@@ -166,8 +191,12 @@ void work_command::control(const json& fields) {
       state_->waiting, [&](const auto& one) { return message.empty() || one->data == message; });
   if (found == state_->waiting.end()) return;
   if (op == "log") return (*found)->work.log(data);
+  if (op == "progress") return (*found)->work.progress(data);
   const auto one = std::move(*found);
-  tasks::work_result result{.error_class = fields.value("fail", false) ? "failure" : ""};
+  tasks::work_result result{.error_class = fields.value("fail", false) ? "failure" : "",
+                            .retry = !fields.value("permanent", false)};
+  if (fields.contains("retry_after_ms"))
+    result = tasks::retry_later(troupe::milliseconds{fields.at("retry_after_ms").get<int>()});
   const auto size = data.size() * fields.value("repeat", 1U);
   for (result.output = data; result.output.size() < size;)
     result.output += result.output;

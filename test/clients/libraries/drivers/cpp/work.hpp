@@ -6,6 +6,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include <troupe/client/jobs.hpp>
 #include <troupe/client/settings.hpp>
 
 namespace driver {
@@ -15,10 +16,10 @@ using emit_function = std::function<void(const char* event, nlohmann::json field
 class work_command {
 public:
   /// Starts the pool. Its end is the command's last event.
-  work_command(const troupe::client::settings& servers, const nlohmann::json& fields,
-               emit_function emit);
+  work_command(const troupe::client::settings& servers, troupe::tasks::job_client jobs,
+               const nlohmann::json& fields, emit_function emit);
 
-  /// Executes `finish`, `log` or `stop`.
+  /// Executes `finish`, `log`, `progress` or `stop`.
   void control(const nlohmann::json& fields);
 
   struct state;

@@ -2,6 +2,7 @@
 /// `Troupe::job_client`. Handles are cheap to copy, threads may share them, and their calls block.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 
 #include <troupe/client/request.hpp>
 #include <troupe/client/settings.hpp>
+#include <troupe/client/task_context.hpp>
 #include <troupe/recipes/scheduler.hpp>
 
 namespace troupe::tasks {
@@ -28,12 +30,24 @@ enum class run_error : std::uint8_t {
   /// The task was skipped or is fanned out, the run has several final tasks, or it has moved to
   /// the history.
   no_result,
+  task_cancelled,  ///< The task whose handler waits was stopped. The run continues.
 };
 std::string_view name_of(run_error error) noexcept;
+/// Whether `start` has failed because the job and its backlog are full. Like the error of a quota,
+/// that is a `fault::quota_exceeded`.
+[[nodiscard]] bool is_job_full(const call_error& error) noexcept;
+
+struct define_options {
+  milliseconds timeout{0};  ///< Of each attempt. Zero: none.
+  std::uint32_t max_attempts = 3;
+  std::uint32_t max_active = 3'000;
+  std::uint32_t backlog = 100'000;  ///< How many runs may wait beyond `max_active`.
+};
 
 struct start_options {
   std::string parameters = {};  ///< Default: those of the job.
-  /// If the key has a run already, `start` returns that run unchanged. Default: a random key.
+  /// Any text of up to 256 bytes. If it has a run already, `start` returns that run unchanged.
+  /// Default: a random key.
   std::string key = {};
   /// From 0 to 9, highest first. It replaces the priorities of the run's tasks.
   std::optional<std::int32_t> priority = {};
@@ -41,11 +55,27 @@ struct start_options {
   /// Decides what empty `parameters` mean. True passes them, and needs feature level 7. False uses
   /// those of the job. So does the default, but it warns once per job on `std::clog`.
   std::optional<bool> allow_empty = {};
+  std::string tenant = {};  ///< In the job's backlog, the runs of different tenants take turns.
+  /// The run starts no earlier than after `delay`, or at `start_at`. Set at most one of them.
+  milliseconds delay{0};
+  std::optional<std::chrono::system_clock::time_point> start_at = {};
+  /// Limits the call itself. Default: `start` waits for a connection for the session timeout, and
+  /// repeats an unanswered request once.
+  std::optional<milliseconds> timeout = {};
 };
 
 struct result_options {
   std::string task = {};  ///< Default: the only final task.
   milliseconds timeout = wait_forever;
+  /// In the handler of a pool's task, pass `work.context`. The task's cancellation then ends the
+  /// wait, and the scheduler reports it if all slots wait for runs that need a slot.
+  task_context caller = {};
+};
+
+struct run_status {
+  tasks::state state = tasks::state::active;
+  std::string waiting = {};   ///< Why an active run executes no task.
+  std::string progress = {};  ///< The last progress of its executing task.
 };
 
 class run_handle {
@@ -53,10 +83,17 @@ public:
   [[nodiscard]] const std::string& job() const noexcept { return job_; }
   [[nodiscard]] const std::string& key() const noexcept { return key_; }
   /// The run's name for workers and for the request structs.
-  [[nodiscard]] std::string name() const { return "k-" + key_; }
+  [[nodiscard]] std::string name() const;
+  /// Whether the `start` that returned this handle has created the run. It can be false for a key
+  /// of yours if the call had to be repeated in a new session.
+  [[nodiscard]] bool is_new() const noexcept { return is_new_; }
+  /// Reads the run's current state, without waiting for its end.
+  [[nodiscard]] call_result<run_status> status() const;
 
   /// Waits for the run's end, also through outages. The result is never `state::active`.
   [[nodiscard]] call_result<state> wait(milliseconds timeout = wait_forever) const;
+  /// The same in the handler of a pool's task; see `result_options::caller`.
+  [[nodiscard]] call_result<state> wait(milliseconds timeout, const task_context& caller) const;
   /// Waits as `wait` does, and returns a task's result. A failed or cancelled run gives an error,
   /// unless the named task has succeeded. A cut result causes a warning on `std::clog`.
   [[nodiscard]] call_result<std::string> result(const result_options& options = {}) const;
@@ -77,11 +114,16 @@ private:
 
   std::shared_ptr<detail::job_client_state> client_;
   std::string job_, key_;
+  bool is_new_ = false;
 };
 
 class job_handle {
 public:
-  /// After `fault::connection_lost` the run may have started; start it again with the same key.
+  /// Defines the job with the one task `main`, and returns this handle. It is safe to repeat, and
+  /// replaces only a definition that `define` has made.
+  [[nodiscard]] call_result<job_handle> define(const define_options& options = {}) const;
+  /// After `fault::connection_lost` the run may have started, unless the message says that the
+  /// request was not sent; start it again with the same key.
   [[nodiscard]] call_result<run_handle> start(const start_options& options = {
                                                   .allow_empty = false}) const;
   /// Returns the handle of the run that was started with `key`. Sends no request.

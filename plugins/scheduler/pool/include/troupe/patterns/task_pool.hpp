@@ -14,6 +14,7 @@
 #include <caf/actor.hpp>
 #include <caf/fwd.hpp>
 
+#include <troupe/client/task_context.hpp>
 #include <troupe/embed/detail/typed_factory.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/recipes/scheduler.hpp>
@@ -54,8 +55,14 @@ struct work {
   std::map<std::string, std::string> env = {};  ///< The job's and the task's variables.
   /// The values of the secrets, by name. The pool masks them in the log and in the answer.
   std::map<std::string, std::string> secrets = {};
-  std::string fire_time = {};  ///< The run's fire time in the job's zone, in RFC 3339 form.
-  std::string date = {};       ///< The date of `fire_time`, as YYYY-MM-DD.
+  std::string fire_time = {};         ///< The run's fire time in the job's zone, in RFC 3339 form.
+  std::string date = {};              ///< The date of `fire_time`, as YYYY-MM-DD.
+  std::string key = {}, tenant = {};  ///< Those that the run was started with, if any.
+  /// Sets the progress that `run_handle::status` shows, within a few seconds. Any thread may call
+  /// it; it never waits for the network.
+  std::function<void(std::string_view text)> progress = [](std::string_view) {};
+  /// For the handler's waits for other runs. A blocking handler can also check its `stop`.
+  task_context context = {};
 };
 
 /// The actor's answer. A `caf::error`, or the actor's end, is a failure of the class "actor".
@@ -65,7 +72,15 @@ struct work_result {
   std::vector<std::string> items = {};  ///< For a task that fans out over this one.
   std::string error_class = {};         ///< If not empty, the attempt has failed.
   bool retry = true;                    ///< False makes a failure permanent.
+  /// With an `error_class`, repeats the task after this time, and uses no attempt.
+  std::optional<milliseconds> retry_after = {};
 };
+
+/// Returns the answer that repeats the task after `delay`, and uses no attempt. The delay counts
+/// towards `total_timeout`. Below feature level 7, the answer is an ordinary failure.
+[[nodiscard]] inline work_result retry_later(milliseconds delay, std::string message = {}) {
+  return {.output = std::move(message), .error_class = "RetryLater", .retry_after = delay};
+}
 
 /// Registers a worker, and returns the pool's actor. The pool gets no task that has a `command`,
 /// unless the task requires one of its labels.

@@ -1,0 +1,57 @@
+/// What the handles of one `job_client` share.
+#pragma once
+
+#include <algorithm>
+#include <iostream>
+#include <mutex>
+#include <random>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/client/jobs.hpp>
+
+#include "pool/jobs/renewed_session.hpp"
+#include "pool/jobs/run_monitor.hpp"
+
+namespace troupe::tasks::detail {
+
+inline std::string random_name() {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::random_device source;
+  std::string name(32, '0');
+  for (auto& digit : name)
+    digit = digits[source() % digits.size()];
+  return name;
+}
+
+inline void warn(const std::string& text) { std::clog << "troupe: warning: " + text + "\n"; }
+
+inline std::string title_of(const run_handle& run) {
+  return "run " + run.name() + " of job " + run.job();
+}
+
+inline call_deadline deadline_after(milliseconds timeout) {
+  constexpr milliseconds century = std::chrono::hours{24 * 36'500};
+  if (timeout.count() < 0) return std::nullopt;
+  return wait_clock::now() + std::min(timeout, century);
+}
+
+struct job_client_state {
+  job_client_state(client::settings settings, std::string mount)
+      : session(std::move(settings), std::move(mount)) {}
+
+  /// Returns true only once for each job.
+  bool should_warn_of_default(const std::string& job_name) {
+    const std::lock_guard lock{mutex};
+    return warned_jobs.insert(job_name).second;
+  }
+
+  renewed_session session;
+  run_monitor monitor{session, random_name()};
+  std::mutex mutex;  ///< Guards `warned_jobs`.
+  std::set<std::string> warned_jobs;
+};
+
+}  // namespace troupe::tasks::detail
