@@ -4,6 +4,7 @@
 import http.client
 import json
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -21,12 +22,12 @@ from support.secure import environment
 from support.servers import wait_until
 
 DEADLINE_S = 60
-WORK = "time.sleep(5)  # Stands for the work."
+[WORK] = re.findall(r"time\..* # Stands for the work\.", programs.shipped("orders/orders.py", {}))
 # Notes each attempt's process, and waits for as long as the test holds the order.
 HELD_WORK = """with open(f"{task.key}.pids", "a") as pids:
         print(os.getpid(), file=pids)
     while os.path.exists(f"{task.key}.held"):
-        time.sleep(0.02)"""
+        time.sleep(0.02)  # polling"""
 # The regular expression never ends, and holds the interpreter's lock.
 HANGING_WORK = f"""{HELD_WORK}
     __import__("re").match("(a*)*b", "a" * (80 if task.attempt == 1 else 1))"""

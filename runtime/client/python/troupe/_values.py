@@ -91,8 +91,13 @@ def _with_base64(value: Any) -> Any:
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     if isinstance(value, dict):
-        return {f"{name}_base64" if _is_binary(field) else name: _with_base64(field)
-                for name, field in value.items()}
+        fields = {}
+        for name, field in value.items():
+            if type(field) in (str, int, bool):  # Most fields need no further look.
+                fields[name] = field
+            else:
+                fields[f"{name}_base64" if _is_binary(field) else name] = _with_base64(field)
+        return fields
     if isinstance(value, (list, tuple)):
         return [_with_base64(element) for element in value]
     return value

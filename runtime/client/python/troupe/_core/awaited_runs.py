@@ -134,9 +134,7 @@ class AwaitedRuns:
         for wait in ended:
             wait.outcome = entry
             del waits[wait]
-        if waits:
-            self._to_add[key] = None
-        else:
+        if not waits:  # Otherwise a later call adds the run for the remaining waits.
             self._forget(key)
         return ended
 
@@ -156,6 +154,7 @@ class AwaitedRuns:
         if removed := list(itertools.islice(self._to_remove, MAX_CHANGES)):
             fields["remove"] = [{"job": job, "run": run} for job, run in removed]
             for key in removed:
+                assert key not in self._waits
                 del self._to_remove[key]
         return Call(kind, self._serial, fields, owner)
 

@@ -94,10 +94,9 @@ class RunMonitor:
         return Outage("the wait for runs", self._sessions.limits, log.warning)
 
     def _explain_silence(self, since: float) -> str:
-        text = f"no member has served a request for the run within {LAST_CHECK_S:g} s"
-        if self._transport.disturbed_at < since or not self._transport.last_failure:
-            return text
-        return f"{text}; {self._transport.last_failure}"
+        reasons = [f"; {url}: {reason}"
+                   for url, (at, reason) in self._transport.failures.copy().items() if at >= since]
+        return f"no member has served a request within {LAST_CHECK_S:g} s{''.join(reasons)}"
 
     async def _make_own_calls(self, wait: Wait, deadline: float,
                               is_interrupted: Callable[[], bool]) -> None:

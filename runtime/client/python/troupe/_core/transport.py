@@ -181,7 +181,7 @@ class Attempts:
         if was_sent and not isinstance(error, TimeoutError):
             await self._check_ports()
         reason = rejection(error) or str(error) or type(error).__name__
-        self._transport.last_failure = f"the last error, from {member.url}, was: {reason}"
+        self._transport.failures[member.url] = time.monotonic(), reason
         self._transport.disturbed_at = time.monotonic()
         if was_sent and status not in (408, 429, 503):
             self._unconfirmed()
@@ -217,7 +217,7 @@ class Transport:
         self._served_at: float | None = None  # The last success. It proves the TLS settings.
         self.confirmed_at = -math.inf  # The start of the last attempt that has succeeded.
         self.disturbed_at = -math.inf  # The last interrupted attempt or new session.
-        self.last_failure = ""  # Describes the last interrupted attempt.
+        self.failures: dict[str, tuple[float, str]] = {}  # By URL: the last one's time and reason.
         self._tls_errors: dict[str, str | None] = {}  # Until then: each URL's last one.
 
     async def send(self, request: Request, cancel: Event | None = None,
