@@ -52,8 +52,7 @@ troupe::sdk::component_type component_type() {
           "keep_runs",
           "How long a finished run keeps its key, tasks and results before it moves to the "
           "history. A failed run keeps its tasks for seven days, and a job's newest finished run "
-          "until the next one finishes. Runs move earlier if their job has over 4,000, or if "
-          "space is short.")
+          "until the next one finishes. Runs move earlier if space is short.")
           .must_agree()
           .by_default(1h)
           .between(0s, 30 * 24h));

@@ -61,6 +61,9 @@ sections:
     scheduler_run_failed:
       meaning: A run has [failed](../recipes/scheduler.md#failed-runs).
       action: Run `troupe tasks explain`.
+    scheduler_run_not_repaired:
+      meaning: "`troupe tasks rerun --failed` has skipped a run."
+      action: Follow `reason`.
     scheduler_set_aside:
       meaning: >-
         A job, run or worker is quarantined: its znode is unreadable, or its next step fails.

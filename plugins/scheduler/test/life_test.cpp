@@ -472,7 +472,7 @@ TEST_CASE("a decision that is refused changes nothing", "[life]") {
   const auto size = f.node_count();
   CHECK_THROWS_AS(f.decide([](book& with) {
     request_run(with, {"j", "2", ""});
-    request_run(with, {"j", "no key!", ""});
+    request_run(with, {"j", "", ""});
   }),
                   troupe::decision_refused);
   CHECK(f.node_count() == size);

@@ -359,8 +359,9 @@ TEST_CASE("a repair announces only a new death, and no past SLA", "[repair]") {
   CHECK(died.notices.size() == 1);
 }
 
-TEST_CASE("of too many runs, the failed ones go last", "[repair]") {
+TEST_CASE("below level 7, the failed ones of too many runs go last", "[repair]") {
   repair_bench f{{task("a")}};
+  f.tree.ensemble_level = {troupe::feature_level::v0_6};
   f.execute({"a"});
   f.pass(2 * repair_hour);
   const run_record success{1, 0, 0, f.tree.now().ms, run_state::succeeded};

@@ -205,8 +205,9 @@ TEST_CASE("retention: followers follow a whole backfill despite evictions", "[re
   CHECK(desk.backfill_one(first - GENERATE(10, 200) * retention_hour, true) == 1);
 }
 
-TEST_CASE("retention: a job near its limit of runs is compacted at once", "[retention]") {
+TEST_CASE("retention: below level 7, a job near its limit is compacted at once", "[retention]") {
   retention_desk desk;
+  desk.tree.ensemble_level = {troupe::feature_level::v0_6};
   for (std::size_t i = 0; i < most_runs_of_job - 100; ++i)
     desk.put_node("/tasks/eu/runs/j/k-" + std::to_string(i), "");
   desk.start("new");
@@ -232,8 +233,10 @@ TEST_CASE("retention: a backfill repeats none of very many runs in its range", "
   CHECK(executed == 2);
 }
 
-TEST_CASE("retention: of too many runs, the oldest go, and keep their keys", "[retention]") {
+TEST_CASE("retention: below level 7, the oldest of too many runs go, but not their keys",
+          "[retention]") {
   retention_desk desk;
+  desk.tree.ensemble_level = {troupe::feature_level::v0_6};
   desk.finish("old");
   desk.pass(retention_minute);
   const run_record success{1, 0, 0, desk.tree.now().ms, run_state::succeeded};

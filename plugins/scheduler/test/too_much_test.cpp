@@ -209,6 +209,7 @@ TEST_CASE("what begins no run replaces none", "[trigger]") {
     if (GENERATE(true, false)) {
       f.put_node("/tasks/eu/runs/j/" + instant, f.node_data("/tasks/eu/runs/j/k-over"));
     } else {
+      f.tree.ensemble_level = {troupe::feature_level::v0_6};
       for (std::size_t i = 0; i < most_runs_of_job; ++i)
         f.put_node("/tasks/eu/runs/j/k-" + std::to_string(i), "");
     }

@@ -360,6 +360,7 @@ int compact_all(triggered& f, instant before) {
 
 TEST_CASE("as many runs as there may be become history, and are forgotten", "[trigger]") {
   triggered f;
+  f.tree.ensemble_level = {troupe::feature_level::v0_6};
   fill(f);
   f.tree.stats.max_accesses = 0;
   f.pass(5 * minute);

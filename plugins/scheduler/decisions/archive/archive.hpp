@@ -25,6 +25,7 @@ struct archive_days {
 /// Returns the newest run of this name in the history. Adds its cost to `book::looked_back`.
 std::optional<archived_run> find_archived(book& with, const std::string& job,
                                           const std::string& run, archive_days days = {});
+void remove_archived(book& with, const std::string& job, const archived_run& archived);
 /// Whether this decision can afford another search.
 bool may_look_back(const book& with, std::size_t reserve = 0);
 

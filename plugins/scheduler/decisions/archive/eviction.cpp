@@ -7,6 +7,7 @@
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/outcome.hpp"
+#include "decisions/archive/surplus.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 
@@ -20,6 +21,7 @@ constexpr std::size_t eviction_batch_divisor = 16;
 constexpr std::size_t max_eviction_cost = 3'000;
 /// The limits of a batch: its records and segments, the runs in a page, the tasks of one run.
 constexpr std::size_t max_evicted_records = 300, eviction_page_runs = 500, max_evicted_tasks = 300;
+constexpr std::size_t surplus_page_runs = 200;
 constexpr std::size_t max_measured_folders = 256;
 /// The estimates are too coarse to rule out a smaller run.
 constexpr std::size_t large_run_bytes = 32 << 10;
@@ -53,11 +55,6 @@ std::size_t room_of_job(book& with, const std::string& job, std::size_t limit) {
   return low;
 }
 
-std::size_t children_count(book& with, const std::string& path) {
-  const auto node = with.tree().node(path);
-  return node ? static_cast<std::size_t>(node->stat.num_children) : 0;
-}
-
 /// Estimates the size of a znode's children from the median of a sample.
 std::size_t estimate_children(book& with, const std::string& parent) {
   std::vector<std::size_t> sizes;
@@ -66,7 +63,7 @@ std::size_t estimate_children(book& with, const std::string& parent) {
     sizes.push_back(stored_bytes(path, with.tree().node(path).value().data.size()));
   }
   std::ranges::sort(sizes);
-  return sizes.empty() ? 0 : sizes[sizes.size() / 2] * children_count(with, parent);
+  return sizes.empty() ? 0 : sizes[sizes.size() / 2] * children_count(with.tree(), parent);
 }
 
 bool can_give_way(book& with, const retention_hints::job_hints& hints) {
@@ -74,18 +71,19 @@ bool can_give_way(book& with, const retention_hints::job_hints& hints) {
 }
 
 struct eviction_candidates {
-  std::string largest = {};
-  std::size_t bytes = 0;  ///< Of all together.
+  std::string largest = {};  ///< Of the jobs with a surplus, if there are any.
+  std::size_t bytes = 0;     ///< Of all together.
 };
 
 eviction_candidates candidates_where(book& with, auto is_included) {
   eviction_candidates found;
-  std::size_t max_bytes = 0;
+  std::pair<bool, std::size_t> max_rank;
   for (const auto& [job, hints] : with.common().retention->jobs()) {
     if (!can_give_way(with, hints) || !is_included(job)) continue;
     found.bytes += hints.bytes;
-    if (hints.bytes > max_bytes) found.largest = job;
-    max_bytes = std::max(max_bytes, hints.bytes);
+    const std::pair rank{has_surplus(hints), hints.bytes};
+    if (rank > max_rank) found.largest = job;
+    max_rank = std::max(max_rank, rank);
   }
   return found;
 }
@@ -134,24 +132,44 @@ backfill_range pending_backfill(book& with, const std::string& job) {
   return {};
 }
 
-/// Evicts the first records of one job in this order: the history, then the finished runs, and then
-/// both again for failed runs. A finished run first loses its logs, and then moves to the history.
+/// What a batch may take.
+enum class eviction_reach : std::uint8_t { surplus, past, newest_run };
+
+/// Evicts the first records of one job in this order: the surplus, the history, the finished runs,
+/// and then both again for failed runs. A finished run outside the surplus first loses its logs,
+/// and then moves to the history. The caller has measured the job.
 class eviction_batch {
 public:
-  eviction_batch(book& with, const std::string& job, std::size_t wanted_bytes, bool takes_newest)
-      : with_(with), job_(job), wanted_bytes_(wanted_bytes), takes_newest_(takes_newest),
+  eviction_batch(book& with, const std::string& job, std::size_t wanted_bytes, eviction_reach reach)
+      : with_(with), job_(job), wanted_bytes_(wanted_bytes), reach_(reach),
         hints_(with.common().retention->of(job)), logs_(with), marks_(evictions_of(with, job)),
         backfill_(pending_backfill(with, job)) {
-    if (hints_.cursors_expire > with.elapsed()) return;
+    if (hints_.surplus_cursors_expire <= with.elapsed()) {
+      // Runs that were active may have finished behind the cursors. A search takes well below a
+      // millisecond for ten runs, so it ends before the cursors do.
+      const auto runs = children_count(with.tree(), with.paths().runs(job));
+      hints_.surplus_cursors = {};
+      hints_.surplus_cursors_expire =
+          with.elapsed() + result_grace + static_cast<duration>(runs / 10);
+    }
+    const bool by_start = hints_.finished.has_value();
+    if (hints_.cursors_expire > with.elapsed() && hints_.cursors_by_start == by_start) return;
     hints_.cursors = {};
+    hints_.cursors_by_start = by_start;
     hints_.cursors_expire = with.elapsed() + eviction_cursor_life;
   }
 
   /// Returns false if the job has nothing left to evict.
   bool run() {
+    const auto surplus = surplus_of(hints_);
+    if (search_surplus(false, surplus.successes) || search_surplus(true, surplus.failures)) {
+      if (freed() > 0) record();
+      return true;
+    }
+    // Other records do not go in place of runs that can go in a moment.
+    if (reach_ == eviction_reach::surplus || (recent_bytes_ > 0 && !takes_newest())) return false;
     if (!search_history(false) && !search_runs(false)) {
-      // Failed runs do not go in place of runs that can go in a moment.
-      if (recent_bytes_ > wanted_bytes_ && !takes_newest_) return false;
+      if (recent_bytes_ > wanted_bytes_ && !takes_newest()) return false;
       if (!search_history(true) && !search_runs(true)) {
         auto segments = std::min(allowance_, wanted_bytes_ / log_segment_bytes + 1);
         allowance_ -= segments;
@@ -164,6 +182,7 @@ public:
   }
 
 private:
+  [[nodiscard]] bool takes_newest() const { return reach_ == eviction_reach::newest_run; }
   [[nodiscard]] std::size_t freed() const { return freed_ + logs_.freed_bytes(); }
   [[nodiscard]] bool is_complete() const { return freed() > wanted_bytes_ || allowance_ == 0; }
 
@@ -219,43 +238,74 @@ private:
            "write", entry.path);
       return count(1, text.size() - key_record.size());
     }
-    must(with_.tree().remove(entry.path, troupe::any_version), "remove", entry.path);
+    remove_archived(with_, job_, entry);
     count(1, stored_bytes(entry.path, text.size()));
     if (due) return record_eviction(marks_, *due, backfill_);
     marks_.keyed_end = std::max(marks_.keyed_end, entry.summary.ended);
   }
 
-  bool search_runs(bool failed) {
-    auto& cursor = hints_.cursors.at(failed ? 1 : 0).run;
-    for (auto after = cursor;;) {
-      const auto names =
-          with_.tree().children_after(with_.paths().runs(job_), after, eviction_page_runs);
-      evict_from_runs(names, failed);
-      if (freed() > 0 || names.size() < eviction_page_runs) return freed() > 0;
-      after = names.back();
-      if (advance(cursor, after)) return true;
-    }
+  /// Returns the next runs' entries in the job's `run_order`, or their names if it is incomplete.
+  std::vector<std::string> page_of_runs(bool failed, const std::string& after, std::size_t limit) {
+    if (!hints_.cursors_by_start)
+      return with_.tree().children_after(with_.paths().runs(job_), after, limit);
+    return with_.order_of(job_).after(failed ? run_list::failed : run_list::started, after, limit);
   }
 
-  void evict_from_runs(const std::vector<std::string>& names, bool failed) {
+  /// Returns the finished runs of a page with their ends, in the order of those.
+  std::vector<std::pair<instant, std::string>> finished_in(const std::vector<std::string>& page,
+                                                           bool failed) {
     std::vector<std::pair<instant, std::string>> finished;
-    with_.eviction_cost += 1 + 2 * names.size();
-    for (const auto& name : names) {
+    with_.eviction_cost += 1 + 2 * page.size();
+    for (const auto& entry : page) {
+      const auto name = hints_.cursors_by_start ? run_in_entry(entry) : entry;
       if (with_.aside().has_run(with_.paths(), job_, name)) continue;
-      if (!takes_newest_ && name == trigger_of(with_, job_).newest_finished) continue;
+      if (!takes_newest() && name == trigger_of(with_, job_).newest_finished) continue;
       const auto* record = with_.run(job_, name);
       if (record != nullptr && record->state != run_state::active &&
           (record->state == run_state::failed) == failed)
         finished.emplace_back(elapsed_end(with_, job_, name), name);
     }
     std::ranges::sort(finished);
-    for (auto next = finished.begin(); next != finished.end() && !is_complete(); ++next)
-      evict_run(next->second, next->first);
+    finished.erase(std::unique(finished.begin(), finished.end()), finished.end());
+    return finished;
   }
 
-  void evict_run(const std::string& name, instant end) {
+  /// Archives up to `surplus` runs. The cursor does not pass a run that can go in a moment.
+  bool search_surplus(bool failed, std::size_t surplus) {
+    if (surplus == 0) return false;
+    auto& cursor = hints_.surplus_cursors.at(failed ? 1 : 0);
+    for (auto after = cursor;;) {
+      const auto page = page_of_runs(failed, after, surplus_page_runs);
+      for (const auto& [end, name] : finished_in(page, failed)) {
+        if (surplus == 0 || is_complete()) break;
+        const auto before = recent_bytes_ + freed();
+        archive_finished_run(name, end);
+        if (recent_bytes_ + freed() > before) --surplus;
+      }
+      if (freed() > 0 || surplus == 0 || page.size() < surplus_page_runs) return freed() > 0;
+      after = page.back();
+      if (recent_bytes_ == 0 && advance(cursor, after)) return true;
+      if (with_.eviction_cost >= max_eviction_cost) return false;
+    }
+  }
+
+  bool search_runs(bool failed) {
+    auto& cursor = hints_.cursors.at(failed ? 1 : 0).run;
+    for (auto after = cursor;;) {
+      const auto page = page_of_runs(failed, after, eviction_page_runs);
+      for (const auto& [end, name] : finished_in(page, failed)) {
+        if (is_complete()) break;
+        if (!logs_.erase(job_ + "." + name, allowance_) && !is_complete())
+          archive_finished_run(name, end);
+      }
+      if (freed() > 0 || page.size() < eviction_page_runs) return freed() > 0;
+      after = page.back();
+      if (advance(cursor, after)) return true;
+    }
+  }
+
+  void archive_finished_run(const std::string& name, instant end) {
     with_.eviction_cost += 4;
-    if (logs_.erase(job_ + "." + name, allowance_) || is_complete()) return;
     if (end + result_grace > with_.elapsed()) {
       recent_bytes_ += small_record_bytes * (1 + with_.run(job_, name)->tasks);
       return;
@@ -275,12 +325,13 @@ private:
     if (!is_retention_cut_short(with_, job_)) {
       with_.seen.notices.push_back(
           {"scheduler_retention_cut_short", job_, "", "",
-           "the job's oldest history and logs are deleted early, because its quota, the mount or "
-           "the tree is nearly full; raise that limit, or lower the job's history_days"});
+           "the job's oldest results, history or logs are deleted early, because its quota, the "
+           "mount or the tree is nearly full; raise that limit, or lower the job's history_days"});
     }
     marks_.at = with_.elapsed();
     store_evictions(with_, job_, marks_);
     with_.has_evicted = true;
+    if (has_surplus(hints_)) measure_surplus(with_, job_);
     with_.eviction_cost += 5 * (max_evicted_records - allowance_);
     // Only a search can show that nothing is left.
     with_.common().retention->set_bytes(job_, hints_.bytes - std::min(hints_.bytes, freed()) + 1);
@@ -289,7 +340,7 @@ private:
   book& with_;
   const std::string& job_;
   const std::size_t wanted_bytes_;
-  const bool takes_newest_;
+  const eviction_reach reach_;
   retention_hints::job_hints& hints_;
   log_store logs_;
   eviction_record marks_;
@@ -301,23 +352,28 @@ std::size_t estimate_history(book& with, const std::string& job) {
   const auto history = with.paths().history(job);
   std::size_t entries = 0, entry_bytes = 0;
   for (const auto& name : with.tree().children_after(history, {}, max_measured_folders)) {
-    const auto count = children_count(with, history + "/" + name);
+    const auto count = children_count(with.tree(), history + "/" + name);
     // Samples a folder that has more entries than all before it.
     if (count > entries) entry_bytes = estimate_children(with, history + "/" + name) / count;
     entries += count;
     with.eviction_cost += 2;
   }
-  return entries * entry_bytes;
+  const auto folders = children_count(with.tree(), history);
+  if (folders > max_measured_folders) entries = entries * folders / max_measured_folders;
+  const auto keys = children_count(with.tree(), with.paths().trigger(job) + "/keys");
+  return entries * entry_bytes + keys * index_entry_bytes;
 }
 
 std::size_t estimate_finished_runs(book& with, const std::string& job) {
   const auto parent = with.paths().runs(job);
-  const auto count = children_count(with, parent), active = trigger_of(with, job).active_count();
+  const auto count = children_count(with.tree(), parent);
+  const auto active = trigger_of(with, job).active_count();
   if (count <= active) return 0;
   // The smallest sample, because an estimate that is too high would evict too early.
   auto run_bytes = SIZE_MAX;
   for (const auto& name : with.tree().children_after(parent, {}, 3))
     run_bytes = std::min(run_bytes, estimate_children(with, parent + "/" + name));
+  if (with.common().retention->of(job).finished) run_bytes += index_entry_bytes;
   return (count - active) * (small_record_bytes + run_bytes);
 }
 
@@ -329,12 +385,23 @@ bool can_afford_eviction(const book& with) {
          max_eviction_cost;
 }
 
-void forget_past(book& with, const std::string& job) { with.common().retention->forget(job); }
+void note_finished_run(book& with, const std::string& job, const run_record& run) {
+  with.common().retention->add_bytes(job, small_record_bytes * (1 + run.tasks));
+  if (auto& finished = with.common().retention->of(job).finished)
+    ++(run.state == run_state::failed ? finished->failures : finished->successes);
+}
+
+void forget_past(book& with, const std::string& job) {
+  with.common().retention->of(job).finished.reset();
+  offer_surplus(with, job);
+  with.common().retention->forget(job);
+}
 
 void measure_past(book& with, const std::string& job) {
   const auto* record = with.aside().has_job(with.paths(), job) ? nullptr : with.job(job);
   if (record == nullptr || record->deleted) return forget_past(with, job);
   with.eviction_cost += 100;  // For the samples.
+  measure_surplus(with, job);
   const auto logs = log_store{with}.estimate_bytes(job, with.eviction_cost);
   with.common().retention->set_bytes(job, logs + estimate_history(with, job) +
                                               estimate_finished_runs(with, job));
@@ -343,17 +410,19 @@ void measure_past(book& with, const std::string& job) {
 bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
   std::set<std::string> measured;
   for (;;) {
-    const auto victim = victim_for_job(with, job, bytes);
+    auto victim = victim_for_job(with, job, bytes);
+    const auto reach = victim.empty() ? eviction_reach::surplus : eviction_reach::past;
+    if (victim.empty() && is_surplus_due(with, job)) victim = job;
     if (victim.empty() || !can_evict(with)) return false;
     if (!can_afford_eviction(with)) return true;
     if (measured.insert(victim).second) {
       measure_past(with, victim);
-      if (victim_for_job(with, job, bytes) != victim) continue;
+      if (reach == eviction_reach::past && victim_for_job(with, job, bytes) != victim) continue;
     }
     auto& hints = with.common().retention->of(victim);
     const auto wanted =
         hints.bytes / eviction_batch_divisor + bytes - room_of_job(with, job, bytes);
-    if (eviction_batch{with, victim, wanted, false}.run()) continue;
+    if (eviction_batch{with, victim, wanted, reach}.run()) continue;
     hints.idle_until = with.elapsed() + eviction_idle_time;
     for (auto& cursor : hints.cursors)
       cursor.run.clear();  // Active runs may have finished by then.
@@ -370,21 +439,31 @@ bool evict_for_run(book& with, const std::string& job, std::size_t bytes) {
   if (bytes >= large_run_bytes && missing() > candidates_at_limit(with, job, bytes).bytes)
     return false;
   if (enforce_budget(with, job, bytes)) return true;
-  while (!job_has_room(with, job, bytes) && eviction_batch{with, job, missing(), true}.run())
+  while (!job_has_room(with, job, bytes) &&
+         eviction_batch{with, job, missing(), eviction_reach::newest_run}.run())
     if (!can_afford_eviction(with)) return true;
   return false;
 }
 
 bool is_over_budget(book& with, const std::string& job) {
-  return !victim_for_job(with, job, 0).empty() && can_evict(with);
+  return (!victim_for_job(with, job, 0).empty() || is_surplus_due(with, job)) && can_evict(with);
 }
 
 std::vector<std::string> jobs_over_budget(book& with) {
   auto& hints = *with.common().retention;
   if (with.elapsed() < hints.next_check || !can_evict(with)) return {};
   hints.next_check = with.elapsed() + budget_check_period;
-  if (auto victim = victim_in_mount(with, 0); !victim.empty()) return {std::move(victim)};
   std::vector<std::string> jobs;
+  for (const auto& [job, own] : hints.jobs()) {
+    if (!has_surplus(own)) continue;
+    offer_surplus(with, job);
+    // A compaction also measures a new surplus.
+    if (!own.gain_per_run || is_surplus_due(with, job)) jobs.push_back(job);
+  }
+  if (auto victim = victim_in_mount(with, 0); !victim.empty()) {
+    jobs.push_back(std::move(victim));
+    return jobs;
+  }
   for (const auto& [job, own] : hints.jobs())
     if (can_give_way(with, own) && !job_has_room(with, job, own.bytes / past_per_free_byte))
       jobs.push_back(job);

@@ -2,7 +2,8 @@
 ///
 /// The past may take four fifths of the room that other data leaves in the tree, in the mount and
 /// in a job's quota. The rest stays free, because other clients' writes cannot wait for an
-/// eviction. Among the jobs that share a limit, the one with the largest past gives way.
+/// eviction. Among the jobs that share a limit, those with a surplus (surplus.hpp) give way first,
+/// and of those, the one with the largest past.
 ///
 /// Nothing is evicted below feature level 5, because an older leader ignores the watermarks.
 #pragma once
@@ -31,6 +32,8 @@ bool evict_for_run(book& with, const std::string& job, std::size_t bytes);
 /// Whether this decision has done little enough to begin a batch.
 bool can_afford_eviction(const book& with);
 
+/// Adds a run that has just ended to the estimates.
+void note_finished_run(book& with, const std::string& job, const run_record& run);
 /// Renews the estimate of the job's past, from samples.
 void measure_past(book& with, const std::string& job);
 /// For a deleted job.

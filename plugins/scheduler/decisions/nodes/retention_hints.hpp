@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -26,13 +27,24 @@ public:
   struct cursor {
     std::string folder = {}, run = {};
   };
+  /// The numbers of a job's finished runs that have failed, and of the others.
+  struct finished_runs {
+    std::size_t successes = 0, failures = 0;
+  };
   /// The times are elapsed time.
   struct job_hints {
     std::size_t bytes = 0;               ///< An estimate. Only `set_bytes` changes it.
     instant idle_until = 0;              ///< The job had nothing left to evict.
     std::array<cursor, 2> cursors = {};  ///< The second one is for failed runs.
     instant cursors_expire = 0;
-    std::string checked_logs = {};  ///< The last run whose logs were checked for an owner.
+    bool cursors_by_start = false;  ///< The cursors' runs are entries of the job's `run_order`.
+    std::array<std::string, 2> surplus_cursors = {};  ///< The same for the surplus (surplus.hpp).
+    instant surplus_cursors_expire = 0;
+    std::string checked_logs = {};   ///< The last run whose logs were checked for an owner.
+    std::string newest_folder = {};  ///< The folder of the history that got the last run.
+    instant next_full_walk = 0;      ///< Until then, a large job's compaction skips its young runs.
+    std::optional<finished_runs> finished = {};    ///< Empty while the `run_order` is incomplete.
+    std::optional<std::size_t> gain_per_run = {};  ///< The bytes that archiving a run frees.
   };
 
   job_hints& of(const std::string& job) { return jobs_[job]; }
@@ -54,7 +66,7 @@ public:
   }
 
   instant next_check = 0;              ///< Of `jobs_over_budget`.
-  std::set<std::string> crowded_jobs;  ///< They are near their limit of runs.
+  std::set<std::string> crowded_jobs;  ///< They need a compaction now.
 
 private:
   std::map<std::string, job_hints> jobs_;

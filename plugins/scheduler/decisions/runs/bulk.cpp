@@ -243,6 +243,7 @@ void admit_repair(book& with, const std::string& job, const std::string& run, bo
   record.overlaps = false;
   record.repaired = with.elapsed();
   record.announced = record.state == run_state::failed;
+  with.order_of(job).erase(run_list::failed, with.order_entry_of(job, run));
   record.state = run_state::active;
   record.ended = record.retained_end = 0;
   add_active_run(with, job, run);

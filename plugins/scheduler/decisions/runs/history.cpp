@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/archive/key_index.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/runs/deleting.hpp"
+#include "decisions/runs/rerun_failed.hpp"
 
 namespace scheduler {
 
@@ -23,7 +25,7 @@ constexpr std::size_t most_together = 2'000, most_before = 1'500;
 constexpr std::size_t retention_headroom = std::size_t{1} << 20U;
 
 /// Of a run with so many tasks, in accesses.
-std::size_t cost_of_moving(std::size_t tasks) { return 10 + 4 * tasks; }
+std::size_t cost_of_moving(std::size_t tasks) { return 16 + 4 * tasks; }
 
 /// Returns true if the run has too many tasks left to move to the history in one decision.
 bool is_oversized(book& with, const std::string& job, const std::string& run) {
@@ -53,7 +55,7 @@ public:
                  (with.tree().has_level(troupe::feature_level::v0_5) ||
                   with.tree().has_room(with.paths().folder("runs"), retention_headroom))) {}
 
-  /// Marks the run if it stays beyond `keep_runs`.
+  /// Marks the run if it stays beyond `keep_runs`. `has_surplus` applies below level 7.
   bool keeps(const std::string& run, run_record& record, bool has_surplus,
              compact_place& place) {
     const auto end = elapsed_end(with_, job_, run);
@@ -69,13 +71,19 @@ public:
     if (end >= before_) return !is_evicted;
     // `vacate_key` has only one decision.
     if (!retains_ || (!due_of(run) && record.tasks > most_together)) return false;
-    const bool is_repairable = has_failed && end + keep_failed_ > with_.elapsed() && !is_evicted;
+    const bool is_repairable = has_failed && end + keep_failed_ > with_.elapsed() && !is_evicted &&
+                               (place.walk == run_walk::by_name || !has_too_many_failures());
     if (!is_repairable && !is_newest) return false;
     record.retained_end = end;
     return true;
   }
 
 private:
+  bool has_too_many_failures() {
+    return with_.order_of(job_).size(run_list::failed) > most_runs_kept &&
+           !is_rerunning_failed(with_, job_);
+  }
+
   book& with_;
   const std::string& job_;
   const instant before_;
@@ -105,6 +113,119 @@ void begin_surplus_pass(compact_place& place, std::size_t surplus) {
   place.run.clear();
 }
 
+/// Continues the walk of the phase `by_age`.
+class run_walker {
+public:
+  run_walker(book& with, const std::string& job, instant before, duration keep_failed,
+             compact_reply& reply)
+      : with_(with), job_(job), before_(before), reply_(reply), place_(reply.next),
+        order_(with.order_of(job)), retention_(with, job, before, keep_failed),
+        runs_(children_count(with.tree(), with.paths().runs(job))) {
+    if (place_.walk == run_walk::undecided) place_.walk = choose_walk();
+    if (keep_failed == 0) place_.takes_recent = place_.takes_failed = true;
+    if (with.tree().has_level(troupe::feature_level::v0_7)) return;
+    const auto* trigger = with.trigger(job);
+    const auto max_runs = most_runs_kept + (trigger == nullptr ? 0 : trigger->active_count());
+    surplus_ = runs_ - std::min(runs_, max_runs);
+  }
+
+  /// Visits one page, in about `most` accesses beside the visits. Returns the size of the page.
+  std::size_t advance(std::size_t most) {
+    const auto page =
+        place_.walk == run_walk::by_name
+            ? with_.tree().children_after(with_.paths().runs(job_), place_.run, max_history_scanned)
+            : order_.after(run_list::started, place_.run, max_history_scanned);
+    for (const auto& entry : page) {
+      if (!visit(entry, most)) return page.size();
+      place_.run = entry;
+    }
+    reply_.more = page.size() == max_history_scanned;
+    if (!reply_.more) finish();
+    return page.size();
+  }
+
+private:
+  run_walk choose_walk() {
+    if (!order_.is_complete()) return run_walk::by_name;
+    const bool is_due = with_.common().retention->of(job_).next_full_walk <= with_.elapsed();
+    return runs_ <= most_runs_of_job || is_due ? run_walk::all_by_start : run_walk::old_by_start;
+  }
+
+  void finish() {
+    reply_.more = surplus_ > 0 && !place_.takes_failed && place_.surplus_end == 0;
+    if (reply_.more) return begin_surplus_pass(place_, surplus_);
+    // Full walks visit `most_runs_of_job` runs a minute, however large the job is.
+    if (place_.walk == run_walk::all_by_start) {
+      with_.common().retention->of(job_).next_full_walk =
+          with_.elapsed() + static_cast<duration>(runs_ * 60'000 / most_runs_of_job);
+    }
+    place_.walk = run_walk::done;
+  }
+
+  /// Returns false if this decision stops before the run.
+  bool visit(const std::string& entry, std::size_t most) {
+    const bool is_by_name = place_.walk == run_walk::by_name;
+    const auto run = is_by_name ? entry : run_in_entry(entry);
+    const bool is_readable = !with_.aside().has_run(with_.paths(), job_, run);
+    auto* record = is_readable ? with_.run(job_, run) : nullptr;
+    if (!is_by_name && is_readable &&
+        (record == nullptr || with_.order_entry_of(job_, run) != entry)) {
+      for (const auto list : {run_list::started, run_list::failed})
+        order_.erase(list, entry);
+      place_.knows_all = false;  // The stale entry may have hidden a missing one.
+      return true;
+    }
+    if (place_.walk == run_walk::old_by_start && record != nullptr && is_young(run, *record)) {
+      place_.knows_all = false;
+      place_.walk = run_walk::done;
+      return false;
+    }
+    const bool has_bulk = with_.tree().node(with_.paths().bulk(job_, run)).has_value();
+    if (has_bulk) reply_.bulk_runs.push_back(run);
+    if (record != nullptr && record->state != run_state::active && !has_bulk &&
+        !retention_.keeps(run, *record, surplus_ > 0, place_))
+      return archive(run, *record, most);
+    if (record != nullptr) place_.needed.insert(record->revision);
+    if (record == nullptr) place_.knows_all = false;
+    if (is_by_name) order_.adopt(run);
+    // The run may have been unreadable when it was adopted.
+    if (!is_by_name && record != nullptr && record->state == run_state::failed)
+      order_.insert(run_list::failed, entry);
+    return true;
+  }
+
+  bool is_young(const std::string& run, const run_record& record) {
+    const auto created = with_.run_zxids(job_, run).created;
+    return with_.tree().elapsed_at(created, {record.begun}).ms >= before_;
+  }
+
+  bool archive(const std::string& run, const run_record& record, std::size_t most) {
+    const auto cost = cost_of_moving(record.tasks);
+    reply_.more = spent_ > 0 && spent_ + with_.looked_back + cost > most;
+    if (reply_.more) return false;
+    reply_.more = record.tasks > most_together && is_oversized(with_, job_, run);
+    if (reply_.more) {
+      shorten(with_, job_, run);
+      return false;
+    }
+    spent_ += cost;
+    archive_with_key(with_, job_, run);
+    ++reply_.compacted;
+    if (surplus_ > 0) --surplus_;
+    return true;
+  }
+
+  book& with_;
+  const std::string& job_;
+  const instant before_;
+  compact_reply& reply_;
+  compact_place& place_;
+  run_order order_;
+  run_retention retention_;
+  const std::size_t runs_;
+  std::size_t surplus_ = 0, spent_ = 0;
+};
+
 /// Unlike `book::job`, this does not refuse a corrupt record.
 bool is_marked_as_deleted(book& with, const std::string& job) {
   const auto node = with.tree().node(with.paths().job(job));
@@ -116,18 +237,20 @@ void forget_days(book& with, const std::string& job, std::size_t most, compact_r
   const auto* record = with.job(job);
   const auto kept = with.definition(job, record->revision).job.days_kept;
   const auto oldest = with.elapsed() - static_cast<duration>(kept) * one_day;
-  const auto tomorrow = day_of(with.now() + one_day);
+  const auto today = day_of(with.now());
   const auto folder = with.paths().history(job);
-  bool has_kept = false;
   log_store logs{with};
   auto allowance = most / 5 + 1;  // Of entries and segments.
-  for (const auto& name : with.tree().children(folder)) {
-    // The days expire in order, except for those of a clock that was ahead.
-    if (has_kept && name < tomorrow) continue;
+  for (std::string after;;) {
+    const auto names = with.tree().children_after(folder, after, 1);
+    if (names.empty()) return;
+    const auto& name = names.front();
+    after = name;
     const auto path = folder + "/" + name;
     const auto offset = with.tree().clock_offset(with.tree().node(path).value().stat.czxid);
     if (name >= day_of(oldest + offset.count())) {
-      has_kept = true;
+      // The days expire in order, except for those of a clock that was ahead.
+      after = std::max(name, today + "~");
       continue;
     }
     for (const auto& run : with.tree().children(path)) {
@@ -135,7 +258,7 @@ void forget_days(book& with, const std::string& job, std::size_t most, compact_r
       if (entry.summary.key_until > with.elapsed()) return;
       reply.more = allowance == 0 || logs.erase(job + "." + run, allowance, entry.node.stat.mzxid);
       if (reply.more) return;
-      must(with.tree().remove(entry.path, troupe::any_version), "remove", entry.path);
+      remove_archived(with, job, entry);
       if (allowance > 0) --allowance;
       ++reply.forgotten;
     }
@@ -235,60 +358,16 @@ compact_reply compact(book& with, const std::string& job, instant before, std::s
     return reply;
   }
   if (place.newest == 0) place.newest = what->revision;
-  if (!place.to_shorten.empty()) {
-    shorten(with, job, place.to_shorten);
-    place.to_shorten.clear();
-    reply.more = true;
-    return reply;
-  }
-  const auto runs = with.tree().children(with.paths().runs(job));
-  const auto* trigger = with.trigger(job);
-  const auto max_runs = most_runs_kept + (trigger == nullptr ? 0 : trigger->active_count());
-  auto surplus = runs.size() - std::min(runs.size(), max_runs);
-  std::size_t spent = 0, looked_at = 0;
-  run_retention retention{with, job, before, keep_failed};
-  if (keep_failed == 0) place.takes_recent = place.takes_failed = true;
-  for (auto run = std::upper_bound(runs.begin(), runs.end(), from.run); run != runs.end(); ++run) {
-    reply.more = ++looked_at > max_history_scanned;
-    if (reply.more) break;
-    auto* record = with.aside().has_run(with.paths(), job, *run) ? nullptr : with.run(job, *run);
-    const bool has_bulk = with.tree().node(with.paths().bulk(job, *run)).has_value();
-    if (has_bulk) reply.bulk_runs.push_back(*run);
-    if (record != nullptr && record->state != run_state::active && !has_bulk &&
-        !retention.keeps(*run, *record, surplus > 0, place)) {
-      reply.more = spent > 0 && spent + with.looked_back + cost_of_moving(record->tasks) > most;
-      if (reply.more) break;
-      reply.more = record->tasks > most_together && is_oversized(with, job, *run);
-      if (reply.more) {
-        // The names of many runs leave no room for the names of the tasks.
-        if (runs.size() > max_history_scanned) {
-          place.to_shorten = *run;
-        } else {
-          shorten(with, job, *run);
-        }
-        break;
-      }
-      spent += cost_of_moving(record->tasks);
-      archive_with_key(with, job, *run);
-      ++reply.compacted;
-      if (surplus > 0) --surplus;
-    } else if (record != nullptr) {
-      place.needed.insert(record->revision);
-    } else {
-      place.knows_all = false;
-    }
-    place.run = *run;
-  }
-  if (!reply.more && surplus > 0 && !place.takes_failed && place.surplus_end == 0) {
-    begin_surplus_pass(place, surplus);
-    reply.more = true;
-  }
+  std::size_t visited = 0;
+  if (place.walk != run_walk::done)
+    visited = run_walker{with, job, before, keep_failed, reply}.advance(most);
   reply.more = reply.more || reply.compacted > 0;
+  if (!reply.more) reply.more = key_index{with, job}.catch_up();
   if (!reply.more) forget_days(with, job, most, reply);
   if (!reply.more && reply.forgotten == 0) forget_definitions(with, job, most, reply);
   if (reply.more) return reply;
   place.phase = compact_phase::measure;
-  const bool is_spent = runs.size() + 5 * reply.forgotten > max_history_scanned;
+  const bool is_spent = visited + 5 * reply.forgotten > max_history_scanned;
   reply.more = is_spent || compact_by_size(with, job, place.phase);
   return reply;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/surplus.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -16,13 +17,22 @@ namespace scheduler {
 /// bytes (eviction.hpp).
 enum class compact_phase : std::uint8_t { by_age, measure, evict };
 
+/// Which runs the phase `by_age` visits.
+enum class run_walk : std::uint8_t {
+  undecided,
+  by_name,       ///< All, because the job's `run_order` is incomplete. The walk completes it.
+  all_by_start,  ///< All, to find the bulk operations and the definitions that are in use.
+  old_by_start,  ///< Only those that began before `keep_runs`.
+  done,
+};
+
 /// How far somebody has got who compacts a job.
 struct compact_place {
-  std::string run = {};                 ///< the last one that was looked at
+  std::string run = {};                 ///< The last name or entry that was visited.
   std::uint32_t newest = 0;             ///< the job's definition when this began
   std::set<std::uint32_t> needed = {};  ///< definitions of the runs that were looked at, and stay
   bool knows_all = true;                ///< every run could be read
-  std::string to_shorten = {};          ///< A large run that gets the next decision to itself.
+  run_walk walk = run_walk::undecided;
   /// The job still had too many runs after a pass that spared those younger than `keep_runs`.
   bool takes_recent = false;
   std::vector<instant> recent_ends = {};  ///< Of the spared runs that have not failed.
@@ -39,26 +49,24 @@ struct compact_reply {
   std::vector<std::string> bulk_runs;  ///< Runs with an unfinished bulk operation.
 };
 
-/// Finished runs of a job that stay with all their tasks, however short ago they ended.
-inline constexpr std::size_t most_runs_kept = 4'000;
-
 /// Definitions that stay, the newest ones, because the history may name them.
 inline constexpr std::size_t most_definitions_kept = 100;
 
 /// For so long, a failed run keeps its tasks.
 inline constexpr duration repair_window = 7 * duration{86'400'000};
 
-/// Replaces runs that ended before `before`, and the oldest of those that are too many,
-/// by their outcomes, history/<job>/<day>/<run>: text of one line for the run and one for each
-/// task, with attempts, times, workers and reasons. Looks at some of the runs after `from`. Once
-/// nothing is to be replaced, forgets days that the job does not keep, and then definitions that no
-/// run has and that were replaced before those days. All this in about `most` accesses, beside the
-/// names of runs and definitions. A run goes as a whole, unless it has thousands of tasks.
+/// Replaces runs that ended before `before`, and below level 7 the oldest of those that are too
+/// many, by their outcomes, history/<job>/<day>/<run>: text of one line for the run and one for
+/// each task, with attempts, times, workers and reasons. Looks at some of the runs after `from`.
+/// Once nothing is to be replaced, forgets days that the job does not keep, and then definitions
+/// that no run has and that were replaced before those days. All this in about `most` accesses,
+/// beside the names of definitions. A run goes as a whole, unless it has thousands of tasks.
 /// `before` is elapsed time.
 ///
 /// Unless `keep_failed` is 0, a failed run is retained for that long after its end, and the job's
 /// newest finished run until another one finishes. Logs go with their entries in the history.
-/// Surplus runs move early, failed ones last. A quarantined job continues only a deletion.
+/// From level 7 on, a failed run is retained only while its job has at most `most_runs_kept` of
+/// them, or a `rerun_failed` is in progress. A quarantined job continues only a deletion.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {}, duration keep_failed = 0);
 

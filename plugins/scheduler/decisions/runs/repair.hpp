@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "decisions/nodes/book.hpp"
@@ -25,6 +26,10 @@ struct rerun_options {
 /// has changed.
 std::size_t rerun(book& with, const std::string& job, const std::string& run,
                   const rerun_options& options = {});
+
+/// The same for the unsuccessful tasks, but returns the reason instead of refusing the decision.
+std::optional<std::string> try_rerun(book& with, const std::string& job, const std::string& run,
+                                     const rerun_options& options);
 
 /// Makes a dead task, with its dead and cancelled items, SUCCEEDED or SKIPPED. The tasks that were
 /// skipped because of it are judged by their rules again, and the tasks that have run on those

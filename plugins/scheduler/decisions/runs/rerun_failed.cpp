@@ -5,6 +5,7 @@
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/repair.hpp"
+#include "decisions/tasks/life.hpp"
 
 namespace scheduler {
 namespace {

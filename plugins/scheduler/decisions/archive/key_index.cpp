@@ -1,0 +1,91 @@
+#include "decisions/archive/key_index.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/text.hpp>
+
+namespace scheduler {
+namespace {
+
+/// A key that is used again and again keeps only its newest folders.
+constexpr std::size_t max_folders_of_key = 32;
+constexpr std::size_t key_entry_bytes = 320;
+constexpr std::string_view before_all_folders = "0";
+
+bool has_key_index(book& with) { return with.tree().has_level(troupe::feature_level::v0_7); }
+
+}  // namespace
+
+std::optional<std::vector<std::string>> key_index::find(const std::string& run) {
+  if (!has_key_index(with_)) return std::nullopt;
+  const auto index = with_.tree().node(path_);
+  if (!index || index->data.size() > 0) return std::nullopt;
+  with_.looked_back += 2;
+  return folders_of(run);
+}
+
+void key_index::open() {
+  if (!has_key_index(with_) || with_.tree().node(path_)) return;
+  const bool is_complete = children_count(with_.tree(), with_.paths().history(job_)) == 0;
+  // The index of a closed job is closed too.
+  troupe::create_op index{path_, troupe::blob{is_complete ? "" : before_all_folders},
+                          with_.tree().acl_of(with_.paths().runs(job_))};
+  must(with_.tree().create(std::move(index), {}).error, "create", path_);
+}
+
+void key_index::insert(const std::string& run, const std::string& folder) {
+  if (!has_key_index(with_) || due_of(run)) return;
+  auto folders = folders_of(run);
+  const bool exists = !folders.empty();
+  const auto place = std::ranges::lower_bound(folders, folder);
+  if (place != folders.end() && *place == folder) return;
+  folders.insert(place, folder);
+  if (folders.size() > max_folders_of_key) folders.erase(folders.begin());
+  store(run, folders, exists);
+}
+
+void key_index::erase(const std::string& run, const std::string& folder) {
+  if (!has_key_index(with_) || due_of(run)) return;
+  auto folders = folders_of(run);
+  if (std::erase(folders, folder) > 0) store(run, folders, true);
+}
+
+bool key_index::catch_up() {
+  const auto history = with_.paths().history(job_);
+  if (!has_key_index(with_) || !with_.tree().node(history)) return false;
+  open();
+  const auto cursor = with_.tree().node(path_).value().data;
+  if (cursor.size() == 0) return false;
+  const auto next = with_.tree().children_after(history, cursor.view(), 1);
+  const auto folder = next.empty() ? std::string{} : next.front();
+  if (!folder.empty()) {
+    const auto runs = with_.tree().children(history + "/" + folder);
+    if (!with_.tree().has_room(path_, runs.size() * key_entry_bytes)) return false;
+    for (const auto& run : runs)
+      insert(run, folder);
+  }
+  must(with_.tree().set_data(path_, troupe::blob{folder}, troupe::any_version), "write", path_);
+  return true;
+}
+
+std::vector<std::string> key_index::folders_of(const std::string& run) {
+  const auto entry = with_.tree().node(path_ + "/" + run);
+  if (!entry) return {};
+  const auto folders = troupe::split(entry->data.view(), " ");
+  return {folders.begin(), folders.end()};
+}
+
+void key_index::store(const std::string& run, const std::vector<std::string>& folders,
+                      bool exists) {
+  const auto path = path_ + "/" + run;
+  if (folders.empty()) return must(with_.tree().remove(path, troupe::any_version), "remove", path);
+  auto text = folders.front();
+  for (std::size_t i = 1; i < folders.size(); ++i)
+    text.append(" ").append(folders[i]);
+  if (exists)
+    must(with_.tree().set_data(path, troupe::blob{text}, troupe::any_version), "write", path);
+  else
+    must(with_.tree().create({path, troupe::blob{text}, {}}, {}).error, "create", path);
+}
+
+}  // namespace scheduler

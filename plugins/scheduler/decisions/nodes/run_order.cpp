@@ -1,0 +1,174 @@
+#include "decisions/nodes/run_order.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdio>
+
+#include "decisions/nodes/table.hpp"
+
+namespace scheduler {
+namespace {
+
+constexpr std::size_t entry_zxid_digits = 16;
+constexpr std::size_t backward_page = 32;
+
+std::uint64_t zxid_in_entry(std::string_view entry) {
+  std::uint64_t zxid = 0;
+  std::from_chars(entry.data(), entry.data() + std::min(entry.size(), entry_zxid_digits), zxid, 16);
+  return zxid;
+}
+
+/// The tree lists children only in ascending order. So this searches ever wider ranges of zxids
+/// below the cursor, and halves a range that has more entries than a page.
+class backward_search {
+public:
+  backward_search(troupe::decision_tree& tree, std::string path, std::string end, std::size_t limit,
+                  std::size_t& accesses)
+      : tree_(tree), path_(std::move(path)), end_(std::move(end)), limit_(limit),
+        accesses_(accesses) {}
+
+  std::vector<std::string> run() {
+    const auto first = list({}, backward_page);
+    if (first.size() < backward_page) return newest_of(first);
+    const auto oldest = zxid_in_entry(first.front());
+    auto high = std::min(zxid_in_entry(end_), tree_.next_zxid().value) + 1;
+    for (std::uint64_t width = backward_page; high > oldest && found_.size() < limit_;) {
+      const auto low = high - std::min(width, high - oldest);
+      collect(low, high);
+      high = low;
+      width = width > UINT64_MAX / 4 ? UINT64_MAX : 4 * width;
+    }
+    return std::move(found_);
+  }
+
+private:
+  /// Lists the entries that sort before `end_` and `below`.
+  std::vector<std::string> list(const std::string& after, std::size_t limit,
+                                const std::string& below = "~") {
+    auto entries = tree_.children_after(path_, after, limit);
+    accesses_ += 1 + entries.size();
+    std::erase_if(entries, [&](const auto& entry) { return entry >= end_ || entry >= below; });
+    return entries;
+  }
+
+  std::vector<std::string> newest_of(const std::vector<std::string>& entries) {
+    append(entries);
+    return std::move(found_);
+  }
+
+  void append(const std::vector<std::string>& entries) {
+    for (auto entry = entries.rbegin(); entry != entries.rend() && found_.size() < limit_; ++entry)
+      found_.push_back(*entry);
+  }
+
+  /// Appends the entries whose zxids are at least `low`, and below `high`.
+  void collect(std::uint64_t low, std::uint64_t high) {
+    const auto start = order_entry({low}, {}), below = order_entry({high}, {});
+    if (found_.size() == limit_ || list(start, 1, below).empty()) return;
+    auto entries = list(start, backward_page, below);
+    if (entries.size() < backward_page) return append(entries);
+    low = std::max(low, zxid_in_entry(entries.front()));
+    if (high - low > 1) {
+      const auto middle = low + (high - low) / 2;
+      collect(middle, high);
+      return collect(low, middle);
+    }
+    for (auto page = entries; page.size() == backward_page;) {  // One decision has begun them all.
+      page = list(entries.back(), backward_page, below);
+      entries.insert(entries.end(), page.begin(), page.end());
+    }
+    append(entries);
+  }
+
+  troupe::decision_tree& tree_;
+  const std::string path_, end_;
+  const std::size_t limit_;
+  std::size_t& accesses_;
+  std::vector<std::string> found_;
+};
+
+}  // namespace
+
+std::string order_entry(troupe::zxid created, std::string_view run) {
+  std::array<char, entry_zxid_digits + 2> start{};
+  std::snprintf(start.data(), start.size(), "%016llx.",
+                static_cast<unsigned long long>(created.value));
+  return std::string{start.data()}.append(run);
+}
+
+std::string run_in_entry(std::string_view entry) {
+  return std::string{entry.substr(std::min(entry.size(), entry_zxid_digits + 1))};
+}
+
+std::size_t children_count(troupe::tree_view& tree, const std::string& path) {
+  const auto node = tree.node(path);
+  return node ? static_cast<std::size_t>(node->stat.num_children) : 0;
+}
+
+std::string run_order::path_of(run_list list) const {
+  return paths_.trigger(job_) + (list == run_list::started ? "/started" : "/failed");
+}
+
+bool run_order::is_complete() {
+  return tree_.has_level(troupe::feature_level::v0_7) &&
+         size(run_list::started) >= children_count(tree_, paths_.runs(job_));
+}
+
+std::size_t run_order::size(run_list list) { return children_count(tree_, path_of(list)); }
+
+bool run_order::insert(run_list list, const std::string& entry) {
+  using troupe::error_code;
+  if (!tree_.has_level(troupe::feature_level::v0_7)) return true;
+  const auto parent = path_of(list);
+  const auto path = parent + "/" + entry;
+  auto error = tree_.create({path, {}, {}}, {}).error;
+  if (error == error_code::no_node) {
+    // The index of a closed job is closed too.
+    error = tree_.create({parent, {}, tree_.acl_of(paths_.runs(job_))}, {}).error;
+    if (error == error_code::no_node) return false;
+    if (error == error_code::ok) error = tree_.create({path, {}, {}}, {}).error;
+  }
+  if (error != error_code::node_exists) must(error, "create", path);
+  return true;
+}
+
+void run_order::erase(run_list list, const std::string& entry) {
+  if (!tree_.has_level(troupe::feature_level::v0_7)) return;
+  const auto path = path_of(list) + "/" + entry;
+  const auto error = tree_.remove(path, troupe::any_version);
+  if (error != troupe::error_code::no_node) must(error, "remove", path);
+}
+
+void run_order::adopt(const std::string& run) {
+  constexpr std::size_t entries_bytes = 1'024;
+  if (!tree_.has_level(troupe::feature_level::v0_7)) return;
+  const auto node = tree_.node(paths_.run(job_, run));
+  if (!node || !tree_.has_room(path_of(run_list::started), entries_bytes)) return;
+  const auto entry = order_entry(node->stat.czxid, run);
+  insert(run_list::started, entry);
+  run_record record;
+  if (decode(node->data.view(), record) && record.state == run_state::failed)
+    insert(run_list::failed, entry);
+}
+
+void run_order::remove_run(const std::string& run) {
+  const auto path = paths_.run(job_, run);
+  const auto node = tree_.node(path);
+  must(tree_.remove(path, troupe::any_version), "remove", path);
+  for (const auto list : {run_list::started, run_list::failed})
+    erase(list, order_entry(node.value().stat.czxid, run));
+}
+
+std::vector<std::string> run_order::after(run_list list, const std::string& cursor,
+                                          std::size_t limit) {
+  return tree_.children_after(path_of(list), cursor, limit);
+}
+
+std::vector<std::string> run_order::before(run_list list, const std::string& cursor,
+                                           std::size_t limit, std::size_t& accesses) {
+  const auto end = cursor.empty() ? order_entry({UINT64_MAX}, {}) : cursor;
+  return backward_search{tree_, path_of(list), end, limit, accesses}.run();
+}
+
+}  // namespace scheduler
